@@ -1,9 +1,9 @@
-# SluiceMQ in a container. From a checkout, after `mvn package`:
+# SluiceMQ container image. Run `mvn package` in a checkout, then:
 #
 #   docker build -f extras/docker/Dockerfile -t sluicemq .
 #   docker run -p 5672:5672 -v sluicemq:/var/lib/sluicemq -v ./sluicemq.yaml:/etc/sluicemq/sluicemq.yaml:ro sluicemq
 #
-# Single keys by variables: -e SLUICEMQ__LIMITS__HEARTBEAT=30s. Give it memory by --memory; the heap takes half of that.
+# Override configuration keys with -e SLUICEMQ__LIMITS__HEARTBEAT=30s. The heap uses half of the --memory limit.
 FROM eclipse-temurin:25-jre
 ADD dist/target/sluicemq-*.tar.gz /opt/
 RUN mv /opt/sluicemq-* /opt/sluicemq \
@@ -17,7 +17,7 @@ USER sluicemq
 WORKDIR /var/lib/sluicemq
 VOLUME /var/lib/sluicemq
 EXPOSE 5672
-# In a container nobody is on its loopback interface: without users in the configuration nobody can log in.
+# The default user guest is restricted to loopback, so configure users for clients outside the container.
 ENV SLUICEMQ__LISTENERS__AMQP__HOST=0.0.0.0
 ENTRYPOINT ["/opt/sluicemq/bin/sluicemq"]
 CMD ["serve", "--config", "/etc/sluicemq/sluicemq.yaml", "--data", "/var/lib/sluicemq"]

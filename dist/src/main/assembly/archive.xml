@@ -1,4 +1,4 @@
-<!-- What is in sluicemq-VERSION.tar.gz. -->
+<!-- Contents of sluicemq-VERSION.tar.gz. -->
 <assembly xmlns="http://maven.apache.org/ASSEMBLY/2.2.0"
           xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
           xsi:schemaLocation="http://maven.apache.org/ASSEMBLY/2.2.0 http://maven.apache.org/xsd/assembly-2.2.0.xsd">

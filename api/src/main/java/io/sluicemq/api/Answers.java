@@ -7,10 +7,10 @@ import io.sluicemq.base.LoopOwned;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Counts the answers that are owed to the publishers of one loop, and how long they take. That is measured of one in {@value #SAMPLED},
- * and of one at a time, so that nobody asks for the time for each message. Owned by the loop.
+ * Counts one event loop's publisher confirms and samples their latency. To avoid reading the clock for every message,
+ * one confirm in {@value #SAMPLED} is timed, with at most one sample in flight.
  *
- * <p>Invariant: a sample that has no answer for a minute is counted as what it has taken by then, and makes place for another.
+ * <p>A sample that is still outstanding after a minute is recorded with its elapsed time and replaced.
  */
 @LoopOwned
 public final class Answers {
@@ -58,22 +58,19 @@ public final class Answers {
         }
     }
 
-    /** How many publishes had an answer so far. */
+    /** Returns the number of publishes confirmed or rejected so far. */
     public long given() {
         return given;
     }
 
-    /** How many of these were refused. */
     public long refused() {
         return refused;
     }
 
-    /** How many wait for their answers now. */
     public long outstanding() {
         return owed - given;
     }
 
-    /** How long samples of them took, in nanoseconds. */
     public Distribution latencyNanos() {
         return latency.snapshot();
     }

@@ -4,35 +4,26 @@ import io.sluicemq.base.Loop;
 import java.util.List;
 import javax.security.auth.x500.X500Principal;
 
-/** Tells who a peer is, by a SASL mechanism (RFC 4422). Called on the peer's loop; never blocks it. */
+/** Authenticates peers with SASL (RFC 4422). Called on the peer's event loop; never blocks. */
 public interface Authenticator {
 
-    /**
-     * The mechanisms by which this peer may prove who it is, the preferred first. A protocol offers those that are defined for it:
-     * all but AMQPLAIN, which is AMQP 0-x's alone.
-     */
+    /** Returns the mechanisms available to this peer, in order of preference. Only AMQP 0-9-1 offers AMQPLAIN. */
     List<String> mechanisms(Peer peer);
 
-    /**
-     * Begins an exchange.
-     *
-     * @param mechanism the name the peer chose, perhaps one never offered: then its first response is refused
-     */
+    /** Starts a SASL exchange. If {@code mechanism} was not offered, the first response is rejected. */
     SaslExchange begin(String mechanism, Peer peer, Loop loop);
 
-    /** Judges a new secret for a user who is already authenticated. */
+    /** Verifies a new secret for an authenticated user. */
     void renew(Principal user, byte[] secret, Peer peer, Loop loop, Reply<Principal> reply);
 
     /**
-     * Where a peer comes from.
+     * The remote end of a connection.
      *
-     * @param address the remote address and port, for people
-     * @param loopback whether it is on this machine's loopback interface
-     * @param certificate the subject of the certificate by which it has proved itself to the transport (TLS), or null
+     * @param address the human-readable remote address and port
+     * @param certificate the subject of the verified TLS client certificate, or null
      */
     record Peer(String address, boolean loopback, X500Principal certificate) {
 
-        /** A peer without a certificate. */
         public Peer(String address, boolean loopback) {
             this(address, loopback, null);
         }

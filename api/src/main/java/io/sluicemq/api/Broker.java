@@ -2,44 +2,38 @@ package io.sluicemq.api;
 
 import io.sluicemq.base.Loop;
 
-/** The broker as protocols see it. Any loop may call it. */
+/** The entry point through which protocols use the broker. May be called from any event loop. */
 public interface Broker {
 
     /**
-     * Brings a client into a virtual host.
+     * Opens a session in a virtual host.
      *
-     * @param loop the loop that owns the client's connection and on which this is called
-     * @param reply gets the client; fails with {@link BrokerError.NotFound} for an unknown virtual host, {@link
-     *     BrokerError.AccessRefused} for one that the user may not use, {@link BrokerError.LimitReached} at a limit, {@link
-     *     BrokerError.IdentityInUse} for an identity that another has
+     * @param loop the calling event loop, which owns the connection
+     * @param reply fails with {@link BrokerError.NotFound} for an unknown virtual host, or with
+     *     {@link BrokerError.AccessRefused}, {@link BrokerError.LimitReached} or {@link BrokerError.IdentityInUse}
      */
     void connect(ClientSpec spec, Loop loop, Reply<Client> reply);
 
-    /** The loop that owns what a protocol keeps for all of its connections; always the same one. */
+    /** Returns the event loop that owns state shared by all connections of a protocol. It never changes. */
     Loop home();
 
-    /**
-     * A protocol keeps links for clients that may come back, or does not any more; on {@link #home}.
-     *
-     * @param links how many more; negative for fewer
-     * @param deliveries how many more deliveries of these, likewise
-     */
+    /** Adjusts the counts of suspended links and their deliveries by the given deltas. Call on {@link #home}. */
     void kept(int links, int deliveries);
 
     /**
-     * Who connects.
+     * The parameters of a new session.
      *
-     * @param name a name for people and logs, such as {@code 127.0.0.1:50123 -> 127.0.0.1:5672}
-     * @param protocol the protocol's name, such as {@code AMQP 0-9-1}
-     * @param product what the client says it is, or an empty string
-     * @param identity what the client calls itself in this virtual host (a container id), or an empty string
-     * @param sole whether no other client may have that identity at the same time
+     * @param name the connection name, such as {@code 127.0.0.1:50123 -> 127.0.0.1:5672}
+     * @param protocol the protocol name, such as {@code AMQP 0-9-1}
+     * @param product the product name reported by the client; may be empty
+     * @param identity the client ID (container ID) within the virtual host; may be empty
+     * @param sole whether the client requires exclusive use of that ID
      */
     record ClientSpec(
             String virtualHost, Principal user, String name, String protocol, String product, String identity,
             boolean sole, ClientEvents events) {
 
-        /** Somebody without an identity. */
+        /** Describes a session without a client ID. */
         public ClientSpec(
                 String virtualHost, Principal user, String name, String protocol, String product, ClientEvents events) {
             this(virtualHost, user, name, protocol, product, "", false, events);

@@ -1,12 +1,12 @@
 package io.sluicemq.api;
 
 /**
- * Why the broker refuses a request, as data. Each protocol turns it into its own code and words by an exhaustive switch, so
- * a new error does not compile until every protocol answers it.
+ * The reason the broker rejected a request. Each protocol maps errors to its own codes and texts with an exhaustive
+ * switch, so a new error does not compile until every protocol handles it.
  */
 public sealed interface BrokerError {
 
-    /** What kind of thing an error is about. */
+    /** The type of resource that an error refers to. */
     enum Kind {
         VIRTUAL_HOST("vhost"),
         EXCHANGE("exchange"),
@@ -18,18 +18,17 @@ public sealed interface BrokerError {
             this.word = word;
         }
 
-        /** The word that the field uses for it in messages. */
+        /** Returns the name used in error messages. */
         public String word() {
             return word;
         }
     }
 
-    /** There is no such thing. */
     record NotFound(Kind kind, String name, String virtualHost) implements BrokerError {}
 
     /**
-     * It exists with another property: {@code received} and {@code current} are phrases for people, such as {@code 'true'},
-     * {@code the value '5' of type 'long'} or {@code none}.
+     * The resource exists with a different property value. {@code received} and {@code current} are human-readable
+     * phrases, such as {@code 'true'}, {@code the value '5' of type 'long'} or {@code none}.
      */
     record Inequivalent(
             Kind kind, String name, String virtualHost, String property, String received, String current)
@@ -38,41 +37,40 @@ public sealed interface BrokerError {
     /** The queue is exclusive to another connection. */
     record Locked(String queue, String virtualHost) implements BrokerError {}
 
-    /** Consuming was refused since a consumer has, or wants, the queue for itself. */
+    /** The queue has an exclusive consumer, or exclusive use was requested while it has consumers. */
     record ExclusiveUse(String queue, String virtualHost) implements BrokerError {}
 
-    /** Deletion was asked for only if unused, and it is in use. */
+    /** An if-unused deletion failed because the resource is in use. */
     record InUse(Kind kind, String name, String virtualHost) implements BrokerError {}
 
-    /** Deletion was asked for only if empty, and it is not. */
+    /** An if-empty deletion failed because the queue has messages. */
     record NotEmpty(String queue, String virtualHost) implements BrokerError {}
 
     /** An argument of a declaration, binding or subscription is not valid. */
     record InvalidArgument(Kind kind, String name, String virtualHost, String argument, String reason)
             implements BrokerError {}
 
-    /** There is no exchange type of that name. */
     record UnknownExchangeType(String exchange, String type) implements BrokerError {}
 
-    /** The request is not allowed for anybody, such as deleting a predeclared exchange. */
+    /** The operation is forbidden for all users, such as deleting a predeclared exchange. */
     record NotAllowed(Kind kind, String name, String virtualHost, String reason) implements BrokerError {}
 
-    /** This user may not. */
+    /** The user lacks the required permission. */
     record AccessRefused(String user, Kind kind, String name, String virtualHost, String reason)
             implements BrokerError {}
 
-    /** Who they are is not proved. The reason says nothing that a guesser could use; the log says more. */
+    /** Authentication failed. The reason is deliberately generic; the log has the details. */
     record LoginRefused(String reason) implements BrokerError {}
 
-    /** Another connection of the virtual host has this identity, and one of the two wants it for itself. */
+    /** Another connection in the virtual host has this client ID, and one of the two requires exclusive use. */
     record IdentityInUse(String identity, String virtualHost) implements BrokerError {}
 
     /** A limit of the broker, virtual host or queue is reached. */
     record LimitReached(String what, String name, String virtualHost, long limit) implements BrokerError {}
 
-    /** An address has no room for a message; the reason says which limit of it, and the policy that refused. */
+    /** The address has no capacity for the message. The reason names the limit and the policy. */
     record AddressFull(String address, String virtualHost, String reason) implements BrokerError {}
 
-    /** The broker is going down, or the thing asked for was removed while the request was under way. */
+    /** The broker is shutting down, or the resource was deleted while the request was in flight. */
     record Unavailable(String reason) implements BrokerError {}
 }

@@ -2,9 +2,9 @@ package io.sluicemq.api;
 
 import io.sluicemq.base.Loop;
 
-/** What a message counts for, once for all queues that hold it; kept with it until each has let it go. */
+/** Capacity charged to an account once for a message, and released when its last queue removes it. */
 public interface Charge {
 
-    /** One of the queues has let the message go; said from {@code here}, its loop. */
+    /** Called on a queue's event loop when that queue has removed the message. */
     void left(Loop here);
 }

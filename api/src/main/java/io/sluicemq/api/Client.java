@@ -6,28 +6,25 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * One connected client in one virtual host, owned by its connection's loop: all calls are made on it and all answers come
- * on it. After {@link #close} nothing may be called.
+ * One client connection's session in a virtual host. All calls and callbacks run on the connection's event loop. No
+ * method may be called after {@link #close}.
  *
- * <p>Requests that the client's user has no {@link Permission} for fail with {@link BrokerError.AccessRefused}. What a protocol only
- * looks up (find, describe) needs none.
+ * <p>A request fails with {@link BrokerError.AccessRefused} if the user lacks the {@link Permission}. Lookups (find,
+ * describe) need no permission.
  */
 @LoopOwned
 public interface Client {
 
-    /** {@link #publish}: there is no exchange of that name. */
+    /** Result of {@link #publish}: the exchange does not exist. */
     int NO_EXCHANGE = -1;
 
-    /** {@link #publish}: the exchange is internal, reached through bindings only. */
+    /** Result of {@link #publish}: the exchange is reachable only through bindings. */
     int INTERNAL_EXCHANGE = -2;
 
-    /** {@link #publish}: the user may not publish there; {@link #publishRefusal} says what is not allowed. */
+    /** Result of {@link #publish}: access is denied; {@link #publishRefusal} returns the reason. */
     int NO_ACCESS = -3;
 
-    /**
-     * What the names of topics (exchanges) begin with that a protocol makes for one connection, as it makes queues without a name: they
-     * can't be guessed, so who knows one may use it.
-     */
+    /** Name prefix of temporary topics. The names are unguessable, so any client that knows one may use it. */
     String TEMPORARY_TOPIC = "temporary-topic-";
 
     Loop loop();
@@ -35,66 +32,56 @@ public interface Client {
     String virtualHost();
 
     /**
-     * The protocol is about to open a channel (session) for this client; {@link #channelsChanged} tells of its end.
+     * Counts a new channel (AMQP 1.0 session) against the limits. Report its closing with {@link #channelsChanged}.
      *
-     * @return why it may not; null if it may, and then it counts
+     * @return the error if the channel is not allowed, otherwise null
      */
     default BrokerError openChannel() {
         channelsChanged(1);
         return null;
     }
 
-    /** Counts the protocol's channels (sessions) of this client, for the broker's numbers. */
+    /** Adjusts this client's count of open channels (AMQP 1.0 sessions). */
     void channelsChanged(int difference);
 
     // ---- topology
 
-    /** Declares an exchange, or checks that the one of that name is equivalent. */
+    /** Declares an exchange, or checks that the existing one is equivalent. */
     void declareExchange(ExchangeSpec spec, Reply<Void> reply);
 
     /** Checks that an exchange exists. */
     void findExchange(String name, Reply<Void> reply);
 
-    /** What an exchange was declared as; fails with {@link BrokerError.NotFound} if there is none. */
+    /** Looks up an exchange's declaration; fails with {@link BrokerError.NotFound} if it does not exist. */
     void describeExchange(String name, Reply<ExchangeSpec> reply);
 
     void deleteExchange(String name, boolean ifUnused, Reply<Void> reply);
 
     void bind(BindingSpec binding, Reply<Void> reply);
 
-    /** Removes a binding; done also if there was none. */
+    /** Removes a binding; succeeds even if it does not exist. */
     void unbind(BindingSpec binding, Reply<Void> reply);
 
-    /**
-     * Answers whether a queue is bound to an exchange.
-     *
-     * @param queue a queue's name, or null for any
-     * @param routingKey a binding's key, or null for any
-     */
+    /** Checks whether a queue is bound to an exchange. A null queue or routing key matches any. */
     void isBound(String exchange, String queue, String routingKey, Reply<Bound> reply);
 
-    /** Declares a queue, or checks that the one of that name is equivalent. An empty name makes the broker choose one. */
+    /** Declares a queue, or checks that the existing one is equivalent. An empty name requests a generated one. */
     void declareQueue(QueueSpec spec, Reply<QueueStatus> reply);
 
     /**
-     * As {@link #declareQueue}, and binds the queue to an exchange in the same change: nobody comes between, to delete it or to
-     * declare another of its name. Fails with {@link BrokerError.NotFound}, and declares nothing, if there is no such exchange.
-     *
-     * <p>It is a subscription, made by the protocol and named by it: the user needs to be allowed to read from the exchange, and nothing
-     * else.
+     * Atomically declares a subscription queue and binds it to an exchange. Fails with {@link BrokerError.NotFound},
+     * declaring nothing, if the exchange does not exist. Because the protocol chooses the queue name, the user needs
+     * only read permission on the exchange.
      */
     void declareBoundQueue(QueueSpec spec, String exchange, String routingKey, Reply<QueueStatus> reply);
 
     /** Checks that a queue exists and is not locked by another connection. */
     void findQueue(String name, Reply<QueueStatus> reply);
 
-    /**
-     * What a queue was declared as, also if another connection has it for itself; fails with {@link BrokerError.NotFound} if there
-     * is none.
-     */
+    /** Looks up a queue's declaration, even if the queue is locked; fails with {@link BrokerError.NotFound}. */
     void describeQueue(String name, Reply<QueueSpec> reply);
 
-    /** What is configured for messages of that address that nobody takes, at this moment. */
+    /** Returns the dead-letter settings currently configured for an address. */
     default Undeliverable undeliverable(String address) {
         return Undeliverable.DROPPED;
     }
@@ -102,97 +89,93 @@ public interface Client {
     /** Deletes a queue; the result is the number of messages deleted with it. */
     void deleteQueue(String name, boolean ifUnused, boolean ifEmpty, Reply<Long> reply);
 
-    /** Removes the ready messages; the result is their number. */
+    /** Removes all ready messages; the result is the number removed. */
     void purgeQueue(String name, Reply<Long> reply);
 
     // ---- publishing
 
     /**
-     * Routes a message by its exchange and keys and hands it to every queue it reaches. For each of them {@code completion}
-     * takes on an obligation, met when the queue has it, refused when the queue will not take it. The caller gives up the
-     * initial hold itself.
+     * Routes a message and passes it to every matching queue. Each queue adds one pending step to {@code completion},
+     * which succeeds when the queue accepts the message and fails if it rejects it. The caller seals the completion.
      *
-     * @param completion may be null if nobody waits
-     * @param producer where it is published from, to be held when consumers are a little behind; may be null
-     * @return how many queues it reaches, or {@link #NO_EXCHANGE}, {@link #INTERNAL_EXCHANGE} or {@link #NO_ACCESS}
+     * @param completion null if no confirm is needed
+     * @param producer the producer to throttle when consumers lag; may be null
+     * @return the number of matching queues, or {@link #NO_EXCHANGE}, {@link #INTERNAL_EXCHANGE} or {@link #NO_ACCESS}
      */
     int publish(Message message, Completion completion, Producer producer);
 
     /**
-     * How large a message may be that the client publishes, at this moment, in bytes as its protocol counts them: the smaller of what its
-     * user and its virtual host allow; {@link Long#MAX_VALUE} for any. Protocols refuse larger ones as soon as they know, and say so by
-     * {@link #tooLarge}.
+     * Returns the lower of the user's and the virtual host's current message size limits, or {@link Long#MAX_VALUE}.
+     * The protocol measures the size, rejects a larger message as early as possible and calls {@link #tooLarge}.
      */
     default long maxMessageBytes() {
         return Long.MAX_VALUE;
     }
 
-    /** A message is refused as it is larger than {@link #maxMessageBytes}; counts, and the log tells of it. */
+    /** Counts and logs a message that was rejected for exceeding {@link #maxMessageBytes}. */
     default void tooLarge() {}
 
-    /** As {@link #publish(Message, Completion, Producer)}, from where nothing can be held. */
+    /** Publishes without a producer to throttle. */
     default int publish(Message message, Completion completion) {
         return publish(message, completion, null);
     }
 
     /**
-     * Why the user may not publish to an exchange with a routing key, in the default exchange to the address of that name.
+     * Checks the user's permission to publish. For the default exchange, the routing key names the address.
      *
      * @param routingKey null for any
-     * @return null if they may
+     * @return the error if access is denied, otherwise null
      */
     default BrokerError publishRefusal(String exchange, String routingKey) {
         return null;
     }
 
-    /** Whether {@link #publish} would find the exchange: 0, {@link #NO_EXCHANGE} or {@link #INTERNAL_EXCHANGE}. */
+    /** Returns 0 if the exchange accepts publishes, otherwise {@link #NO_EXCHANGE} or {@link #INTERNAL_EXCHANGE}. */
     int checkExchange(String exchange);
 
     /**
-     * Whether the loops that publishes go to are behind. A publisher then stops reading until {@code resume} is run, once,
-     * on this loop. Returns false, and keeps nothing, if all is well.
+     * Returns whether the event loops that receive publishes are backlogged. If so, the caller stops reading until
+     * {@code resume} runs, once, on this loop. Otherwise {@code resume} is not retained.
      */
     boolean congested(Runnable resume);
 
     /**
-     * The protocol holds so many more bytes for this client (fewer, if negative): frames that wait, messages that have not
-     * arrived completely. They count as the memory of messages; what is left at {@link #close} is given back by that.
+     * Adjusts the bytes that the protocol buffers for this client, such as parked frames and partial messages. They
+     * count as message memory; {@link #close} releases any remainder.
      */
     default void holds(long differenceBytes) {}
 
-    /** How many bytes the protocol may {@linkplain #holds hold} for this client so that there is enough for all. */
+    /** Returns this client's fair share of {@linkplain #holds buffered} bytes. */
     default long fairShareBytes() {
         return Long.MAX_VALUE;
     }
 
     /**
-     * Asks for the memory of one large message that is about to arrive. Those who ask are served in turn, when memory is not
-     * short and what the ones before them have got is not too much.
+     * Reserves memory for a large incoming message. Requests are granted in order, when no memory alarm is active and
+     * earlier reservations leave enough capacity.
      *
-     * @param granted run on this loop, perhaps at once; never after the reservation's release
+     * @param granted runs on this loop, possibly immediately; never after the reservation is released
      */
     default Reservation reserve(long bytes, Runnable granted) {
         granted.run();
         return () -> {};
     }
 
-    /** Memory that was asked for. */
+    /** A pending or granted memory reservation. */
     interface Reservation {
 
-        /** Gives it back, or no longer asks for it; to be called once. */
+        /** Releases the memory or cancels the request. Call exactly once. */
         void release();
     }
 
     /**
-     * Opens a producer's credit for what it publishes to an exchange with a routing key. At an address that nothing limits it is
-     * given as asked. What it {@linkplain #publish(Message, Completion, Producer) publishes}, wherever it goes, spends the
-     * credit of one message.
+     * Starts credit-based flow control for a producer's publishes to an exchange and routing key. Every publish by the
+     * producer spends one message of credit, regardless of its destination.
      *
-     * @throws IllegalStateException if the producer has a line that is not closed
+     * @throws IllegalStateException if the producer already has open credits
      */
     CreditLine openCredit(String exchange, String routingKey, Producer producer, CreditLine.Sink sink);
 
-    /** Opens a transaction: publishes and settlements held until its commit. */
     Transaction begin();
 
     // ---- consuming
@@ -200,52 +183,51 @@ public interface Client {
     void subscribe(ConsumerSpec spec, ConsumerSink sink, Reply<Consumer> reply);
 
     /**
-     * Takes one message from a queue's head; the result is null if none is ready.
+     * Fetches the message at the head of a queue; the result is null if none is ready.
      *
-     * @param settled whether it counts as accepted at once
+     * @param settled whether the message is acknowledged automatically
      */
     void get(String queue, boolean settled, Reply<Delivery> reply);
 
     /**
-     * Opens an address for replies to this client: what is published to the returned name through the default exchange goes
-     * straight to {@code sink}, without a queue, settled.
+     * Opens a direct reply-to address. Messages published to its name through the default exchange go straight to
+     * {@code target}, pre-settled and without a queue.
      */
     ReplyAddress openReplyAddress(ConsumerSink sink);
 
-    /** Answers whether a name is a reply address somebody has open. */
+    /** Checks whether any client has this reply address open. */
     void findReplyAddress(String name, Reply<Boolean> reply);
 
     /**
-     * The client is about to be closed, and nobody is interested any more in what it has published and is not stored: publishes that
-     * wait for room are dropped, which their completions learn as {@link BrokerError.Unavailable}; commits that do fail. To be called before whatever waits for their answers.
+     * Drops blocked publishes, failing their completions with {@link BrokerError.Unavailable}, and fails blocked
+     * commits. A closing connection calls this before it waits for outstanding confirms.
      */
     default void abandon() {}
 
     /**
-     * Ends the client's presence: its exclusive queues go. Consumers must have been cancelled and deliveries settled
-     * before. The reply comes when other clients see the effects.
+     * Closes the session and deletes its exclusive queues. Cancel all consumers and settle all deliveries first. The
+     * callback runs once the effects are visible to other clients.
      */
     void close(Reply<Void> reply);
 
-    /** A name for replies; owned by the client's loop. */
+    /** A direct reply-to address, owned by the client's event loop. */
     interface ReplyAddress {
 
-        /** What the names of all reply addresses begin with. */
         String PREFIX = "amq.rabbitmq.reply-to.";
 
         String name();
 
-        /** As {@link Consumer#written}: replies beyond a fixed allowance of unwritten bytes are dropped and counted. */
+        /** See {@link Consumer#written}. Replies beyond a fixed limit of unwritten bytes are dropped and counted. */
         void written(long bytes);
 
         void close();
     }
 
     /**
-     * An exchange.
+     * An exchange declaration.
      *
-     * @param type its type's name, such as {@code topic}
-     * @param internal reached through bindings only
+     * @param type the exchange type, such as {@code topic}
+     * @param internal whether the exchange is reachable only through bindings
      */
     record ExchangeSpec(
             String name,
@@ -255,38 +237,32 @@ public interface Client {
             boolean internal,
             Map<String, Object> arguments) {}
 
-    /**
-     * A queue.
-     *
-     * @param exclusive only this connection may use it, and it goes with it
-     */
+    /** A queue declaration. An exclusive queue is private to its connection and is deleted when that closes. */
     record QueueSpec(
             String name, boolean durable, boolean exclusive, boolean autoDelete, Map<String, Object> arguments) {
 
         /**
-         * An argument, true, of a queue that nobody has declared: a protocol has made it as it was named. A declaration finds it as
-         * it wants it if its own arguments are so, whatever others the protocol has given it; one with this argument finds any.
+         * Boolean argument that marks an auto-created queue. Redeclaring such a queue compares only the arguments that
+         * the new declaration specifies. A declaration with this argument matches any existing queue.
          */
         public static final String MADE_BY_USE = "x-made-by-use";
 
-        /** An argument of a queue that was made to be a subscription: the topic that it is to. */
+        /** Argument that names the topic of a subscription queue. */
         public static final String SUBSCRIBES_TO = "x-topic";
 
-        /** An argument of such a queue whose topic is an exchange: the binding key, if it is not to have all. */
+        /** Argument that holds the binding key of a subscription to an exchange; absent to receive everything. */
         public static final String SUBSCRIBES_WITH_KEY = "x-key";
 
-        /** What the names begin with that the broker chooses. */
         public static final String GENERATED = "amq.gen-";
     }
 
-    /** A queue's numbers at the moment of the answer. */
     record QueueStatus(String name, long readyMessages, int consumers) {}
 
     /** A binding from the exchange {@code source} to a queue or, if {@code toExchange}, to an exchange. */
     record BindingSpec(
             String source, String destination, boolean toExchange, String routingKey, Map<String, Object> arguments) {}
 
-    /** The answer to {@link Client#isBound}. */
+    /** The result of {@link Client#isBound}. */
     enum Bound {
         YES,
         NO_EXCHANGE,
@@ -298,30 +274,29 @@ public interface Client {
     }
 
     /**
-     * Publishes and settlements that happen together or not at all. Its messages count in the broker's memory from the start;
-     * it ends by one {@link #commit} or {@link #discard}.
+     * Publishes and settlements that are applied atomically. Messages count as broker memory as soon as they are added.
+     * A transaction ends with exactly one {@link #commit} or {@link #discard}.
      */
     interface Transaction {
 
-        /** Adds a message; returns as {@link Client#publish}, which it will do at the commit. */
+        /** Adds a message to publish at commit. Returns the same values as {@link Client#publish}. */
         int publish(Message message);
 
         /**
-         * As {@link #publish(Message)}, from a producer with a credit line, which spends that of one message. The message takes its
-         * room at the commit, as all others, and the line gives back what it held for it: a transaction that is long
-         * under way keeps nobody out.
+         * Adds a message and spends one message of the producer's credit. The reserved capacity is released now and
+         * acquired again at commit, so a long transaction does not block other producers.
          */
         default int publish(Message message, Producer producer) {
             return publish(message);
         }
 
-        /** Adds settlements, done at the commit in this order. */
+        /** Adds settlements, which are applied in this order at commit. */
         void settle(List<Delivery> deliveries, Delivery.Outcome outcome);
 
-        /** Forgets it all: nothing of it happens. Deliveries given to {@link #settle} are the caller's again. */
+        /** Discards all work. The caller again owns the deliveries passed to {@link #settle}. */
         void discard();
 
-        /** Does it all; if one queue refuses its messages, nothing is done and the reply fails. */
+        /** Applies all work. If any queue rejects its messages, nothing is applied and the callback fails. */
         void commit(Reply<Void> reply);
     }
 }

@@ -4,18 +4,17 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What a protocol knows of one connection at a moment, for operators. Immutable.
+ * An immutable snapshot of a connection's protocol state, for the admin API.
  *
- * @param peer the remote address and port; empty if it isn't known
- * @param state whether the client may publish
- * @param why what it waits for, in words; empty if it waits for nothing
- * @param receivedBytes bytes that came from its socket, 0 if they are not counted
- * @param sentBytes bytes that went to its socket, likewise
- * @param properties what the client says of itself, by name: plain values, lists and maps of them
- * @param channelMax how many channels or sessions it may have; 0 if that is not known
- * @param frameMax the largest frame in bytes; 0 if that is not known
- * @param heartbeatSeconds the interval that was agreed on; 0 for none
- * @param channels its channels or sessions, by their number
+ * @param peer the remote address and port; empty if unknown
+ * @param why human-readable; empty if the connection is not blocked
+ * @param receivedBytes 0 if not counted
+ * @param sentBytes 0 if not counted
+ * @param properties the client properties: scalars, lists and maps
+ * @param channelMax the maximum number of channels or sessions; 0 if unknown
+ * @param frameMax the maximum frame size in bytes; 0 if unknown
+ * @param heartbeatSeconds the negotiated interval; 0 if disabled
+ * @param channels the channels or sessions, ordered by number
  */
 public record ClientDetails(
         String peer,
@@ -29,7 +28,6 @@ public record ClientDetails(
         int heartbeatSeconds,
         List<Channel> channels) {
 
-    /** Of a client whose protocol says nothing. */
     public static final ClientDetails UNKNOWN =
             new ClientDetails("", State.RUNNING, "", 0, 0, Map.of(), 0, 0, 0, List.of());
 
@@ -37,34 +35,30 @@ public record ClientDetails(
         channels = List.copyOf(channels);
     }
 
-    /** Whether what a client sends is taken. */
+    /** The flow-control state of a connection, in increasing order of severity. */
     public enum State {
-        /** It is. */
         RUNNING,
-        /** It is, no faster than others keep up; or some of its producers wait for room in an address. */
+        /** The connection is throttled, or some of its producers are blocked on a full address. */
         FLOW,
-        /** It is not read from, or gets no credit, until there is room again. */
+        /** Reads are paused, or credit is withheld, until capacity is available. */
         BLOCKED,
-        /** It is about to end. */
         CLOSING;
 
-        /** The more serious one of two. */
         public State and(State other) {
             return compareTo(other) >= 0 ? this : other;
         }
     }
 
     /**
-     * A channel of AMQP 0-9-1, or a session of AMQP 1.0.
+     * An AMQP 0-9-1 channel or an AMQP 1.0 session.
      *
-     * @param prefetch how many deliveries each new consumer may hold unsettled; 0 for no limit
-     * @param sharedPrefetch how many all of its consumers together; 0 for no limit
-     * @param confirms whether it gets confirms of what it publishes
-     * @param parkedMessages publishes of it that wait for room in their addresses
-     * @param parkedBytes bytes of these
-     * @param waitsFor which address and limit they wait for, in words; empty if none waits
-     * @param links its links; empty with AMQP 0-9-1
-     * @param targets where it has published to of late, a bounded number
+     * @param prefetch the limit on unsettled deliveries for each new consumer; 0 for no limit
+     * @param sharedPrefetch the limit for all consumers together; 0 for no limit
+     * @param confirms whether publisher confirms are enabled
+     * @param parkedMessages the number of publishes waiting for address capacity
+     * @param waitsFor a description of the address and limit that block them; empty if none is blocked
+     * @param links empty for AMQP 0-9-1
+     * @param targets a bounded list of recent publish destinations
      */
     public record Channel(
             int number,
@@ -87,21 +81,21 @@ public record ClientDetails(
     }
 
     /**
-     * Where a channel or link publishes to.
+     * A destination that a channel or link publishes to.
      *
-     * @param producer what publishes there within the connection, in the words of {@link Producer#description}
-     * @param exchange empty for the default exchange, by which the queue is reached that {@code routingKey} names
-     * @param routingKey empty for another exchange
-     * @param messages how many it has published there since it was noted
+     * @param producer see {@link Producer#description}
+     * @param exchange empty for the default exchange
+     * @param routingKey the queue name for the default exchange, otherwise empty
+     * @param messages the number of messages published since tracking of this destination began
      */
     public record Target(String producer, String exchange, String routingKey, long messages) {}
 
     /**
-     * A link of AMQP 1.0.
+     * An AMQP 1.0 link.
      *
-     * @param role {@code producer} for one on which the client sends, {@code consumer}, or {@code coordinator}
-     * @param address where it sends to or receives from; empty if it says so in each message, or isn't known
-     * @param credit how many messages its sender may send before it gets more
+     * @param role {@code producer} (the client sends), {@code consumer} or {@code coordinator}
+     * @param address the source or target address; empty if anonymous or unknown
+     * @param credit the sender's remaining link credit, in messages
      */
     public record Link(String name, String role, String address, long credit) {}
 }

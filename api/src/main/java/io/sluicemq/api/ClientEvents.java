@@ -1,21 +1,16 @@
 package io.sluicemq.api;
 
-/** What the broker tells a client without being asked. Called on the client's loop. */
+/** Receives broker-initiated events for one session, on the session's event loop. */
 public interface ClientEvents {
 
-    /** The broker wants this connection closed, for a reason to pass on to the peer. */
+    /** Asks the protocol to close the connection and report the reason to the peer. */
     void closeRequested(String reason);
 
-    /**
-     * The broker is short of a resource (memory): a client that publishes is held back from now on. Called once until
-     * {@link #resourcesRecovered}.
-     */
+    /** Signals that publishing is blocked by a resource alarm. Not repeated before {@link #resourcesRecovered}. */
     void resourcesLow(String reason);
 
-    /** Publishing may go on. */
     void resourcesRecovered();
 
-    /** What the protocol knows of the connection at this moment. */
     default ClientDetails details() {
         return ClientDetails.UNKNOWN;
     }

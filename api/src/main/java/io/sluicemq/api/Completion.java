@@ -4,10 +4,10 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 
 /**
- * The one-shot answer that a command owes. It counts <em>obligations</em>: it starts at one, the initial hold of whoever
- * hands the command out, grows by one with each {@link #hold}, and fires when all are {@linkplain #met met}. Since the
- * initial hold is given up last, by {@link #handedOut}, it can fire neither early nor twice, however fast an obligation is
- * met. It lives on its owner's loop and fires there.
+ * Tracks the asynchronous steps of one command and fires once when all have finished, for example to release a
+ * publisher confirm. The pending count starts at one and each {@link #hold} increments it. {@link #handedOut} releases
+ * the initial count last, so the completion cannot fire early or twice, however quickly a step finishes. It fires on
+ * its owner's event loop.
  */
 @LoopOwned
 public abstract class Completion implements Runnable {
@@ -21,39 +21,38 @@ public abstract class Completion implements Runnable {
         this.loop = loop;
     }
 
-    /** The owner's loop. */
     public final Loop loop() {
         return loop;
     }
 
-    /** Has {@code answers}, of the owner's loop, count this one. On that loop, once, before {@link #handedOut}. */
+    /** Counts this completion in the owning loop's metrics. Call once on that loop, before {@link #handedOut}. */
     public final void countedBy(Answers answers) {
         counted = answers;
         answers.owes(this);
     }
 
-    /** Takes on one more obligation. On the owner's loop, before {@link #handedOut}, or while another is outstanding. */
+    /** Adds a pending step. Call on the owning loop, before {@link #handedOut} or while another step is pending. */
     public final void hold() {
         assert loop.isCurrent() && outstanding > 0;
         outstanding++;
     }
 
-    /** Gives up the initial hold: all obligations have been handed out. On the owner's loop. */
+    /** Releases the initial count after all steps have been started. Call on the owning loop. */
     public final void handedOut() {
         release();
     }
 
-    /** Says from {@code here}, the loop the caller runs on, that one obligation is met. */
+    /** Marks one step as successful. {@code caller} is the current event loop. */
     public final void met(Loop here) {
         here.send(loop, this);
     }
 
-    /** Says from a thread that is no loop that one obligation is met; it arrives on the owner's loop as an event. */
+    /** Marks one step as successful from a thread that is not an event loop. */
     public final void metFromOutside() {
         loop.execute(this);
     }
 
-    /** Says from {@code here} that one obligation has ended in a refusal. The first refusal is the one reported. */
+    /** Marks one step as failed. Only the first error is reported. */
     public final void refused(Loop here, BrokerError error) {
         here.send(loop, () -> {
             if (refusal == null) {
@@ -63,7 +62,7 @@ public abstract class Completion implements Runnable {
         });
     }
 
-    /** One obligation is met; for loops, which pass the completion itself as the event. Use {@link #met}. */
+    /** Lets event loops use the completion itself as a task, without allocating. Call {@link #met} instead. */
     @Override
     public final void run() {
         release();
@@ -72,7 +71,7 @@ public abstract class Completion implements Runnable {
     private void release() {
         assert loop.isCurrent();
         if (outstanding <= 0) {
-            throw new IllegalStateException("an obligation was met twice");
+            throw new IllegalStateException("a pending step was completed twice");
         }
         if (--outstanding == 0) {
             if (counted != null) {
@@ -82,10 +81,6 @@ public abstract class Completion implements Runnable {
         }
     }
 
-    /**
-     * All obligations have ended. Called once, on the owner's loop.
-     *
-     * @param refusal why the command was refused, or null if every obligation was met
-     */
+    /** Called once on the owning loop when all steps have finished, with the first error or null on success. */
     protected abstract void complete(BrokerError refusal);
 }

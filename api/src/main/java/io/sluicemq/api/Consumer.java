@@ -2,51 +2,45 @@ package io.sluicemq.api;
 
 import io.sluicemq.base.LoopOwned;
 
-/** A consumer as its client holds it; owned by the client's loop. */
+/** A protocol's handle for controlling a consumer, owned by the client's event loop. */
 @LoopOwned
 public interface Consumer {
 
-    /** Ends it. Deliveries may still come until the reply, none after it; unsettled ones stay with the client. */
+    /** Cancels the consumer. Deliveries may arrive until the callback runs; the client keeps unsettled ones. */
     void cancel(Reply<Void> reply);
 
-    /**
-     * Gives credit for {@code messages} more deliveries; only for a consumer with {@link ConsumerSpec#sharedCredit shared
-     * credit}, as the answer to {@link ConsumerSink#creditWanted}.
-     */
+    /** Grants {@link ConsumerSpec#sharedCredit shared credit} in response to {@link ConsumerSink#creditWanted}. */
     void grant(int messages);
 
     /**
-     * Sets how many deliveries a consumer with a {@link ConsumerSpec.Credit#LIMIT limit} may have had since it began, all
-     * together; also to fewer than before. Those that are under way then still come.
+     * Sets the cumulative delivery limit of a {@link ConsumerSpec.Credit#LIMIT} consumer, counted from its creation.
+     * The limit may be lowered, but deliveries in flight still arrive.
      */
     void limit(long deliveries);
 
     /**
-     * Asks a consumer with a limit to be given all that there is for it, up to the limit, and then no more: the answer comes behind
-     * the last of these deliveries, and from then on the limit is what it has had. A limit that is set after this was asked,
-     * whether before the answer or behind it, holds nevertheless.
+     * Delivers the available messages up to the limit, then lowers the limit to the number delivered. The callback runs
+     * after the last of these deliveries. A limit set after this call applies even if the callback has not run yet.
      */
     void drain(Reply<Void> reply);
 
     /**
-     * Says that it is not to be given that message, a delivery of another consumer before it that its client has now and that is not settled
-     * yet. The reply comes when that holds: whatever the delivery is settled with then. No effect if the delivery is of another queue.
+     * Prevents this consumer from receiving a message that its client holds unsettled from an earlier consumer. Once
+     * the callback runs, the exclusion applies however the delivery is settled. Ignores deliveries of other queues.
      */
     void refuse(Delivery delivery, Reply<Void> reply);
 
-    /** Says that {@code bytes} of its deliveries have left for the socket, and it may be sent as many again. */
+    /** Reports that {@code bytes} of deliveries were written to the socket, which reopens the byte window. */
     void written(long bytes);
 
-    /** Whether deliveries are to come, and if not, why. */
     enum Pause {
-        /** They are. */
         NONE,
-        /** Not while the client holds as many as it may, beside what the consumer's own prefetch says. */
+        /** The client reached a limit on unsettled deliveries other than the consumer's own prefetch. */
         FULL,
-        /** Not until the client wants some again: it has said so. */
+        /** The client asked for deliveries to stop. */
         WISHED
     }
 
-    /** Stops or resumes deliveries. Some may be under way. */
+    /** Pauses or resumes dispatch. Deliveries in flight still arrive. */
     void pause(Pause pause);
 }

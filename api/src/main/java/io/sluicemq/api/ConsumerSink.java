@@ -1,47 +1,45 @@
 package io.sluicemq.api;
 
-/** Where a consumer's deliveries go. Called on the client's loop, first after {@link Client#subscribe} was answered. */
+/** Receives a consumer's deliveries on the client's event loop, after {@link Client#subscribe} has completed. */
 public interface ConsumerSink {
 
     /**
-     * Takes a delivery. Unless it is {@linkplain Delivery#settled settled}, it must be {@linkplain Delivery#settle settled}
-     * exactly once, also when the client is already gone. Its bytes must be given back by {@link Consumer#written} when
-     * they have left.
+     * Receives a delivery. Unless it is pre-settled, call {@link Delivery#settle} exactly once, even if the client has
+     * disconnected. Report its bytes with {@link Consumer#written} once they are written.
      */
     void deliver(Delivery delivery);
 
-    /** The broker has ended the consumer, for example since its queue was deleted. Nothing comes after it. */
+    /** The broker cancelled the consumer, for example because its queue was deleted. No further calls follow. */
     void cancelled(String reason);
 
-    /** The broker has ended the consumer since its user may not read there any more. Nothing comes after it. */
+    /** The broker cancelled the consumer because its user lost read permission. No further calls follow. */
     default void revoked(String reason) {
         cancelled(reason);
     }
 
-    /** What a consumer is ended with that is too slow. */
+    /** The scope that is closed to disconnect a slow consumer. */
     enum Cut {
-        /** As little as the protocol allows without surprising its clients: their channel, or the link. */
+        /** The channel or link: the smallest scope whose closing all clients handle. */
         CHANNEL,
-        /** The consumer alone, where the client can be told of that. */
+        /** Only the consumer, if the client supports cancel notifications. */
         CONSUMER
     }
 
-    /** What the client of a consumer is told that is too slow, where the protocol has room for it. */
+    /** The error text sent to a slow consumer, where the protocol allows one. */
     String TOO_SLOW = "Consuming too slow.";
 
     /**
-     * The broker wants the consumer ended, since it is too slow: its client is to be told {@link #TOO_SLOW}, and what it has not
-     * settled returns to the queue. The consumer is {@linkplain Consumer#cancel cancelled} as at its client's wish, behind what the
-     * client is told. No effect on one that is ending already.
+     * Asks the protocol to send {@link #TOO_SLOW}, then {@linkplain Consumer#cancel cancel} the consumer and requeue
+     * its unsettled deliveries. Has no effect on a consumer that is already closing.
      */
     void tooSlow(Cut cut);
 
-    /** How many bytes have left for its socket, or another number that grows while bytes of a large message do. */
+    /** Returns the bytes written to the socket, or another value that grows while a large message is sent. */
     long sentBytes();
 
-    /** A message waits for credit; answered sometime by {@link Consumer#grant}. Asked once until then. */
+    /** A message is waiting for credit. Not repeated until {@link Consumer#grant} is called. */
     void creditWanted();
 
-    /** {@code messages} of granted credit were not needed. */
+    /** Returns granted credit that was not used. */
     void creditReturned(int messages);
 }

@@ -3,18 +3,17 @@ package io.sluicemq.api;
 import java.util.Map;
 
 /**
- * What a consumer asks for.
+ * The parameters of a new consumer.
  *
- * @param tag the consumer's name, for people
- * @param settled deliveries count as accepted when sent
- * @param exclusive no other consumer may share the queue
- * @param noLocal not the messages that this connection has published
- * @param prefetch how many unsettled deliveries it may hold; 0 for no limit
- * @param credit what it needs for a delivery beside that
- * @param priority among the queue's consumers; higher ones are served first
- * @param browses it sees the messages and leaves them where they are: its deliveries are settled, whatever else they are
- * @param filter which messages it wants; null for all
- * @param arguments the protocol's own
+ * @param tag the human-readable consumer name
+ * @param settled whether deliveries are acknowledged automatically when sent
+ * @param exclusive whether it must be the queue's only consumer
+ * @param noLocal whether to skip messages published on the same connection
+ * @param prefetch the maximum number of unsettled deliveries; 0 for no limit
+ * @param priority consumers with a higher priority are served first
+ * @param browses whether messages stay in the queue; implies pre-settled deliveries
+ * @param filter null to receive all messages
+ * @param arguments protocol-specific arguments
  */
 public record ConsumerSpec(
         String queue,
@@ -29,17 +28,16 @@ public record ConsumerSpec(
         MessageFilter filter,
         Map<String, Object> arguments) {
 
-    /** What a consumer needs for a delivery. */
+    /** The credit that a delivery requires in addition to prefetch capacity. */
     public enum Credit {
-        /** Nothing but its prefetch. */
         NONE,
-        /** A {@link Consumer#grant grant} for each, from an allowance shared with others. */
+        /** Each delivery needs a {@link Consumer#grant grant} from a pool shared with other consumers. */
         SHARED,
-        /** To be below the {@link Consumer#limit limit}, which is none at first. */
+        /** The delivery count must be below the {@link Consumer#limit limit}, which starts at zero. */
         LIMIT
     }
 
-    /** One that takes all messages, with shared credit or with none. */
+    /** Describes a destructive consumer without a filter. */
     public ConsumerSpec(
             String queue, String tag, boolean settled, boolean exclusive, boolean noLocal, int prefetch,
             boolean sharedCredit, int priority, Map<String, Object> arguments) {
@@ -48,7 +46,6 @@ public record ConsumerSpec(
                 false, null, arguments);
     }
 
-    /** Whether deliveries need a grant each, from an allowance shared with others. */
     public boolean sharedCredit() {
         return credit == Credit.SHARED;
     }

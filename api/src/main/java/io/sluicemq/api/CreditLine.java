@@ -3,71 +3,55 @@ package io.sluicemq.api;
 import io.sluicemq.base.LoopOwned;
 
 /**
- * The credit of one producer for one address: room that is reserved for messages before they come. Whatever the producer
- * publishes spends the credit of one message; one that goes to the address takes its room, its real bytes, from what the line
- * holds, and needs no other unless it is larger than all of that. Owned by the client's loop.
+ * One producer's credit for one address: capacity reserved before messages arrive. Every publish spends one message of
+ * credit. A message sent to the address draws its actual size from the reservation and needs further capacity only if
+ * it exceeds the whole reservation. Owned by the client's event loop.
  *
- * <p>Credit is what was asked for and granted, less what was published, less what was revoked: a protocol that keeps count so for
- * its client, and tells the client, is right as soon as all is told. A client may have sent more than it has credit left; these messages
- * come in as if there were no line: they wait for room, or are refused, as what their address is limited by says.
+ * <p>Credit equals granted minus published minus revoked messages. Messages sent beyond the credit are admitted as if
+ * the producer had none: the address's policy blocks or rejects them.
  *
- * <p>Where nothing has a limit credit is given as asked, and where what is too much is refused or dropped ({@code fail}, {@code
- * drop}, {@code ring}), as well: the message meets that when it comes.
+ * <p>Credit is granted in full if no limit applies, or if the policy is {@code fail}, {@code drop} or {@code ring},
+ * which act when the message arrives.
  */
 @LoopOwned
 public interface CreditLine {
 
     /**
-     * Asks for room for more messages than it holds, once until it is answered. What there is room for is granted, a fair part of
-     * what is free, and one message at least. If not even one has room, or while memory or the disk is short, it is granted
-     * later, in turn. After so long as the address has messages wait at most ({@code hold-limit}) a line without any
-     * credit is granted one message without room: what its producer sends then is refused at once.
+     * Requests more credit. The broker grants a fair share of the free capacity, at least one message. If no message
+     * fits, or a resource alarm is active, the request is queued. After {@code block-timeout}, a producer without
+     * credit is granted one message with no reserved capacity, and that message is rejected immediately.
      *
-     * @param messages how many more are wanted at most, 1 or more
-     * @param bytesEach how large one is expected to be, in bytes, as {@link Message#sizeBytes} counts, 1 or more
-     * @return how many there is room for now; if 0, {@link Sink#granted} follows when there is, and nothing is to be asked until
-     *     then
-     * @throws IllegalStateException if the line is closed, or waits for the answer to what it has asked
+     * @param messages the maximum number of additional messages, at least 1
+     * @param bytesEach the expected {@link Message#sizeBytes} of each, at least 1
+     * @return the number granted now; if 0, the request is pending until {@link Sink#granted} is called
+     * @throws IllegalStateException if this is closed or a request is pending
      */
     int ask(int messages, long bytesEach);
 
-    /** For how many messages it has credit. */
+    /** Returns the remaining credit, in messages. */
     int messages();
 
-    /**
-     * Whether room is to be reserved for its messages, as something that they go to has a limit now. Credit for many of which
-     * nobody knows how large they are is safe without one only.
-     */
+    /** Returns whether a limit currently applies. If so, granting many messages of unknown size is unsafe. */
     boolean isLimited();
 
-    /**
-     * Whether a request has not been answered yet, so that nothing is to be asked. A line that has no credit and asks for none
-     * never gets any.
-     */
+    /** Returns whether a request is pending. Credit is never granted without a request. */
     boolean isAsking();
 
-    /**
-     * Gives back the credit of so many messages, or all if it has less: the producer will not use it, or has used it for something
-     * that was never published, such as a message that was refused before.
-     */
+    /** Releases up to {@code messages} of credit that is unused or was spent on messages never published. */
     void forgo(int messages);
 
-    /** Gives back all. A request that waits is forgotten, and the sink told nothing more. No effect if it is closed. */
+    /** Releases all credit and cancels a pending request. The listener is not called again. Idempotent. */
     void close();
 
-    /**
-     * What the broker has to say about a credit line. Called on the client's loop, and never from within a call of the client or of
-     * its lines.
-     */
+    /** Receives credit changes on the client's event loop, never from within a call to the session or its credits. */
     interface Sink {
 
-        /** There is room for so many messages, 1 or more, that were asked for. */
+        /** A pending request was granted, for at least one message. */
         void granted(int messages);
 
         /**
-         * Others wait for the room, or what was published did not fit, and so much is given back of it: the producer is to send so
-         * many fewer, and has none left perhaps. What it has sent nevertheless comes in as if it had had no credit. The line
-         * may ask again, at once, and waits in turn.
+         * The broker revoked credit because other producers are blocked or a message did not fit. Messages already sent
+         * are admitted as if without credit. The producer may queue a new request immediately.
          */
         void revoked(int messages);
     }

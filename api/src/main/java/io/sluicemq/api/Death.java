@@ -3,15 +3,14 @@ package io.sluicemq.api;
 import java.util.List;
 
 /**
- * That a message left a queue other than by being consumed.
+ * One entry in a message's dead-letter history ({@code x-death}).
  *
- * @param count how often for this queue and reason
- * @param firstTimeMillis when first, in milliseconds since 1970
- * @param exchange where the message was published before it came to that queue
- * @param routingKeys the keys it was published with
- * @param originalExpiration the time-to-live it lost, in milliseconds as the sender wrote it; null if none
- * @param claimed whether only the message's sender says so, who sends on what he once received: such a death is counted
- *     and shown, but proves no cycle
+ * @param count the number of occurrences for this queue and reason
+ * @param firstTimeMillis the first occurrence, in epoch milliseconds
+ * @param exchange the exchange to which the message was published before it reached the queue
+ * @param originalExpiration the removed time-to-live in milliseconds, as the sender wrote it; null if none
+ * @param claimed whether the entry came from a client that republished the message; such entries are counted and shown,
+ *     but ignored by cycle detection
  */
 public record Death(
         String queue,
@@ -23,7 +22,7 @@ public record Death(
         String originalExpiration,
         boolean claimed) {
 
-    /** A death that the broker has seen itself. */
+    /** Creates an entry recorded by this broker. */
     public Death(
             String queue,
             Reason reason,
@@ -35,7 +34,6 @@ public record Death(
         this(queue, reason, count, firstTimeMillis, exchange, routingKeys, originalExpiration, false);
     }
 
-    /** Why. */
     public enum Reason {
         REJECTED("rejected"),
         EXPIRED("expired"),
@@ -48,7 +46,7 @@ public record Death(
             this.word = word;
         }
 
-        /** The word that users of the dead-letter history know. */
+        /** Returns the name used in the dead-letter history. */
         public String word() {
             return word;
         }

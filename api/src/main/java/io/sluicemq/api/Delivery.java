@@ -1,90 +1,80 @@
 package io.sluicemq.api;
 
-/**
- * A message on its way to a consumer: it belongs to the client's loop from {@link ConsumerSink#deliver} until it is
- * settled.
- */
+/** A dispatched message, owned by the client's event loop from {@link ConsumerSink#deliver} until it is settled. */
 public interface Delivery {
 
-    /** {@link #expiresAtMillis}: it does not expire. */
+    /** The {@link #expiresAtMillis} of a message that does not expire. */
     long NEVER = Long.MAX_VALUE;
 
-    /** How a delivery ends. */
     enum Outcome {
-        /** Done with: the message leaves the queue. */
+        /** Acknowledged: the message is removed from the queue. */
         ACCEPTED,
-        /** Refused for good: the message is dead-lettered, or dropped if the queue has nowhere to send it. */
+        /** The message is dead-lettered, or dropped if the queue has no dead-letter destination. */
         REJECTED,
         /**
-         * Cannot be given to this client: the message is dead-lettered or dropped as if it had been refused, but by nobody, so
-         * that it does not come back here by a cycle of dead-letter exchanges.
+         * The message cannot be sent to this client. It is dead-lettered or dropped, but does not count as rejected by
+         * a consumer, so a cycle of dead-letter exchanges cannot bring it back.
          */
         UNDELIVERABLE,
-        /** Not done: the message returns to its place and counts one failed delivery. */
+        /** The message returns to its position and its delivery count is incremented. */
         REQUEUED,
-        /** Never reached the client: the message returns to its place as if it had not left. */
+        /** The message never reached the client and returns to its position unchanged. */
         RELEASED,
-        /** The client has had it and gives it back, which is no failure: the message returns to its place and counts nothing. */
+        /** The client received and released the message; it returns without counting as a failed delivery. */
         RETURNED,
-        /** As {@link #REQUEUED}, but this consumer is not to have it again. */
+        /** Like {@link #REQUEUED}, but never redelivered to this consumer. */
         REQUEUED_ELSEWHERE,
-        /** As {@link #RELEASED}, but this consumer is not to have it again. */
+        /** Like {@link #RELEASED}, but never redelivered to this consumer. */
         RELEASED_ELSEWHERE,
-        /** As {@link #RETURNED}, but this consumer is not to have it again. */
+        /** Like {@link #RETURNED}, but never redelivered to this consumer. */
         RETURNED_ELSEWHERE
     }
 
     Message message();
 
-    /** The name of the queue it comes from; empty if it comes from none. */
+    /** Returns the name of the source queue; empty if there is none. */
     String queue();
 
-    /** Whether it was delivered before. */
     boolean redelivered();
 
-    /**
-     * Whether a client may have had it before, {@linkplain #redelivered redelivered} or {@linkplain Outcome#RETURNED returned}. It is
-     * false only if none has.
-     */
+    /** Returns false only if no client has received the message before, even as {@link Outcome#RETURNED}. */
     default boolean acquiredBefore() {
         return redelivered();
     }
 
-    /** How many deliveries of it have failed before. */
+    /** Returns the number of previous failed deliveries. */
     int deliveryCount();
 
-    /** When it would have expired in its queue, in milliseconds since 1970, or {@link #NEVER}. */
+    /** Returns the message's expiry time in its queue, in epoch milliseconds, or {@link #NEVER}. */
     default long expiresAtMillis() {
         return NEVER;
     }
 
-    /** Whether the queue counts failed deliveries against a limit. */
     boolean counted();
 
-    /** Whether it counts as accepted already, so must not be settled. */
+    /** Returns whether the delivery is pre-settled, in which case {@link #settle} must not be called. */
     boolean settled();
 
-    /** How many messages stayed ready in the queue when {@link Client#get} took this one; 0 for a consumer's. */
+    /** Returns the number of ready messages left after {@link Client#get}; 0 for a delivery to a consumer. */
     long remaining();
 
-    /** Bytes it takes of the consumer's window. */
+    /** Returns the bytes counted against the consumer's window. */
     int windowBytes();
 
-    /** The queue's own delivery, for which this one may stand. */
+    /** Returns the queue's original delivery, which this one may wrap. */
     default Delivery origin() {
         return this;
     }
 
-    /** Ends it, once, on the client's loop. */
     default void settle(Outcome outcome) {
         settle(outcome, null);
     }
 
     /**
-     * Ends it, once, on the client's loop.
+     * Settles the delivery. Call exactly once, on the client's event loop.
      *
-     * @param completion has taken on an obligation for it, met when the outcome is final: a message that leaves the queue is out
-     *     of the store then, too. May be null if nobody waits.
+     * @param completion may be null; otherwise the caller has added a pending step, which succeeds once the outcome is
+     *     final, including any removal from the journal
      */
     void settle(Outcome outcome, Completion completion);
 }

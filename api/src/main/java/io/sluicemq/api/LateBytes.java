@@ -2,18 +2,12 @@ package io.sluicemq.api;
 
 import java.nio.ByteBuffer;
 
-/**
- * Output that is made when the socket takes it, so that what waits for a slow peer costs no memory of its own. Asked for on
- * the connection's loop.
- */
+/** Output encoded on demand on the connection's event loop, so that a slow peer needs no buffered copy. */
 public interface LateBytes {
 
-    /** How many bytes there are in all. */
+    /** Returns the total length in bytes. */
     long length();
 
-    /**
-     * Puts the bytes from {@code position} on into {@code target}: as many as there are or as it has room for. For the same
-     * position they are always the same.
-     */
+    /** Copies as many bytes as fit, starting at {@code position}. A given position always yields the same bytes. */
     void copy(long position, ByteBuffer target);
 }

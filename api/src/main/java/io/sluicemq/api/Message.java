@@ -5,21 +5,21 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A message as it passes through the broker: the sender's header and body bytes untouched, and beside them the few facts
- * that routing and queueing need. Immutable, so any loop may read it and many queues share it.
+ * A message in the broker: the sender's unmodified header and body bytes, and the metadata for routing and queueing.
+ * Setters may be called only before the message is passed to queues. After that it is effectively immutable and is
+ * shared between queues and event loops.
  *
- * <p>What the broker adds on the way (the dead-letter history) stands beside the bytes as data; a format renders it when the
- * message is sent to a client.
+ * <p>The dead-letter history is stored separately from the bytes; the format encodes it on delivery.
  */
 public final class Message {
 
-    /** Bytes that a message takes beside its header and body: this object, its arrays' heads and a queue's entry. */
+    /** Memory used in addition to header and body: this object, its array headers and one queue entry. */
     public static final int OVERHEAD_BYTES = 220;
 
-    /** Bytes that each further queue's entry takes if several hold it. */
+    /** Memory used by each additional queue entry. */
     public static final int ENTRY_BYTES = 106;
 
-    /** {@link #ttlMillis}: it lives as long as its queue lets it. */
+    /** The {@link #ttlMillis} of a message without its own time-to-live. */
     public static final long NO_TTL = -1;
 
     private final MessageFormat format;
@@ -34,22 +34,21 @@ public final class Message {
     private final Object publisher;
     private final List<Death> deaths;
     private List<String> hiddenKeys = List.of();
-    /** The queues that hold it, if it went to several; set before it is handed to them. */
+    /** Counts the queues that hold the message; null unless it was routed to several. */
     private Shares shares;
-    /** What it counts for beside its queues; null for nothing. */
     private Charge charge;
     private long notBeforeMillis;
     private long publishedMillis;
     private String group;
 
     /**
-     * @param exchange the exchange it is published to; empty for the default exchange
-     * @param extraKeys further routing keys; accessed by index
-     * @param header the format's own header bytes; not copied, never changed
-     * @param body the body's bytes; not copied, never changed
+     * Creates a message. The header and body arrays are not copied and must not be modified.
+     *
+     * @param exchange empty for the default exchange
+     * @param extraKeys additional routing keys, in a random-access list
      * @param priority from 0 to 255
-     * @param ttlMillis milliseconds it may wait in a queue, or {@link #NO_TTL}
-     * @param publisher the {@link Client} that publishes it, for consumers that want none of their own
+     * @param ttlMillis the time-to-live in a queue, or {@link #NO_TTL}
+     * @param publisher the publishing {@link Client}, for no-local consumers
      */
     public Message(
             MessageFormat format,
@@ -101,42 +100,39 @@ public final class Message {
         this.deaths = deaths;
     }
 
-    /** The same message as it is published again after a death: no time-to-live, no publisher, the history given. */
+    /** Returns a copy for dead-lettering, with the given history and without a time-to-live or publisher. */
     public Message afterDeath(String exchange, String routingKey, List<String> extraKeys, List<Death> deaths) {
         return new Message(
                 format, exchange, routingKey, extraKeys, header, body, durable, priority(), NO_TTL, null, deaths)
                 .group(group);
     }
 
-    /** Says, before it is published, when it may be delivered first, in milliseconds since 1970. */
     public Message notBefore(long millis) {
         notBeforeMillis = millis;
         return this;
     }
 
-    /** When it may be delivered first, in milliseconds since 1970; 0 for at once. */
+    /** Returns the scheduled delivery time in epoch milliseconds; 0 for immediate delivery. */
     public long notBeforeMillis() {
         return notBeforeMillis;
     }
 
-    /** Says, before it is handed out, when it was published, in milliseconds since 1970. */
     public Message published(long millis) {
         publishedMillis = millis;
         return this;
     }
 
-    /** When it was published, in milliseconds since 1970; 0 if that is not known. */
+    /** Returns the publish time in epoch milliseconds; 0 if unknown. */
     public long publishedMillis() {
         return publishedMillis;
     }
 
-    /** Says, before it is published, which group of messages it belongs to: those go to one consumer, in their order. */
     public Message group(String name) {
         group = name;
         return this;
     }
 
-    /** The group of messages that it belongs to; null for none. */
+    /** Returns the message group, or null. All messages of a group go to one consumer, in order. */
     public String group() {
         return group;
     }
@@ -153,28 +149,27 @@ public final class Message {
         return routingKey;
     }
 
-    /** Adds, before it is published, routing keys that leave no trace in the message. */
     public Message hiddenKeys(List<String> keys) {
         hiddenKeys = keys;
         return this;
     }
 
-    /** Routing keys that no consumer and no dead-letter history gets to see. */
+    /** Returns the routing keys that are hidden from consumers and the dead-letter history (BCC). */
     public List<String> hiddenKeys() {
         return hiddenKeys;
     }
 
-    /** Routing keys beside {@link #routingKey}. */
+    /** Returns the routing keys in addition to {@link #routingKey} (CC). */
     public List<String> extraKeys() {
         return extraKeys;
     }
 
-    /** Not to be changed. */
+    /** Returns the shared header array, which must not be modified. */
     public byte[] header() {
         return header;
     }
 
-    /** Not to be changed. */
+    /** Returns the shared body array, which must not be modified. */
     public byte[] body() {
         return body;
     }
@@ -195,33 +190,32 @@ public final class Message {
         return publisher;
     }
 
-    /** Its deaths, the latest first; empty for a message that never died. */
+    /** Returns the dead-letter history, newest first; empty if the message was never dead-lettered. */
     public List<Death> deaths() {
         return deaths;
     }
 
-    /** Says, before it is handed out, that {@code holders} will each {@linkplain #releaseShare release} it. */
+    /** Sets the reference count. Each holder must call {@link #releaseShare}. */
     public void share(int holders) {
         shares = new Shares(holders);
     }
 
-    /** Whether several hold it, so that its bytes are counted once for all of them. */
+    /** Returns whether several queues hold the message, in which case its bytes are counted only once. */
     public boolean isShared() {
         return shares != null;
     }
 
-    /** One of several holders lets it go; returns whether it was the last. */
+    /** Releases one reference and returns whether it was the last. */
     public boolean releaseShare() {
         return shares.releaseOne();
     }
 
-    /** Says, before it is handed out, what it counts for beside the queues that hold it. */
     public Message charge(Charge counted) {
         charge = counted;
         return this;
     }
 
-    /** What it counts for beside the queues that hold it; null for nothing. */
+    /** Returns the charge to accounts other than those of its queues, or null. */
     public Charge charge() {
         return charge;
     }
@@ -230,7 +224,7 @@ public final class Message {
         return format.headers(this);
     }
 
-    /** Bytes of memory it takes while it is queued, once. */
+    /** Returns the memory used by the message when it is in one queue. */
     public int sizeBytes() {
         return header.length + body.length + OVERHEAD_BYTES;
     }

@@ -1,11 +1,11 @@
 package io.sluicemq.api;
 
-/** Which messages somebody wants. Immutable; called on any loop. */
+/** Selects the messages that a consumer receives. Immutable; called on any event loop. */
 public interface MessageFilter {
 
-    /** Whether a message is wanted. Never throws: what can't be compared does not match. */
+    /** Tests a message. Never throws: values that cannot be compared do not match. */
     boolean matches(Message message);
 
-    /** The filter as it was written, for people and for telling two of them apart. */
+    /** Returns the source text, used to display and compare filters. */
     String text();
 }

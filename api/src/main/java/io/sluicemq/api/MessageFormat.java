@@ -3,7 +3,7 @@ package io.sluicemq.api;
 import java.util.List;
 import java.util.Map;
 
-/** How to read a message's {@linkplain Message#header own header bytes}: a protocol's, stateless, called on any loop. */
+/** Decodes one protocol's {@linkplain Message#header header bytes}. Stateless; called on any event loop. */
 public interface MessageFormat {
 
     /** The format's name, such as {@code amqp-0-9-1}. */
@@ -12,32 +12,27 @@ public interface MessageFormat {
     /** The application's headers: names and values as plain Java types; empty if there are none. */
     Map<String, Object> headers(Message message);
 
-    /** The dead-letter history that the sender has put into the message, the latest first; what makes no sense is left out. */
+    /** Returns the dead-letter history supplied by the sender, newest first, without malformed entries. */
     List<Death> claimedDeaths(Message message);
 
     /** The message's time-to-live in milliseconds as the sender wrote it, for the dead-letter history; null if none. */
     String originalExpiration(Message message);
 
     /**
-     * What a selector's identifier stands for in a message: a header of the application's, or one of the {@code JMS…} fields that
-     * selectors may name (Jakarta Messaging §3.8.1.1); null if it is not there.
+     * Resolves a selector identifier: an application header or a {@code JMS…} field (Jakarta Messaging §3.8.1.1).
      *
-     * @return a String, Boolean, Byte, Short, Integer, Long, Float or Double, or something that compares with nothing
+     * @return a String, Boolean, Byte, Short, Integer, Long, Float, Double or incomparable object; null if absent
      */
     default Object selectable(Message message, String identifier) {
         return headers(message).get(identifier);
     }
 
-    /** The group of messages that it belongs to, as its sender wrote it; null for none. */
+    /** Returns the message group set by the sender, or null. */
     default String group(Message message) {
         return null;
     }
 
-    /**
-     * The message in terms of every protocol, for a client of another. Costs what decoding costs; nothing on the way from a client to
-     * another of the same protocol needs it. A format that has
-     * no more to say says its headers, its deaths and its body's bytes.
-     */
+    /** Decodes the message into the protocol-neutral form. Only delivery over a different protocol pays this cost. */
     default PortableMessage portable(Message message) {
         return new PortableMessage(
                 null,

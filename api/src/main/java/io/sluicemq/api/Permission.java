@@ -1,12 +1,12 @@
 package io.sluicemq.api;
 
-/** What a user may be allowed to do with names of exchanges and queues, as in RabbitMQ's access control. */
+/** An operation on exchanges and queues that a user can be granted, as in RabbitMQ's access control. */
 public enum Permission {
-    /** To make and delete exchanges and queues. */
+    /** Declare and delete exchanges and queues. */
     CONFIGURE("configure"),
-    /** To publish to an exchange or an address, and to bind to a queue or an exchange. */
+    /** Publish to an exchange or address; use a queue or exchange as a binding's destination. */
     WRITE("write"),
-    /** To consume from a queue and to purge it, to bind from an exchange, to subscribe to a topic. */
+    /** Consume from or purge a queue; use an exchange as a binding's source; subscribe to a topic. */
     READ("read");
 
     private final String word;
@@ -15,7 +15,6 @@ public enum Permission {
         this.word = word;
     }
 
-    /** The word that the field uses for it. */
     public String word() {
         return word;
     }

@@ -1,12 +1,11 @@
 package io.sluicemq.api;
 
 /**
- * What a user may do in one virtual host, at one moment. Immutable, so that an answer that was remembered is right as long as the
- * user has the same one. Any thread; an answer takes a time that is bounded by the lengths of names and patterns.
+ * A user's permissions in one virtual host. Immutable, so a cached decision is valid while the user has the same
+ * instance. The time a check takes is bounded by the lengths of the name and the patterns.
  */
 public interface Permissions {
 
-    /** Everything. */
     Permissions ALL = new Permissions() {
         @Override
         public boolean allow(Permission permission, String name) {
@@ -24,7 +23,6 @@ public interface Permissions {
         }
     };
 
-    /** Nothing. */
     Permissions NONE = new Permissions() {
         @Override
         public boolean allow(Permission permission, String name) {
@@ -42,12 +40,11 @@ public interface Permissions {
         }
     };
 
-    /** Whether they may do that with what has this name. */
     boolean allow(Permission permission, String name);
 
     /**
-     * Whether they may do that with every name that a topic's binding key matches: words between dots, {@code *} for any word,
-     * {@code #} for any number of words. What can't be told for sure is not allowed.
+     * Returns whether the permission covers every name that a topic binding key matches ({@code *} is one word,
+     * {@code #} any number of words). Returns false if that cannot be determined.
      */
     boolean allowAllOf(Permission permission, String bindingKey);
 }

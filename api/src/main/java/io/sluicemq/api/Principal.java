@@ -3,21 +3,19 @@ package io.sluicemq.api;
 import io.sluicemq.base.Published;
 
 /**
- * A user who has proved who they are.
+ * An authenticated user.
  *
- * @param name the user's name
- * @param anonymous whether they gave no name; a message's user-id can then not be checked against it
- * @param access what they may do; may change while they are here
- * @param usage what they have open, and may have
+ * @param anonymous whether the user gave no name, in which case a message's user-id cannot be validated
+ * @param access the user's permissions, which may change while the user is connected
  */
 public record Principal(String name, boolean anonymous, Published<Access> access, Usage usage) {
 
-    /** Somebody who may open as much as they like. */
+    /** Creates a user without resource limits. */
     public Principal(String name, boolean anonymous, Published<Access> access) {
         this(name, anonymous, access, new Usage());
     }
 
-    /** A user who has a name, and may do that for good. */
+    /** Creates a named user with fixed permissions. */
     public static Principal named(String name, Access access) {
         return new Principal(name, false, new Published<>(access));
     }

@@ -4,10 +4,10 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 
 /**
- * Where a client publishes from: a channel or a link. A queue whose consumers keep up, but are a little behind, asks its
- * producers to wait a moment, so that publishing and consuming go at one pace rather than the one fast and the other late.
- * It is never more than a moment, and never asked again for long by a queue whose consumers do not use it (see the broker's
- * documentation of pacing). Owned by its client's loop.
+ * The flow-control state of a publishing channel or link, owned by the client's event loop.
+ *
+ * <p>A queue whose consumers lag slightly throttles its producers briefly, which keeps latency low by matching the
+ * publish rate to the consume rate. A queue stops throttling for a while if its consumers do not catch up.
  */
 @LoopOwned
 public abstract class Producer {
@@ -25,29 +25,28 @@ public abstract class Producer {
         this.loop = loop;
     }
 
-    /** The owner's loop. */
     public final Loop loop() {
         return loop;
     }
 
-    /** Its latest message went to so many queues. */
+    /** Records the number of queues to which the latest message was routed. */
     public final void reached(int queues) {
         reach = Math.max(1, queues);
     }
 
-    /** A queue asks it to wait. */
+    /** Registers one queue's request to throttle this producer. */
     public final void hold() {
         holds++;
         update();
     }
 
-    /** A queue that asked it to wait no longer does. */
+    /** Withdraws one queue's request. */
     public final void release() {
         holds--;
         update();
     }
 
-    /** With several queues it goes by the most of them: one slow subscriber must not slow the others. */
+    /** Throttles only if a majority of the queues ask for it: one slow subscriber must not slow the others. */
     private void update() {
         boolean now = holds * 2 > reach;
         if (now != held) {
@@ -58,19 +57,19 @@ public abstract class Producer {
 
     // ---- credit
 
-    /** The credit that its publishes spend; null if it has none. */
+    /** Returns the credit that publishes spend, or null if the producer does not use credit. */
     public final CreditLine credit() {
         return credit;
     }
 
-    /** The broker has opened a credit line for it, or closed it: then null. */
+    /** Called by the broker when it opens the credits, and with null when it closes them. */
     public final void credit(CreditLine line) {
         credit = line;
     }
 
     // ---- full addresses
 
-    /** The broker has parked one of its publishes, of so many bytes, until there is room. */
+    /** Called when a publish is parked until its address has capacity. */
     public final void parked(Hold why, int bytes) {
         hold = why;
         parkedBytes += bytes;
@@ -78,7 +77,7 @@ public abstract class Producer {
         parkedChanged();
     }
 
-    /** A publish that was parked, of so many bytes, waits no more: it was stored or refused. */
+    /** Called when a parked publish is admitted or rejected. */
     public final void unparked(int bytes) {
         parkedBytes -= bytes;
         parkedMessages--;
@@ -88,30 +87,27 @@ public abstract class Producer {
         parkedChanged();
     }
 
-    /** Bytes of its publishes that wait for room in their addresses. */
     public final long parkedBytes() {
         return parkedBytes;
     }
 
-    /** How many of its publishes wait for room in their addresses. */
     public final int parkedMessages() {
         return parkedMessages;
     }
 
-    /** What the publish that was parked last waits for; null if none waits. */
+    /** Returns the reason for the most recently parked publish, or null if none is parked. */
     public final Hold latestHold() {
         return hold;
     }
 
-    /** What it is within its connection, in words: {@code channel 1}. */
+    /** Identifies the producer within its connection, such as {@code channel 1}. */
     public abstract String description();
 
-    /** More of its publishes wait for room in their addresses, or fewer. */
     protected abstract void parkedChanged();
 
-    /** A publish was refused whose sender asked for no answer: it has to be told otherwise. */
+    /** Reports a rejected publish that has no confirm, so the protocol must notify the client another way. */
     public abstract void refused(BrokerError error);
 
-    /** Stop publishing for a moment, if the client can be told so without harm to anything else; or go on. */
+    /** Pauses or resumes publishing, if the protocol can do so without affecting other traffic. */
     protected abstract void paced(boolean hold);
 }

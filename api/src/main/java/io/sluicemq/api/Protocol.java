@@ -2,10 +2,10 @@ package io.sluicemq.api;
 
 import io.netty.buffer.ByteBuf;
 
-/** A protocol that the broker speaks on its port. Any loop may call it. */
+/** A wire protocol that the broker accepts. May be called from any event loop. */
 public interface Protocol {
 
-    /** The answer to the question whose bytes these are. */
+    /** The result of protocol detection. */
     enum Match {
         YES,
         NO,
@@ -14,12 +14,12 @@ public interface Protocol {
 
     String name();
 
-    /** Judges a connection's first bytes, without consuming them. */
+    /** Tests whether a connection's first bytes belong to this protocol, without consuming them. */
     Match match(ByteBuf firstBytes);
 
-    /** Starts a session on {@code wire}; the first bytes come by {@link ProtocolSession#input} next. */
+    /** Creates the engine for a connection. The first bytes are then passed to {@link ProtocolSession#input}. */
     ProtocolSession open(Wire wire);
 
-    /** The protocol header that invites a peer who spoke something unknown to try this protocol. */
+    /** Returns the protocol header to send to a peer whose own header was not recognised. */
     byte[] invitation();
 }

@@ -3,26 +3,25 @@ package io.sluicemq.api;
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.base.LoopOwned;
 
-/** A protocol's state machine for one connection: bytes in, bytes out by its {@link Wire}; owned by the wire's loop. */
+/** The protocol state machine of one connection, owned by the event loop of its {@link Wire}. */
 @LoopOwned
 public interface ProtocolSession {
 
     /**
-     * Takes what has arrived. It consumes whole frames from {@code in} and leaves a partial one, which comes again with more
-     * behind it. It does not keep {@code in}. After {@link Wire#pauseReading} it may leave whole frames too: they come again
-     * at {@link Wire#resumeReading}.
+     * Consumes complete frames from {@code in}, which must not be retained. A partial frame is passed again when more
+     * bytes arrive. Frames left after {@link Wire#pauseReading} are passed again after {@link Wire#resumeReading}.
      */
     void input(ByteBuf in);
 
-    /** The socket takes bytes again, or no longer: {@link Wire#isWritable} has changed. */
+    /** Called when {@link Wire#isWritable} changes. */
     void writabilityChanged();
 
-    /** All that was written to the wire's buffer in this turn has been handed to the socket. */
+    /** Called when this iteration's output has been passed to the socket. */
     void flushed();
 
-    /** The socket is closed, by whichever side. Called once, last. */
+    /** Called once, last, when either side has closed the socket. */
     void closed();
 
-    /** The broker stops: end in order, with this reason for the peer, and close the wire when done. */
+    /** Closes the connection gracefully because the broker is stopping, and reports the reason to the peer. */
     void shutdown(String reason);
 }

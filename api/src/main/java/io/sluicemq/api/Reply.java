@@ -1,8 +1,8 @@
 package io.sluicemq.api;
 
 /**
- * The answer to a request that may take a while. Exactly one of the two methods is called, exactly once, on the loop of the
- * client that asked; perhaps before the request's method returns.
+ * Receives the result of an asynchronous request. Exactly one method is called, once, on the requester's event loop,
+ * possibly before the request method returns.
  */
 public interface Reply<T> {
 

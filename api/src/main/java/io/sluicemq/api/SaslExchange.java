@@ -3,19 +3,17 @@ package io.sluicemq.api;
 import io.sluicemq.base.LoopOwned;
 
 /**
- * A peer that is proving who it is (RFC 4422 §3): its responses go in, one after the other, and each is answered by a challenge
- * or an outcome. It takes only so many responses and bytes. Owned by the loop it was begun on; one that is given up needs no
- * farewell.
+ * One SASL authentication exchange (RFC 4422 §3). Each response yields a challenge or an outcome; the number and size
+ * of responses are limited. Owned by the event loop that started it. An abandoned exchange needs no cleanup.
  */
 @LoopOwned
 public interface SaslExchange {
 
     /**
-     * Judges the next response; not to be called while a reply is outstanding, or after an outcome.
+     * Evaluates the next response. Must not be called while a callback is pending or after the outcome.
      *
-     * @param response the response's bytes as the mechanism defines them; null, and that only at first, if the peer sent no initial
-     *     response, which is not the same as an empty one
-     * @param reply gets what is next; fails with {@link BrokerError.LoginRefused}, and then the exchange is over
+     * @param response null only if the peer sent no initial response, which differs from an empty one
+     * @param reply receives the next step, or {@link BrokerError.LoginRefused}, which ends the exchange
      */
     void respond(byte[] response, Reply<SaslStep> reply);
 }

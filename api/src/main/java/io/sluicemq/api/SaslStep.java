@@ -1,16 +1,16 @@
 package io.sluicemq.api;
 
-/** What a {@link SaslExchange} answers to a response that it does not refuse. Its bytes are not copied, and never null but where it says so. */
+/** The next step of a {@link SaslExchange} after a valid response. Byte arrays are not copied. */
 public sealed interface SaslStep {
 
-    /** The peer has to answer this; it may be empty. */
+    /** A challenge, possibly empty, to which the peer must respond. */
     record Challenge(byte[] data) implements SaslStep {}
 
     /**
-     * The peer is {@code user}, and the exchange is over.
+     * Authentication succeeded.
      *
-     * @param additionalData what the peer is to get with the outcome, or null. A protocol whose outcome has no place for it sends it
-     *     as a challenge, takes an empty response, and then tells the outcome (RFC 4422 §3.6).
+     * @param additionalData data to send with the outcome, or null. A protocol whose outcome cannot carry data sends it
+     *     as a challenge and waits for an empty response first (RFC 4422 §3.6).
      */
     record Success(Principal user, byte[] additionalData) implements SaslStep {}
 }

@@ -4,18 +4,16 @@ import io.sluicemq.base.Ceiling;
 import io.sluicemq.base.Quota;
 
 /**
- * What somebody has open, and how much that may be. One for each user, and for each virtual host; any thread.
+ * The resource usage and limits of one user or virtual host. Thread-safe.
  *
- * @param connections into virtual hosts
- * @param channels of these, or sessions; of users only
- * @param queues that a virtual host has; of a user their limit alone, as what a user has declared is counted by the user's name, which
- *     outlives the user
- * @param messageBytes how large a message may be
- * @param keptLinks how many links of AMQP 1.0 are kept for those who come back; of users only
+ * @param channels channels or AMQP 1.0 sessions; users only
+ * @param queues for a user, only the limit: queues outlive users, so they are counted separately by user name
+ * @param messageBytes the maximum message size
+ * @param keptLinks the maximum number of suspended AMQP 1.0 links; users only
  */
 public record Usage(Quota connections, Quota channels, Quota queues, Ceiling messageBytes, Ceiling keptLinks) {
 
-    /** Nothing yet, and no limits. */
+    /** Creates quotas without limits. */
     public Usage() {
         this(new Quota(), new Quota(), new Quota(), new Ceiling(), new Ceiling());
     }

@@ -5,16 +5,16 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import java.nio.ByteBuffer;
 
-/** A connection's socket as its protocol sees it; owned by the connection's loop. */
+/** A protocol's view of a network connection, owned by the connection's event loop. */
 @LoopOwned
 public interface Wire {
 
     Loop loop();
 
-    /** The buffer of this turn's output: write to it at once and do not keep it. It is flushed at the turn's end. */
+    /** Returns the output buffer, which is flushed at the end of this iteration and must not be retained. */
     ByteBuf out();
 
-    /** Sends large output, which counts as waiting at its full length, behind all that was written before. */
+    /** Appends large output. Its full length counts as pending for {@link #isWritable}. */
     default void write(LateBytes bytes) {
         ByteBuffer piece = ByteBuffer.allocate(64 * 1024);
         for (long at = 0; at < bytes.length(); at += piece.limit()) {
@@ -25,52 +25,49 @@ public interface Wire {
     }
 
     /**
-     * Whether the bytes waiting for the socket are below the high-water mark, and more may be written in this turn. If only the turn
-     * stands in the way, {@link ProtocolSession#flushed} comes when it doesn't any more.
+     * Returns whether pending output is below the high-water mark and this iteration may write more. If only the
+     * per-iteration limit is reached, {@link ProtocolSession#flushed} signals when writing can continue.
      */
     boolean isWritable();
 
     /**
-     * Whether what arrives is handed on. If not, reading was paused, or the wire itself has stopped reading from a peer that
-     * takes none of its output: the peer's silence then says nothing.
+     * Returns false if reads are paused, by the protocol or because the peer does not read its output. Missing input
+     * then does not mean that the peer is idle.
      */
     boolean isReading();
 
     /**
-     * Tells how many commands of the peer's {@link ProtocolSession#input} has taken, at its end. A peer that sends several
-     * without being answered does not wait for each, and may be answered a moment later, together with what follows.
+     * Reports how many commands a call to {@link ProtocolSession#input} processed. A peer that pipelines commands does
+     * not wait for each response, so the transport may briefly delay reads to batch them.
      */
     default void commands(int count) {}
 
-    /** Stops reading. What was read but not consumed is kept. */
+    /** Stops reading. Unconsumed input is retained. */
     void pauseReading();
 
-    /** Resumes reading; what was kept is handed in again in a turn to come. */
+    /** Resumes reading. Retained input is passed to the protocol in a later iteration. */
     void resumeReading();
 
-    /**
-     * The peer has proved who it is: it no longer counts as one of the unauthenticated, of whom there is a limit. To be called
-     * once a session.
-     */
+    /** Stops counting this connection against the limit on unauthenticated connections. Call once. */
     default void authenticated() {}
 
-    /** Closes once what was written has been flushed, or at a time limit. No more input comes. */
+    /** Stops input, and closes once pending output is flushed or a timeout expires. */
     void close();
 
-    /** Closes at once; what was written may be lost. */
+    /** Closes immediately; pending output may be lost. */
     void abort();
 
-    /** Bytes that have come from the socket so far, TLS taken off; 0 if nobody counts them. */
+    /** Returns the bytes received, excluding TLS overhead; 0 if not counted. */
     default long receivedBytes() {
         return 0;
     }
 
-    /** Bytes that have been given to the socket so far, likewise. */
+    /** Returns the bytes sent, excluding TLS overhead; 0 if not counted. */
     default long sentBytes() {
         return 0;
     }
 
-    /** For people: {@code 127.0.0.1:50123 -> 127.0.0.1:5672}. */
+    /** Returns the connection name, such as {@code 127.0.0.1:50123 -> 127.0.0.1:5672}. */
     String name();
 
     Authenticator.Peer peer();

@@ -5,20 +5,17 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * How many bytes and messages something holds, and how many it may: what is taken up to the limits by many loops, never
- * exceeds them, and what is given back may be taken by others at once. Safe from any thread, without a lock.
+ * Lock-free byte and message counters with limits, shared between event loops. {@link #tryTake} never raises usage
+ * above a limit, and released capacity is immediately available to other loops.
  *
- * <p>One loop, the home, watches over those who wait. A wake-up can't be lost: who waits says so before a last try, and who
- * gives back looks for somebody waiting after that.
+ * <p>One event loop, the home loop, manages the waiters. No wake-up is lost: a waiter registers before its final
+ * attempt, and every release checks for waiters afterwards.
  *
- * <p>As long as there was never a limit, only the home takes and gives back, at the price of plain memory accesses; from the
- * first limit on all may, by atomic ones.
- *
- * <p>Invariant: by {@link #tryTake} alone, what is used never exceeds a limit that is not lowered.
+ * <p>Until a limit is first set, only the home loop updates the counters, with plain memory accesses. After that any
+ * loop may update them, atomically.
  */
 public final class Allowance {
 
-    /** A limit that is none. */
     public static final long UNLIMITED = Long.MAX_VALUE;
 
     private final AtomicLong bytes = new AtomicLong();
@@ -32,12 +29,12 @@ public final class Allowance {
     private volatile boolean shared;
     private volatile boolean waited;
 
-    /** @param shared whether others than the home take and give back from the start */
+    /** Creates unlimited counters; {@code shared} lets other loops update them from the start. */
     public Allowance(boolean shared) {
         this.shared = shared;
     }
 
-    /** Sets the limits; called by the home. {@link #UNLIMITED} for none. */
+    /** Sets the limits, either of which may be {@link #UNLIMITED}. Call on the home loop. */
     public void limits(long bytesAtMost, long messagesAtMost) {
         boolean any = bytesAtMost != UNLIMITED || messagesAtMost != UNLIMITED;
         shared |= any;
@@ -46,40 +43,39 @@ public final class Allowance {
         limited = any;
     }
 
-    /** Whether there is a limit, so that whoever adds must take before. */
+    /** Returns whether a limit is set, in which case capacity must be acquired before a message is added. */
     public boolean isLimited() {
         return limited;
     }
 
-    /** What has come of trying to take. */
     public enum Attempt {
         TAKEN,
-        /** There is no room, or somebody waits. */
+        /** Capacity is insufficient, or there are waiters. */
         REFUSED,
-        /** As {@link #REFUSED}; and as with {@link #give} the caller is to tell the home, since for a moment it had taken a part. */
+        /** Rejected after a partial acquisition; the caller must notify the home loop, as for {@link #give}. */
         REFUSED_TELL
     }
 
-    /** Takes, unless that exceeds a limit or somebody waits already. */
+    /** Acquires capacity unless that would exceed a limit or overtake a waiter. */
     public Attempt tryTake(long wantedBytes, long wantedMessages) {
         return waited ? Attempt.REFUSED : tryTakeAhead(wantedBytes, wantedMessages);
     }
 
-    /** Takes, unless that exceeds a limit, for one who has waited here before. */
+    /** Acquires capacity within the limits, for a request that has already waited here. */
     public Attempt tryTakeAhead(long wantedBytes, long wantedMessages) {
         long usedBytes = tryAdd(bytes, wantedBytes, maxBytes);
         if (usedBytes < 0) {
             return Attempt.REFUSED;
         }
         if (tryAdd(messages, wantedMessages, maxMessages) < 0) {
-            // Somebody may have found no room meanwhile for these bytes.
+            // Another request may have failed while these bytes were held.
             return give(wantedBytes, 0) ? Attempt.REFUSED_TELL : Attempt.REFUSED;
         }
         highest(usedBytes);
         return Attempt.TAKEN;
     }
 
-    /** Takes, unless that exceeds a limit, for one who waits; by the home, which will look again by itself. */
+    /** Acquires capacity within the limits for a waiter. Call on the home loop, which needs no wake-up. */
     public boolean tryTakeNext(long wantedBytes, long wantedMessages) {
         long usedBytes = tryAdd(bytes, wantedBytes, maxBytes);
         if (usedBytes < 0) {
@@ -93,7 +89,7 @@ public final class Allowance {
         return true;
     }
 
-    /** Adds if the sum is not above a limit; returns the sum, or a negative number. */
+    /** Returns the new value, or -1 without adding if it would exceed the limit. */
     private static long tryAdd(AtomicLong counter, long amount, long limit) {
         while (true) {
             long before = counter.get();
@@ -114,7 +110,7 @@ public final class Allowance {
         }
     }
 
-    /** Takes whatever the limits; by the home unless this is shared. */
+    /** Acquires capacity regardless of the limits. Call on the home loop unless the counters are shared. */
     public void take(long takenBytes, long takenMessages) {
         if (shared) {
             highest(bytes.addAndGet(takenBytes));
@@ -126,10 +122,9 @@ public final class Allowance {
     }
 
     /**
-     * Gives back; by the home unless this is shared.
+     * Releases capacity. Call on the home loop unless the counters are shared.
      *
-     * @return whether somebody waits, and the caller is to tell the home; until the home {@linkplain #waking wakes} them no
-     *     other caller is told so
+     * @return whether the caller must tell the home loop to wake waiters; true at most once per {@link #waking}
      */
     public boolean give(long givenBytes, long givenMessages) {
         if (!shared) {
@@ -142,30 +137,29 @@ public final class Allowance {
         return waited && !wakeUnderWay.getAndSet(true);
     }
 
-    /** The home is about to look who may go on: what is given back from now on is told anew. */
+    /** Called by the home loop before it scans the waiters, so that later releases trigger a new wake-up. */
     public void waking() {
         wakeUnderWay.set(false);
     }
 
-    /** Whether somebody waits, so that others must not take; set by the home. */
+    /** Called by the home loop. While there are waiters, {@link #tryTake} fails. */
     public void waited(boolean now) {
         waited = now;
     }
 
-    /** Whether somebody waits. */
     public boolean isWaited() {
         return waited;
     }
 
     /**
-     * One more holds what it may not use for a while, or one fewer. Who is to hold something says so before it takes: then either
-     * it sees that somebody {@linkplain #waited waits}, or the home, which says that first, sees that there is a holder.
+     * Adjusts the number of credit holders. A holder registers before it acquires, so either it sees the waiters flag
+     * or the home loop, which sets that flag first, sees the holder.
      */
     public void holders(int difference) {
         holders.addAndGet(difference);
     }
 
-    /** How many hold what they may not use for a while, and could give back. */
+    /** Returns the number of holders of reserved capacity that could be revoked. */
     public int holders() {
         return holders.get();
     }
@@ -178,7 +172,7 @@ public final class Allowance {
         return messages.get();
     }
 
-    /** The most bytes that were ever used at a time; counted since it is shared. */
+    /** Returns the peak usage since the counters became shared. */
     public long highestBytes() {
         return highestBytes.get();
     }

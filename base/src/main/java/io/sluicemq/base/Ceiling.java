@@ -1,16 +1,14 @@
 package io.sluicemq.base;
 
-/** A limit of what is not counted here, such as a size. It can be changed while it holds, by any thread, and asked by any. */
+/** A thread-safe limit that can change at run time and tracks no usage. Defaults to {@link Quota#UNLIMITED}. */
 public final class Ceiling {
 
     private volatile long most = Quota.UNLIMITED;
 
-    /** {@link Quota#UNLIMITED} for none. */
     public long get() {
         return most;
     }
 
-    /** Sets it; {@link Quota#UNLIMITED} for none. */
     public void set(long atMost) {
         most = atMost;
     }

@@ -2,7 +2,7 @@ package io.sluicemq.base;
 
 import java.util.concurrent.atomic.AtomicLong;
 
-/** Counts what happens now and then on several loops. Safe from any thread. */
+/** A thread-safe counter for infrequent events on several event loops. */
 public final class Count {
 
     private final AtomicLong value = new AtomicLong();

@@ -4,19 +4,16 @@ import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.util.concurrent.TimeUnit;
 
-/**
- * Counts values by ranges that were fixed when it was made; nothing is allocated for a value. One thread records, its owner; any thread
- * may take a {@link #snapshot}, which is of about that moment.
- */
+/** An allocation-free histogram with fixed buckets. One thread records; any thread may take a snapshot. */
 public final class Histogram {
 
     private static final VarHandle COUNT = MethodHandles.arrayElementVarHandle(long[].class);
 
     private final long[] bounds;
-    /** By range, and behind these the sum. Written by the owner alone. */
+    /** The bucket counts followed by the sum. Written only by the owning thread. */
     private final long[] values;
 
-    /** @param bounds the upper bounds of the ranges, ascending */
+    /** Creates a histogram with the given inclusive upper bounds, in ascending order. */
     public Histogram(long... bounds) {
         for (int i = 1; i < bounds.length; i++) {
             if (bounds[i] <= bounds[i - 1]) {
@@ -52,7 +49,6 @@ public final class Histogram {
         return bounds;
     }
 
-    /** Counts a value; on the owner's thread. */
     public void record(long value) {
         int range = 0;
         while (range < bounds.length && value > bounds[range]) {
@@ -66,7 +62,7 @@ public final class Histogram {
         COUNT.setOpaque(values, index, values[index] + difference);
     }
 
-    /** What was recorded so far; on any thread. */
+    /** Returns an approximate, non-atomic snapshot. */
     public Distribution snapshot() {
         long[] counts = new long[bounds.length + 1];
         for (int i = 0; i < counts.length; i++) {

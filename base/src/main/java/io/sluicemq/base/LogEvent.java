@@ -5,310 +5,275 @@ import org.slf4j.Marker;
 import org.slf4j.MarkerFactory;
 
 /**
- * What the broker says in its log at INFO and above: each kind of fact with an id, a level, when it appears and what can be done
- * about it. The reference in {@code docs/log-events.md} is made of this, and lines are written by {@link #log} alone, so that
- * none is without its id and its level is the one that is documented.
+ * The catalogue of log events at INFO level and above, from which {@code docs/log-events.md} is generated. All such
+ * lines go through {@link #log}, so each has its documented ID and level.
  *
- * <p>People search for ids, and programs raise alarms by them. So an id never changes and is never used again: what a line says may
- * be put otherwise, but what it means stays; an event that is gone leaves a gap. The first digit is the {@link Area}, events
- * stand in the order of their ids, and hundreds are of one subject each, as far as that goes. Stateless, any thread.
+ * <p>Operators search and alert by ID. An ID never changes its meaning and is never reused, although the message text
+ * may change. The first digit is the {@link Area}, the second groups related events, and constants are sorted by ID.
  */
 public enum LogEvent {
 
     // ---- 1: server and configuration
 
     BROKER_STARTED(1001, Level.INFO,
-            "A broker has started as a process of its own: its version, its Java, and what it may take.",
-            "Nothing. Look here first whether memory and virtual hosts are what you meant."),
+            "The standalone broker started. Shows its version, Java version and resource limits.",
+            "None. Check that the memory limit and virtual hosts are as intended."),
     BROKER_STOPPING(1002, Level.INFO,
-            "The broker has been told to end, by SIGTERM or Ctrl-C, or ends since its log has failed.",
-            "Nothing."),
-    BROKER_STOPPED(1003, Level.INFO, "The broker has ended in order.",
-            "Nothing."),
+            "The broker is shutting down after SIGTERM, Ctrl-C or a journal failure.", "None."),
+    BROKER_STOPPED(1003, Level.INFO, "The broker shut down cleanly.", "None."),
     STOPS_FOR_FAILED_LOG(1004, Level.ERROR,
-            "The log has failed, so the broker stops by itself: nothing could be confirmed any more.",
-            "See to the disk, then start it again. What was confirmed is there."),
+            "The broker is shutting down because the journal failed and publishes can no longer be confirmed.",
+            "Check the disk and restart. Confirmed messages are on disk."),
     CONFIGURATION_READ(1101, Level.INFO,
-            "The configuration was read again: what holds from now on, and what needs a restart.",
-            "Restart when it suits you, if something needs that."),
+            "The configuration was reloaded. Lists the applied changes and those that need a restart.",
+            "Schedule a restart if a change requires one."),
     CONFIGURATION_INVALID(1102, Level.ERROR,
-            "The configuration was to be read again upon SIGHUP and is not valid, so nothing of it has changed.",
-            "Mend what the lines of `SMQ1103` behind it name."),
+            "A reload after SIGHUP failed because the configuration is invalid. Nothing was changed.",
+            "Fix the errors in the `SMQ1103` lines that follow."),
     CONFIGURATION_MISTAKE(1103, Level.ERROR,
-            "One mistake of the configuration, with its file, line and what was expected.",
-            "Mend it; `sluicemq config check` looks without touching the broker."),
+            "One configuration error, with its file, line and expected value.",
+            "Fix it. `sluicemq config check` validates the file without affecting the broker."),
     CONFIGURATION_NOT_READ(1104, Level.WARN,
-            "SIGHUP has come, and there is nothing to read again, or the broker stops.",
-            "Start the broker with `--config` if its configuration is to change while it runs."),
+            "SIGHUP was ignored because there is no file to reload or the broker is shutting down.",
+            "Start the broker with `--config` to enable reloading."),
     CERTIFICATE_RENEWED(1201, Level.INFO,
-            "New connections to a listener, or of HTTP, see another certificate from now on.",
-            "Nothing."),
+            "A listener or the HTTP server loaded a new TLS certificate for new connections.", "None."),
     CERTIFICATE_ENDS_SOON(1202, Level.WARN,
-            "The certificate of a listener or of HTTP is valid for less than two weeks, at a start or a reload.",
-            "Get another, and have it read by `sluicemq reload`."),
+            "A TLS certificate expires in less than two weeks. Checked at startup and on reload.",
+            "Renew the certificate and run `sluicemq reload`."),
     COUNTERS(1301, Level.INFO,
-            "What there is, and what has passed since the last such line; every five minutes if it has changed.",
-            "See [the counters](operating.md#counters) for what to look at closer."),
-    COUNTERS_MISSING(1302, Level.WARN, "An event loop did not tell its counters in time.",
-            "Look at what keeps it: a machine without free CPU time, most often; `jcmd PID Thread.print` shows what"
-                    + " loops do."),
+            "Current statistics and activity since the previous line. Logged every five minutes if changed.",
+            "See [counters](operating.md#counters)."),
+    COUNTERS_MISSING(1302, Level.WARN, "Collecting statistics from an event loop timed out.",
+            "Check for CPU saturation. `jcmd PID Thread.print` shows what the event loops are running."),
 
     // ---- 2: connections and protocols
 
     CONNECTION_LIMIT(2001, Level.WARN,
-            "A listener has as many connections as it may, and has refused others. At most one line in 10 s.",
-            "Look for a client that does not close what it opens, or raise `limits.max-connections`."),
+            "A listener reached its connection limit and refused connections. At most one line per 10 s.",
+            "Look for a client that leaks connections, or raise `limits.max-connections`."),
     UNAUTHENTICATED_LIMIT(2002, Level.WARN,
-            "Too many connections of a listener have not logged in, and others were refused. At most one line in 10"
-                    + " s.",
-            "Look for who opens connections and says nothing, or raise `limits.max-unauthenticated-connections`."),
+            "A listener refused connections because too many are unauthenticated. At most one line per 10 s.",
+            "Look for peers that connect without logging in, or raise `limits.max-unauthenticated-connections`."),
     TLS_FAILED(2003, Level.WARN,
-            "A peer and a listener with TLS did not come to speak it. At most one line in 10 s a listener.",
-            "Mostly a client without TLS, one that does not trust the broker's certificate, or a probe of a port"
-                    + " scanner."),
-    ACCEPT_FAILED(2004, Level.WARN, "Connections could not be accepted. At most one line in 10 s a listener.",
-            "Mostly the process' limit of open files: raise it (`ulimit -n`)."),
+            "A TLS handshake failed. At most one line per 10 s per listener.",
+            "Usually a plaintext client, a client that does not trust the certificate, or a port scanner."),
+    ACCEPT_FAILED(2004, Level.WARN, "Accepting a connection failed. At most one line per 10 s per listener.",
+            "Check the open file limit (`ulimit -n`)."),
     CONNECTION_WITHOUT_MEMORY(2005, Level.WARN,
-            "A connection was closed, since there was no memory for it. At most ten lines in 10 s.",
+            "A connection was closed because the broker ran out of memory. At most ten lines per 10 s.",
             "Raise `-XX:MaxDirectMemorySize` or the heap, or allow fewer connections."),
     CONNECTIONS_CUT(2006, Level.INFO,
-            "The broker stops, and so many connections of an event loop did not end in time.",
-            "Nothing; their clients see a lost connection."),
-    HANDSHAKE_LATE(2101, Level.INFO, "A peer has connected and not logged in within `limits.handshake-time-limit`.",
-            "Mostly a probe of a port scanner or load balancer. If it is a client, see what keeps it."),
+            "Connections were aborted because they did not close within the shutdown timeout.",
+            "None. Their clients see a lost connection."),
+    HANDSHAKE_LATE(2101, Level.INFO, "A peer did not log in within `limits.handshake-timeout`.",
+            "Usually a port scanner or load balancer probe. Otherwise check the client."),
     PEER_SILENT(2102, Level.INFO,
-            "Nothing came from a client for longer than was agreed (heartbeat, idle time-out), and it is cut.",
-            "Look at the client's machine, or at what is between: a firewall that forgets connections."),
+            "A client was disconnected after a heartbeat or idle timeout.",
+            "Check the client's host, and any firewall that drops idle connections."),
     CONNECTION_ERROR(2103, Level.WARN,
-            "A client has made a mistake that ends its connection: where, the code, and the text that it has got,"
-                    + " too.",
-            "Have the client mended. After an update of clients or broker look for these first."),
-    CHANNEL_ERROR(2104, Level.INFO, "The same for one channel of AMQP 0-9-1; the connection goes on.",
-            "Have the client mended, if it did not mean to try."),
-    SESSION_ERROR(2105, Level.INFO, "The same for one session of AMQP 1.0; the connection goes on.",
-            "Have the client mended."),
-    LINK_ERROR(2106, Level.INFO, "The same for one link of AMQP 1.0; its session goes on.",
-            "Have the client mended, if it did not mean to try."),
+            "A connection was closed because of a client error. Shows the code and text sent to the client.",
+            "Fix the client. Watch for this event after upgrading clients or the broker."),
+    CHANNEL_ERROR(2104, Level.INFO, "An AMQP 0-9-1 channel was closed with an error. The connection stays open.",
+            "Fix the client, unless it expects the error."),
+    SESSION_ERROR(2105, Level.INFO, "An AMQP 1.0 session was ended with an error. The connection stays open.",
+            "Fix the client."),
+    LINK_ERROR(2106, Level.INFO, "An AMQP 1.0 link was detached with an error. The session stays open.",
+            "Fix the client, unless it expects the error."),
     CLIENT_CLOSED_WITH_ERROR(2107, Level.INFO,
-            "A client of AMQP 1.0 has closed its connection for an error of its own, or of ours.",
-            "The client's log says more."),
+            "An AMQP 1.0 client closed its connection with an error.", "Check the client's log."),
     LINK_NOT_LEFT_AS_MEANT(2108, Level.INFO,
-            "A link of AMQP 1.0 has ended, and what was to be done with its queue or subscription could not be done.",
-            "See the reason; the client was told, too."),
+            "Cleaning up the queue or subscription of a detached AMQP 1.0 link failed.",
+            "Check the logged reason, which was also sent to the client."),
     KEPT_LINKS_FULL(2201, Level.WARN,
-            "More links or deliveries are kept for clients that come back than the broker, or their user, may keep, so"
-                    + " those of the eldest are not any more. At most ten lines in 10 s.",
-            "Look for clients with expiry-policy `never`, or long timeouts, that never return; or raise the user's"
-                    + " [limit](security.md#limits)."),
+            "The oldest suspended links were discarded because a broker or user limit on suspended links or"
+                    + " deliveries was reached. At most ten lines per 10 s.",
+            "Look for clients that use expiry-policy `never` or long timeouts and do not reconnect, or raise the"
+                    + " user's [limit](security.md#limits)."),
     UNSETTLED_FORGOTTEN(2202, Level.INFO,
-            "A connection has detached more links with unsettled deliveries than are remembered, so those of the"
-                    + " eldest are not any more.",
-            "Nothing, unless the client resumes links: then have it settle before it detaches."),
+            "A connection detached too many links with unsettled deliveries, so the oldest state was discarded.",
+            "If the client resumes links, make it settle deliveries before it detaches."),
     SETTLED_MESSAGE_DROPPED(2203, Level.WARN,
-            "A client of AMQP 1.0 has sent a message settled, so it could not be told that this was refused.",
-            "See the reason; have the client send unsettled if it is to know."),
+            "A pre-settled AMQP 1.0 message was rejected and dropped; the client could not be notified.",
+            "Check the logged reason. Clients must send unsettled messages to see rejections."),
 
     // ---- 3: flow and memory
 
     MEMORY_FULL(3001, Level.WARN,
-            "Messages take more memory than the budget, and publishers wait: the largest queues are named. At most"
-                    + " one line in 10 s.",
-            "Many ready and no consumer: start one. Many unacknowledged: a consumer does not acknowledge. Else"
-                    + " `limits.message-memory` or the heap is too small."),
-    MEMORY_FREE(3002, Level.INFO, "Publishers go on: the end of `SMQ3001`.",
-            "Nothing. As long as it is missing, publishers wait."),
+            "Memory alarm: message memory exceeds its limit and producers are blocked. Lists the largest queues."
+                    + " At most one line per 10 s.",
+            "Look for queues without consumers and consumers that do not acknowledge. Otherwise raise"
+                    + " `limits.message-memory` or the heap size."),
+    MEMORY_FREE(3002, Level.INFO, "The memory alarm (`SMQ3001`) cleared and producers resumed.", "None."),
     ADDRESS_FULL(3101, Level.INFO,
-            "An address or a virtual host is full, or a consumer of it too slow, and a producer waits. At most one"
-                    + " line in 30 s for each.",
-            "Ask [`sluicemq why`](operating.md#who-waits-and-why) whether they still do, and whose move it is."),
-    ADDRESS_FREE(3102, Level.INFO, "Nobody waits there any more: the end of `SMQ3101`.",
-            "Nothing."),
+            "A producer is blocked by a full address or virtual host, or by a slow consumer. At most one line per"
+                    + " 30 s per address.",
+            "Run [`sluicemq why`](operating.md) to see blocked producers and the consumers they depend on."),
+    ADDRESS_FREE(3102, Level.INFO, "The address reported by `SMQ3101` no longer blocks producers.", "None."),
     PRODUCER_NOT_READ(3103, Level.WARN,
-            "A client goes on publishing to a full address, and its connection is not read for a while. At most one"
-                    + " line in 10 s.",
-            "See [clients that go on publishing](flow-control.md#clients-that-go-on-publishing): have the client"
-                    + " honour connection.blocked and channel.flow, or use confirms."),
+            "Reads were paused on a connection that kept publishing to a full address. At most one line per 10 s.",
+            "Make the client honour connection.blocked and channel.flow, or use confirms. See"
+                    + " [flow control](flow-control.md)."),
     PRODUCER_CLOSED(3104, Level.WARN,
-            "The same with `uncooperative-producers: close`, and its channel is closed. At most one line in 10 s.",
-            "Likewise."),
+            "A channel that kept publishing to a full address was closed (`uncooperative-producers: close-channel`)."
+                    + " At most one line per 10 s.",
+            "See `SMQ3103`."),
     WAITING_MESSAGES_DROPPED(3105, Level.INFO,
-            "A connection has gone while messages of it waited for room: they were not confirmed, and are dropped."
-                    + " At most one line in 30 s an event loop.",
-            "Nothing, if the publisher uses confirms and sends them again."),
+            "A blocked producer disconnected, and its parked, unconfirmed messages were dropped. At most one line"
+                    + " per 30 s per event loop.",
+            "None, if the producer uses confirms and resends."),
 
     // ---- 4: queues and consumers
 
     CONSUMER_SLOW(4001, Level.WARN,
-            "A consumer, or a subscription without one, is [too slow](slow-consumers.md): by what measure, and what"
-                    + " was done. At most 50 lines in 10 s an event loop.",
-            "One that is found again and again needs more workers, or other thresholds."),
-    CONSUMER_NOT_SLOW(4002, Level.INFO, "It is not too slow any more, or has gone: the end of `SMQ4001`.",
-            "Nothing."),
+            "A [slow consumer](slow-consumers.md) or offline subscription crossed a threshold. Shows the action"
+                    + " taken. At most 50 lines per 10 s per event loop.",
+            "If this recurs, add consumers or adjust the thresholds."),
+    CONSUMER_NOT_SLOW(4002, Level.INFO, "The slow consumer reported by `SMQ4001` caught up or closed.", "None."),
     QUEUE_CYCLES(4003, Level.WARN,
-            "A queue with the policy `cycle` has dropped its oldest messages: how many, and how much larger it would"
-                    + " have to be. At most ten lines in 10 s an event loop.",
-            "Nothing, if that is what it is for. Else make it as much larger."),
+            "A queue with the `cycle` policy dropped its oldest messages. Shows the count and the extra capacity"
+                    + " needed. At most ten lines per 10 s per event loop.",
+            "If the loss is not intended, raise the queue's limit."),
     CONSUMER_CANCELLED(4004, Level.INFO,
-            "A consumer of AMQP 0-9-1 that was too slow is cancelled; its channel goes on.",
-            "See `SMQ4001`, which stands before it."),
+            "A slow AMQP 0-9-1 consumer was cancelled. Its channel stays open.", "See the preceding `SMQ4001`."),
     MESSAGE_UNDELIVERABLE(4101, Level.WARN,
-            "The properties of a message do not fit into a frame of the consumer's connection: it goes to the dead"
-                    + " letters, or is dropped.",
-            "Have the client agree to a larger `frame_max`."),
+            "A message was dead-lettered or dropped because its properties exceed the consumer's frame size.",
+            "Raise the client's `frame_max`."),
     MESSAGE_TOO_LARGE(4102, Level.INFO,
-            "A message is larger than a receiver of AMQP 1.0 takes, so it is passed over for others.",
-            "Raise the link's max-message-size, if nobody else takes such messages."),
+            "A message exceeds an AMQP 1.0 receiver's size limit and was left for other consumers.",
+            "Raise the link's max-message-size if no other consumer accepts such messages."),
 
     // ---- 5: store
 
-    LOG_READ(5001, Level.INFO, "What a start has found in the log, and how long it took: the first line.",
-            "Nothing ([storage](storage.md))."),
+    LOG_READ(5001, Level.INFO, "Journal recovery finished. Shows the recovered state and the duration.",
+            "None. See [storage](storage.md)."),
     LOG_CUT(5002, Level.WARN,
-            "A start after a crash has cut the end of the log off: nobody was promised what was there.",
-            "Nothing."),
+            "Recovery after a crash truncated the incomplete, unconfirmed end of the journal.", "None."),
     CHECKPOINT_DAMAGED(5003, Level.WARN,
-            "A start has found a checkpoint that is not whole; an older one, or the whole log, stands for it."
-                    + " Nothing is lost.",
-            "The disk has damaged a file: look after it."),
+            "Recovery skipped a corrupt checkpoint and used an older one or the full journal. No data was lost.",
+            "Check the disk for errors."),
     REMOVALS_ASSUMED(5004, Level.WARN,
-            "A start has found messages whose segments were given back already, and takes them for removed. It"
-                    + " happens after the loss of power with `storage.sync` `interval` or `os`, or a sync that"
-                    + " failed: the record of their acknowledgement went with it.",
-            "Nothing."),
+            "Recovery treated messages as acknowledged because their segments were already deleted. Acknowledgement"
+                    + " records can be lost in a failed sync, or a power failure with `storage.sync` `interval` or `os`.",
+            "None."),
     LOG_FULL(5101, Level.WARN,
-            "The log takes no more messages, and publishers wait: the disk is full or below"
-                    + " `storage.free-space-floor`, or the log is as large as `storage.max-size` allows. At most one"
-                    + " line in 10 s.",
-            "Make room on the disk, which is looked at twice a second. At `storage.max-size`: see which queues are"
-                    + " long, or allow more ([more](flow-control.md#the-disk))."),
-    LOG_HAS_ROOM(5102, Level.INFO, "The log takes messages again: the end of `SMQ5101`.",
-            "Nothing."),
+            "Disk alarm: producers are blocked because the disk is full, free space is below"
+                    + " `storage.disk-free-limit`, or the journal reached `storage.max-size`. At most one line per 10 s.",
+            "Free disk space (checked twice per second), drain long queues or raise `storage.max-size`. See"
+                    + " [flow control](flow-control.md)."),
+    LOG_HAS_ROOM(5102, Level.INFO, "The disk alarm (`SMQ5101`) cleared and producers resumed.", "None."),
     LOG_FAILED(5103, Level.ERROR,
-            "A write or sync of the log has failed, and it takes nothing any more. What was confirmed is on the disk.",
-            "See to the disk. An embedded broker, and `serve`, stop by themselves; start again."),
+            "A journal write or sync failed, and further writes are rejected. Confirmed messages are on disk.",
+            "The broker shuts down automatically. Check the disk and restart."),
     MESSAGES_UNREADABLE(5104, Level.ERROR,
-            "Messages of a queue could not be read from the log. That queue waits, and tries again; others go on. At"
-                    + " most one line in 60 s a queue.",
-            "The disk, or a damaged record: stop the broker and run `sluicemq log verify`."),
+            "Paging messages in from the journal failed. The queue retries; other queues are unaffected. At most"
+                    + " one line per 60 s per queue.",
+            "Check the disk. To find corrupt records, stop the broker and run `sluicemq journal verify`."),
     CHECKPOINT_FAILED(5201, Level.WARN,
-            "A checkpoint could not be written, and is tried again; until then a restart reads the log from the one"
-                    + " before. At most one line in 10 s.",
-            "Mostly a full disk: make room."),
+            "Writing a checkpoint failed and will be retried. Until then, recovery uses the previous checkpoint."
+                    + " At most one line per 10 s.",
+            "Check for a full disk."),
     SEGMENT_NOT_EMPTIED(5202, Level.WARN,
-            "A segment of the log is damaged and can't be emptied, so its space is not given back.",
-            "Stop the broker and run `sluicemq log verify`."),
+            "A corrupt journal segment cannot be compacted, so its space is not reclaimed.",
+            "Stop the broker and run `sluicemq journal verify`."),
     FILE_NOT_DELETED(5203, Level.WARN,
-            "A segment or checkpoint that nobody needs could not be deleted. At most five lines in 10 s.",
-            "See the reason. Space is not given back there; segments are tried again."),
-    FILE_NOT_CLOSED(5204, Level.WARN, "A file of the log could not be closed in order. At most five lines in 10 s.",
-            "See the reason; nothing is lost."),
+            "Deleting an obsolete segment or checkpoint failed. At most five lines per 10 s.",
+            "Check the logged cause. The space is not reclaimed; segment deletion is retried."),
+    FILE_NOT_CLOSED(5204, Level.WARN, "Closing a journal file failed. At most five lines per 10 s.",
+            "Check the logged cause. No data was lost."),
     STOP_WITHOUT_CHECKPOINT(5301, Level.WARN,
-            "There was no time for a checkpoint at a stop, so the next start has to read more.",
-            "Nothing."),
+            "The checkpoint at shutdown timed out, so the next recovery will take longer.", "None."),
     LOG_NOT_CLOSED(5302, Level.WARN,
-            "The log does not end at a stop. The data folder stays locked as long as this process lives.",
-            "The disk may hang: look after it, then end the process."),
-    DATA_FOLDER_NOT_CLOSED(5303, Level.WARN, "The data folder was not closed in order at a stop.",
-            "See the reason; nothing is lost."),
+            "The journal did not close at shutdown. The data directory stays locked until the process exits.",
+            "Check for hung disk I/O, then terminate the process."),
+    DATA_FOLDER_NOT_CLOSED(5303, Level.WARN, "Closing the data directory failed at shutdown.",
+            "Check the logged cause. No data was lost."),
 
     // ---- 6: management
 
     HTTP_NOT_STARTED(6001, Level.ERROR,
-            "The HTTP server has not started: its port is bound, and nobody is served there.",
-            "See the reason; all else works. Please report it if it is none of yours."),
-    HTTP_SOCKET_NOT_CLOSED(6002, Level.WARN, "The HTTP server's socket was not closed in order.",
-            "Nothing."),
-    HTTP_NOT_STOPPED(6003, Level.WARN, "The HTTP server has not stopped in order.",
-            "Nothing."),
+            "The HTTP server failed to start. Its port is bound but serves no requests. Messaging is unaffected.",
+            "Check the logged cause, and report a bug if it is not a local problem."),
+    HTTP_SOCKET_NOT_CLOSED(6002, Level.WARN, "Closing the HTTP server's socket failed.", "None."),
+    HTTP_NOT_STOPPED(6003, Level.WARN, "The HTTP server did not shut down cleanly.", "None."),
     ADMIN_SOCKET_MISSING(6101, Level.WARN,
-            "There is no administrators' socket for this broker, so commands such as `sluicemq why` reach it over"
-                    + " HTTP alone.",
-            "Mostly a path that is [too long](operating.md#the-administrators-socket): choose a shorter `data`."),
-    ADMIN_SOCKET_ENDED(6102, Level.WARN, "The administrators' socket does not listen any more; all else works.",
-            "See the reason, and restart when it suits you."),
-    ADMIN_SOCKET_NOT_CLOSED(6103, Level.WARN, "The administrators' socket was not closed in order.",
-            "Nothing."),
+            "The admin socket could not be created, so commands such as `sluicemq why` work only over HTTP.",
+            "Usually the socket path is too long: use a shorter `data` path. See [operating](operating.md)."),
+    ADMIN_SOCKET_ENDED(6102, Level.WARN, "The admin socket stopped listening. Messaging is unaffected.",
+            "Check the logged cause and schedule a restart."),
+    ADMIN_SOCKET_NOT_CLOSED(6103, Level.WARN, "Closing the admin socket failed.", "None."),
     ADMIN_ACCEPT_FAILED(6104, Level.WARN,
-            "A connection to the administrators' socket could not be accepted. At most one line in 10 s.",
-            "Mostly the process' limit of open files: raise it (`ulimit -n`)."),
+            "Accepting a connection on the admin socket failed. At most one line per 10 s.",
+            "Check the open file limit (`ulimit -n`)."),
 
     // ---- 7: security and audit
 
     LOGIN_REFUSED(7001, Level.WARN,
-            "A login was refused: who, from where, by which mechanism, and why; the client does not learn the"
-                    + " reason. At most one line in a second.",
-            "Once: a mistyped password. Again and again: a program with an old one, or somebody who"
-                    + " [guesses](security.md)."),
+            "Authentication failed. The logged reason is not sent to the client. At most one line per second.",
+            "Repeated failures indicate an outdated password or a [brute-force attack](security.md)."),
     ACCESS_REFUSED(7002, Level.WARN,
-            "A user was refused what they have no permission for. At most 20 lines in 10 s an event loop.",
-            "Grant it, or ask why the program wants it ([permissions](security.md))."),
+            "An operation was denied for lack of permission. At most 20 lines per 10 s per event loop.",
+            "Grant the [permission](security.md#grant-permissions) or fix the application."),
     USER_LIMIT_REACHED(7003, Level.WARN,
-            "A user or virtual host has as many connections, channels or queues as it may, and was refused another; or a"
-                    + " message was larger than it may be. At most 20 lines in 10 s an event loop.",
-            "Look for a client that does not close what it opens, or raise the [limit](security.md#limits)."),
+            "A request exceeded a user or virtual host limit on connections, channels, queues or message size. At"
+                    + " most 20 lines per 10 s per event loop.",
+            "Look for a client that leaks resources, or raise the [limit](security.md#limits)."),
     CERTIFICATE_REFUSED(7004, Level.WARN,
-            "A client's certificate was refused: which, and why. At most one line in 10 s a listener.",
+            "A TLS client certificate was rejected. At most one line per 10 s per listener.",
             "Renew the client's certificate, or add its issuer to `client-ca`."),
-    USERS_CHANGED(7101, Level.INFO, "A user was added, changed or removed: by whom, and what that user may do now.",
-            "Nothing."),
-    CONFIGURATION_READ_BY(7102, Level.INFO, "The configuration was read again: by whom, and what has changed.",
-            "Nothing."),
+    USERS_CHANGED(7101, Level.INFO, "A user was added, changed or removed. Shows the actor and the result.", "None."),
+    CONFIGURATION_READ_BY(7102, Level.INFO, "The configuration was reloaded. Shows the actor and the changes.", "None."),
     OPERATOR_ACTED(7103, Level.INFO,
-            "Somebody has done something with a queue or an exchange over HTTP, such as purged it.",
-            "Nothing."),
+            "An operator acted on a queue or exchange over HTTP, for example by purging it.", "None."),
     CONNECTION_CLOSED_BY_OPERATOR(7104, Level.INFO,
-            "Somebody has closed a client's connection over HTTP: who, and for what reason.",
-            "Nothing."),
-    LIMITS_SET(7105, Level.INFO, "Somebody has set limits over HTTP: who, whose, and which.",
-            "Nothing."),
+            "An operator closed a client connection over HTTP. Shows the actor and the reason.", "None."),
+    LIMITS_SET(7105, Level.INFO, "An operator changed limits over HTTP. Shows the actor and the limits.", "None."),
     NOBODY_CAN_LOG_IN(7201, Level.WARN,
-            "A listener is open to the network, but no users are configured, and guest may log in from this machine"
-                    + " only.",
+            "A listener accepts remote connections, but the only user is guest, who is restricted to loopback.",
             "Configure [users](configuration.md#users), or listen on 127.0.0.1."),
-    KEY_READABLE(7202, Level.WARN, "A private key for TLS can be read by every user of this machine.",
-            "`chmod 600`, with the broker's user as its owner."),
+    KEY_READABLE(7202, Level.WARN, "A TLS private key is world-readable.",
+            "Make the broker's user the owner and run `chmod 600`."),
     USERS_FILE_OPEN(7203, Level.WARN,
-            "The file of users, which holds hashes of passwords, can be read or changed by others than its owner.",
-            "`chmod 600`, with the broker's user as its owner."),
+            "The users file, which contains password hashes, is readable or writable by users other than its owner.",
+            "Make the broker's user the owner and run `chmod 600`."),
     USERS_FILE_UNCHANGED(7204, Level.ERROR,
-            "A user was to be changed, and the file of users can't be read or written.",
-            "See the reason: permissions, or a full disk."),
+            "Changing a user failed because the users file could not be read or written.",
+            "Check file permissions and free disk space."),
     USERS_FILE_INVALID(7205, Level.ERROR,
-            "A user was to be changed, and the file of users is not valid: one line a mistake.",
-            "Mend the file, or put back a copy."),
+            "Changing a user failed because the users file is invalid. One line is logged per error.",
+            "Fix the file or restore a backup."),
 
-    // ---- 9: defects of the broker
+    // ---- 9: internal errors
 
     TASK_FAILED(9001, Level.ERROR,
-            "A task of an event loop has failed; the loop goes on, and if it was a connection's, that is closed. At"
-                    + " most ten lines in 10 s.",
-            "Please report it, with the trace."),
+            "An event loop task threw an exception. The loop continues; the affected connection, if any, is closed."
+                    + " At most ten lines per 10 s.",
+            "Report a bug with the stack trace."),
     CHECK_FAILED(9002, Level.ERROR,
-            "A look for slow consumers of a queue has failed; it will be done again. At most three lines in 30 s an"
-                    + " event loop.",
-            "Please report it, with the trace."),
-    COMMAND_FAILED(9003, Level.ERROR, "A command of an administrator has failed. At most one line in 10 s.",
-            "Please report it, with the trace."),
+            "A slow-consumer check failed and will be retried. At most three lines per 30 s per event loop.",
+            "Report a bug with the stack trace."),
+    COMMAND_FAILED(9003, Level.ERROR, "An admin command failed unexpectedly. At most one line per 10 s.",
+            "Report a bug with the stack trace."),
     REQUEST_FAILED(9004, Level.ERROR,
-            "An HTTP request has failed, and was answered with 500. At most ten lines in 10 s.",
-            "Please report it, with the trace."),
+            "An HTTP request failed with status 500. At most ten lines per 10 s.",
+            "Report a bug with the stack trace."),
     PASSWORD_CHECK_FAILED(9005, Level.ERROR,
-            "A password could not be checked, and its login was refused. At most one line in 10 s.",
-            "Please report it, with the trace."),
-    STOP_FAILED(9006, Level.ERROR, "The broker has not stopped in order.",
-            "The next start may have to read more of the log. Please report it, with the trace."),
+            "Password verification threw an exception, and the login was refused. At most one line per 10 s.",
+            "Report a bug with the stack trace."),
+    STOP_FAILED(9006, Level.ERROR, "The broker did not shut down cleanly. The next recovery may take longer.",
+            "Report a bug with the stack trace."),
     CONNECTIONS_LEFT(9007, Level.WARN,
-            "Connections were still open when they should all have been cut; they are, with their loops.",
-            "Please report it.");
+            "Connections were still open after shutdown aborted them. They close with their event loops.",
+            "Report a bug.");
 
-    /** How loud: as SLF4J's level of that name. */
+    /** The SLF4J level of an event. */
     public enum Level {
         INFO,
         WARN,
         ERROR
     }
 
-    /** What events are about: the first digit of their ids. */
+    /** The subsystem of an event, encoded in the first digit of its ID. */
     public enum Area {
         SERVER(1, "Server and configuration"),
         CONNECTIONS(2, "Connections and protocols"),
@@ -317,7 +282,7 @@ public enum LogEvent {
         STORE(5, "Store"),
         MANAGEMENT(6, "Management"),
         SECURITY(7, "Security and audit"),
-        DEFECTS(9, "Defects of the broker");
+        DEFECTS(9, "Internal errors");
 
         private final int digit;
         private final String title;
@@ -327,7 +292,6 @@ public enum LogEvent {
             this.title = title;
         }
 
-        /** For people. */
         public String title() {
             return title;
         }
@@ -338,11 +302,11 @@ public enum LogEvent {
                     return area;
                 }
             }
-            throw new IllegalArgumentException("no area has the number " + number);
+            throw new IllegalArgumentException("log event ID " + number + " belongs to no area");
         }
     }
 
-    /** What an argument's words may have in a line. */
+    /** The length at which each argument is truncated. */
     private static final int MAX_CHARACTERS = 4_000;
 
     private final Area area;
@@ -359,7 +323,7 @@ public enum LogEvent {
         this.marker = MarkerFactory.getMarker("SMQ" + number);
     }
 
-    /** {@code SMQ} and four digits, for ever. */
+    /** Returns the stable ID: {@code SMQ} and four digits. */
     public String id() {
         return marker.getName();
     }
@@ -372,28 +336,28 @@ public enum LogEvent {
         return level;
     }
 
-    /** When it appears, in Markdown, in a sentence or two. */
+    /** Returns the meaning of the event, in Markdown. */
     public String says() {
         return says;
     }
 
-    /** What an operator can do, likewise. */
+    /** Returns the recommended operator action, in Markdown. */
     public String advice() {
         return advice;
     }
 
-    /** The marker that lines of this event have, of the same name as the {@link #id}; for filters of a logging framework. */
+    /** Returns the SLF4J marker, named after the {@link #id}, for use in logging filters. */
     public Marker marker() {
         return marker;
     }
 
     /**
-     * Writes a line, at the event's level and with its marker. Only by methods that SLF4J has had for long: where the broker is
-     * embedded, an application may bring an older one.
+     * Logs a line with this event's level and marker. Uses only long-established SLF4J methods, because an embedding
+     * application may supply an older version.
      *
-     * @param format as SLF4J's, one line
-     * @param arguments what is in it, which may be of a peer's making: characters that would act on the log are replaced, and it is
-     *     cut at 4,000 characters; a {@link Throwable} at the end is written with its trace
+     * @param format a single-line SLF4J format
+     * @param arguments may be untrusted: control characters are replaced and each is truncated to 4,000 characters. A
+     *     trailing {@link Throwable} is logged with its stack trace.
      */
     public void log(Logger logger, String format, Object... arguments) {
         Object[] shown = new Object[arguments.length];

@@ -3,28 +3,22 @@ package io.sluicemq.base;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 
-/**
- * Bounds how often a kind of line is logged, for what peers can cause at will: a line or a few an interval, each of which says
- * how often the thing has happened since the last. Safe from any thread.
- */
+/** Limits the rate of a log line that peers can trigger at will, and counts suppressed lines. Thread-safe. */
 public final class LogLimit {
 
     private final long intervalNanos;
     private final int linesAnInterval;
     private final AtomicLong occurrences = new AtomicLong();
     private final AtomicInteger linesLeft;
-    /** When the interval began; of no meaning before the first line. */
+    /** Undefined before the first line. */
     private final AtomicLong intervalStart = new AtomicLong();
 
-    /** @param intervalNanos the least time between two lines */
+    /** Allows one line per interval. */
     public LogLimit(long intervalNanos) {
         this(intervalNanos, 1);
     }
 
-    /**
-     * @param intervalNanos begins with a line and allows {@code linesAnInterval}
-     * @param linesAnInterval at least 1
-     */
+    /** Allows {@code linesPerInterval} (at least 1) lines per interval. An interval starts with its first line. */
     public LogLimit(long intervalNanos, int linesAnInterval) {
         this.intervalNanos = intervalNanos;
         this.linesAnInterval = linesAnInterval;
@@ -32,9 +26,8 @@ public final class LogLimit {
     }
 
     /**
-     * Counts one occurrence, and returns how many the line to log stands for: 1 or more, or 0 if none is to be logged now.
-     *
-     * @param nowNanos the time, always by the same clock
+     * Counts an occurrence. Returns 0 to suppress the line, otherwise the number of occurrences since the last logged
+     * line, including this one. {@code nowNanos} must always come from the same clock.
      */
     public long take(long nowNanos) {
         occurrences.incrementAndGet();

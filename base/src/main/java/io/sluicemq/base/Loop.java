@@ -1,35 +1,34 @@
 package io.sluicemq.base;
 
 /**
- * One event loop: the single owner of the connections and queues that live on it. Only the loop's own thread touches
- * what it owns, so nothing it owns needs a lock.
+ * An event loop: the single owner of a set of connections and queues. Only its thread accesses them, so they need no
+ * locks.
  *
- * <p>Work is done in <em>turns</em>. A turn handles what is ready (bytes read from sockets, batches from other loops, due
- * timers); whatever it wants of other loops is collected by {@link #send} and handed over at the turn's end, one batch and
- * one wake-up a target. {@link #atTurnEnd} runs things once a turn, such as flushing a socket.
+ * <p>Each <em>iteration</em> processes socket input, batches from other loops and due timers. Tasks passed to
+ * {@link #send} are handed over at the end of the iteration, with one batch and one wake-up per target loop.
  *
- * <p>Production runs on Netty, tests drive a loop by hand: the code that lives on loops sees this interface alone.
+ * <p>Production uses Netty's event loops; tests drive this interface manually.
  */
 public interface Loop {
 
-    /** The place of this loop among its peers, from 0; used to index per-loop arrays. */
+    /** Returns this loop's zero-based index, for per-loop arrays. */
     int index();
 
     /** Whether the calling code runs on this loop. */
     boolean isCurrent();
 
-    /** Runs {@code task} on this loop in a turn to come. May be called from any thread; tasks of one caller keep order. */
+    /** Runs {@code task} in a later iteration. Thread-safe; tasks from one caller run in order. */
     void execute(Runnable task);
 
     /**
-     * Hands {@code item} to {@code target}: runs it at once if that is this loop, and else adds it to the batch that goes
-     * there at the end of this turn. Items for one target arrive in the order they were sent. Call on this loop only.
+     * Runs {@code item} immediately if {@code target} is this loop, and otherwise adds it to the batch sent at the end
+     * of this iteration. Order is preserved per target. Call only on this loop.
      */
     void send(Loop target, Runnable item);
 
     /**
-     * Runs {@code hook} once at the end of this turn, before batches leave for other loops. A hook that is added while the
-     * turn ends runs in the next turn, after sockets had their chance. Call on this loop only.
+     * Runs {@code hook} once at the end of this iteration, before batches are sent. A hook added by another hook runs
+     * in the next iteration, after socket I/O. Call only on this loop.
      */
     void atTurnEnd(Runnable hook);
 
@@ -46,14 +45,14 @@ public interface Loop {
     default void assertCurrent() {
         if (!isCurrent()) {
             throw new IllegalStateException(
-                    "loop " + index() + " owns this, but " + Thread.currentThread().getName() + " touched it");
+                    "state of event loop " + index() + " accessed from thread " + Thread.currentThread().getName());
         }
     }
 
-    /** A task that waits for its time. */
+    /** A handle to a scheduled task. */
     @FunctionalInterface
     interface Timer {
-        /** Takes the task back. No effect once it has run. Call on the loop that scheduled it. */
+        /** Cancels the task unless it has already run. Call on the loop that scheduled it. */
         void cancel();
     }
 }

@@ -7,8 +7,8 @@ import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 
 /**
- * Marks a class whose instances belong to one {@link Loop} each: only that loop's thread calls it, it holds no lock and no
- * volatile, and it asserts its owner at its entries. Other loops reach it by {@link Loop#send}.
+ * Marks a class whose instances are each confined to one {@link Loop}. Such a class uses no locks or volatile fields
+ * and asserts ownership at its entry points. Other loops reach it through {@link Loop#send}.
  */
 @Documented
 @Retention(RetentionPolicy.CLASS)

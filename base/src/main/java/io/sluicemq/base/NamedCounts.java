@@ -2,16 +2,12 @@ package io.sluicemq.base;
 
 import java.util.concurrent.ConcurrentHashMap;
 
-/**
- * How many of something each of many names has, where what has the name comes and goes and what is counted stays. Safe from any thread.
- *
- * <p>Invariant: a name that has none takes no memory; {@link #tryTake} never makes it more than the limit that it is given.
- */
+/** Thread-safe counts keyed by name, for resources that outlive their owner. A count of zero uses no memory. */
 public final class NamedCounts {
 
     private final ConcurrentHashMap<String, Long> counts = new ConcurrentHashMap<>();
 
-    /** Takes one more, if there may be one more. */
+    /** Increments the count if it is below {@code max}, and returns whether it did. */
     public boolean tryTake(String name, long most) {
         boolean[] taken = new boolean[1];
         counts.compute(name, (same, before) -> {
@@ -22,12 +18,11 @@ public final class NamedCounts {
         return taken[0];
     }
 
-    /** Takes one more that is there already. */
+    /** Increments the count regardless of any limit. */
     public void take(String name) {
         counts.merge(name, 1L, Long::sum);
     }
 
-    /** Gives one back that was taken. */
     public void give(String name) {
         counts.computeIfPresent(name, (same, before) -> before == 1 ? null : before - 1);
     }

@@ -1,18 +1,17 @@
 package io.sluicemq.base;
 
-/** Makes what peers have sent fit for a line of the log: short, and without characters that would act there. Stateless. */
+/** Makes untrusted text safe to log by truncating it and replacing control characters with {@code ?}. */
 public final class Printable {
 
     private static final int MAX_CHARACTERS = 64;
 
     private Printable() {}
 
-    /** At most 64 characters of a text; {@code ?} stands for each that can't be shown. */
+    /** Sanitizes text and truncates it to 64 characters. */
     public static String of(String text) {
         return of(text, MAX_CHARACTERS);
     }
 
-    /** As {@link #of(String)} with another length. */
     public static String of(String text, int most) {
         var shown = new StringBuilder();
         for (int i = 0; i < text.length(); i++) {

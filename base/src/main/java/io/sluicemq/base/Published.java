@@ -1,8 +1,8 @@
 package io.sluicemq.base;
 
 /**
- * An immutable snapshot that one writer publishes and every loop reads. What the writer did before {@link #publish} is
- * visible to whoever {@link #get gets} the new value.
+ * A reference to an immutable snapshot with one writer and many readers. Writes before {@link #publish} are visible to
+ * any thread that reads the new value.
  */
 public final class Published<T> {
 

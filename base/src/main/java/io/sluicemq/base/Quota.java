@@ -2,21 +2,15 @@ package io.sluicemq.base;
 
 import java.util.concurrent.atomic.AtomicLong;
 
-/**
- * How many of something there are, and how many there may be. Lowering the limit takes nothing away that is there. Safe from any thread,
- * without a lock.
- *
- * <p>Invariant: {@link #tryTake} never makes it more than the limit of that moment.
- */
+/** A lock-free usage counter with a limit. Lowering the limit does not revoke existing usage. */
 public final class Quota {
 
-    /** A limit that is none. */
     public static final long UNLIMITED = Long.MAX_VALUE;
 
     private final AtomicLong used = new AtomicLong();
     private volatile long most = UNLIMITED;
 
-    /** Takes one more, if there may be one more. */
+    /** Increments the usage if it is below the limit, and returns whether it did. */
     public boolean tryTake() {
         long before = used.get();
         while (before < most) {
@@ -28,12 +22,11 @@ public final class Quota {
         return false;
     }
 
-    /** Takes one more that is there already, whatever the limit. */
+    /** Increments the usage regardless of the limit. */
     public void take() {
         used.incrementAndGet();
     }
 
-    /** Gives back what was taken. */
     public void give(long count) {
         used.addAndGet(-count);
     }

@@ -2,7 +2,7 @@ package io.sluicemq.base;
 
 import java.util.concurrent.atomic.AtomicInteger;
 
-/** Counts down the holders of something that several loops share, to tell the last one. Safe from any thread. */
+/** A thread-safe reference count for an object shared between event loops. */
 public final class Shares {
 
     private final AtomicInteger holders;
@@ -11,7 +11,7 @@ public final class Shares {
         this.holders = new AtomicInteger(holders);
     }
 
-    /** One holder lets go; returns whether it was the last. */
+    /** Releases one reference and returns whether it was the last. */
     public boolean releaseOne() {
         return holders.decrementAndGet() == 0;
     }

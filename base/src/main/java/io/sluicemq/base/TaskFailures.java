@@ -6,8 +6,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Counts and logs what loops' tasks throw. A task that throws is a defect of the broker, never of a peer: it is logged with
- * its trace, at a bounded rate, and counted, and neither its batch nor its loop stops. Safe from any thread.
+ * Counts and logs exceptions from event loop tasks, with a rate limit. Such an exception is always a broker bug, never
+ * a client error. The batch and the loop continue. Thread-safe.
  */
 public final class TaskFailures {
 
@@ -17,7 +17,7 @@ public final class TaskFailures {
     private final LongAdder count = new LongAdder();
     private volatile Throwable last;
 
-    /** Runs {@code task} and keeps what it throws to itself. */
+    /** Runs {@code task} and records any exception instead of propagating it. */
     public void guard(Runnable task) {
         try {
             task.run();
@@ -32,13 +32,12 @@ public final class TaskFailures {
         count.increment();
         long times = lines.take(System.nanoTime());
         if (times > 0) {
-            LogEvent.TASK_FAILED.log(LOG, "a task failed: this is a defect of the broker; the loop goes on{}",
-                    times == 1 ? "" : " (tasks have failed " + (times - 1) + " more times since the last such line)",
+            LogEvent.TASK_FAILED.log(LOG, "Event loop task failed with an internal error; the loop continues{}",
+                    times == 1 ? "" : " (" + (times - 1) + " similar lines suppressed)",
                     failure);
         }
     }
 
-    /** How many tasks have failed so far. */
     public long count() {
         return count.sum();
     }

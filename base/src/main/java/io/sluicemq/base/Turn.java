@@ -4,10 +4,10 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * What a loop has collected during the turn at hand: a batch for each other loop, and hooks to run at its end. The part
- * that all {@link Loop} implementations share; owned by that loop.
+ * The work deferred to the end of an event loop iteration: one batch per target loop, and the end-of-iteration hooks.
+ * Used by all {@link Loop} implementations.
  *
- * <p>Invariant: while anything is collected, the loop has been asked exactly once to call {@link #end}.
+ * <p>Invariant: while work is pending, exactly one call to {@link #end} has been requested.
  */
 @LoopOwned
 public final class Turn {
@@ -20,17 +20,14 @@ public final class Turn {
     private List<Runnable> spareHooks = new ArrayList<>();
     private boolean endRequested;
 
-    /**
-     * @param requestEnd arranges that the loop calls {@link #end} once the work at hand is done
-     * @param failures told of every hook or item that throws
-     */
+    /** Creates the state for {@code loop}; {@code requestEnd} must schedule {@link #end} after the current work. */
     public Turn(Loop loop, Runnable requestEnd, TaskFailures failures) {
         this.loop = loop;
         this.requestEnd = requestEnd;
         this.failures = failures;
     }
 
-    /** As {@link Loop#send}, for another loop than the owner. */
+    /** Implements {@link Loop#send} for a target other than the owning loop. */
     public void send(Loop target, Runnable item) {
         int index = target.index();
         while (batches.size() <= index) {
@@ -45,13 +42,13 @@ public final class Turn {
         batch.add(item);
     }
 
-    /** As {@link Loop#atTurnEnd}. */
+    /** Implements {@link Loop#atTurnEnd}. */
     public void atEnd(Runnable hook) {
         hooks.add(hook);
         requestEnd();
     }
 
-    /** Runs the hooks, then sends each batch on its way. */
+    /** Runs the hooks, then submits each batch to its target loop. */
     public void end() {
         endRequested = false;
         List<Runnable> due = hooks;
@@ -72,13 +69,13 @@ public final class Turn {
 
     private void requestEnd() {
         if (!endRequested) {
-            assert loop.isCurrent() : "a turn is collected on its own loop";
+            assert loop.isCurrent() : "loop iteration accessed from another thread";
             endRequested = true;
             requestEnd.run();
         }
     }
 
-    /** What one turn of one loop wants of another. Filled by the sender, run once by the target. */
+    /** One iteration's tasks for one target loop. Filled by the sender, run once by the target. */
     private static final class Batch implements Runnable {
 
         private final Loop target;

@@ -1,5 +1,5 @@
 /**
- * What every other module stands on: {@link io.sluicemq.base.Loop loops} and the batches between them, {@link
- * io.sluicemq.base.Published published snapshots}, and options as data. It knows no protocol, queue or socket.
+ * Foundations for all other modules: the {@link Loop event loop} abstraction, counters and snapshots shared between
+ * loops, and logging. Has no knowledge of protocols, queues or sockets.
  */
 package io.sluicemq.base;

@@ -19,7 +19,7 @@ class AllowanceTest {
     private final Allowance allowance = new Allowance(true);
 
     @Test
-    void shouldTakeUpToEachOfItsLimits() {
+    void shouldAcquireUpToEachLimit() {
         allowance.limits(100, 3);
         assertThat(allowance.tryTake(60, 1)).isEqualTo(Attempt.TAKEN);
         assertThat(allowance.tryTake(41, 1)).isEqualTo(Attempt.REFUSED);
@@ -33,7 +33,7 @@ class AllowanceTest {
     }
 
     @Test
-    void shouldLetNobodyPassWhoWaits() {
+    void shouldNotOvertakeWaiters() {
         allowance.limits(100, Allowance.UNLIMITED);
         allowance.waited(true);
         assertThat(allowance.tryTake(1, 1)).isEqualTo(Attempt.REFUSED);
@@ -44,7 +44,7 @@ class AllowanceTest {
     }
 
     @Test
-    void shouldTellOneOfThoseWhoGiveBackToWakeAndTheNextAfterThat() {
+    void shouldRequestOnlyOneWakeupAtATime() {
         allowance.limits(100, Allowance.UNLIMITED);
         allowance.tryTake(100, 3);
         assertThat(allowance.give(10, 1)).as("nobody waits").isFalse();
@@ -55,9 +55,9 @@ class AllowanceTest {
         assertThat(allowance.give(10, 0)).isTrue();
     }
 
-    /** What is taken for a moment may be what another found missing: it is as if it were given back. */
+    /** A partial acquisition may have made another request fail, so undoing it counts as a release. */
     @Test
-    void shouldTellToWakeWhenHalfOfAnAttemptIsUndone() {
+    void shouldRequestWakeupWhenPartialAcquisitionIsUndone() {
         allowance.limits(100, 0);
         allowance.waited(true);
         assertThat(allowance.tryTakeAhead(10, 1)).isEqualTo(Attempt.REFUSED_TELL);
@@ -66,7 +66,7 @@ class AllowanceTest {
     }
 
     @Test
-    void shouldCountPlainlyWhileOnlyItsHomeUsesIt() {
+    void shouldCountWhileUnshared() {
         Allowance own = new Allowance(false);
         own.take(50, 1);
         assertThat(own.give(20, 0)).isFalse();
@@ -78,10 +78,7 @@ class AllowanceTest {
         assertThat(own.isLimited()).isFalse();
     }
 
-    /**
-     * Several threads fill it and empty it; those who find no room wait for a home that is woken by what others give back, and by
-     * nothing else. No limit is ever exceeded, and nobody is forgotten.
-     */
+    /** Threads acquire and release concurrently. Only releases wake the home thread, so a lost wake-up hangs. */
     @Test
     void shouldNeverExceedItsLimitsNorLoseAWakeUp() throws Exception {
         allowance.limits(1000, 7);
@@ -90,7 +87,7 @@ class AllowanceTest {
         AtomicBoolean exceeded = new AtomicBoolean();
         AtomicLong waits = new AtomicLong();
         List<Thread> users = new ArrayList<>();
-        assertThat(allowance.tryTake(1000, 7)).isEqualTo(Attempt.TAKEN); // so that all of them wait at first
+        assertThat(allowance.tryTake(1000, 7)).isEqualTo(Attempt.TAKEN); // all threads start blocked
         for (int i = 0; i < 4; i++) {
             long seed = i;
             users.add(Thread.ofPlatform().start(() -> {
@@ -134,7 +131,7 @@ class AllowanceTest {
         assertThat(allowance.highestBytes()).isLessThanOrEqualTo(1000);
     }
 
-    /** The one that watches over those who wait, as a gate does; it acts only when it is told something. */
+    /** Serves waiters like a gate, and only when notified. */
     private final class Home implements Runnable {
 
         private record Waiting(long bytes, LinkedBlockingQueue<Boolean> served) {}

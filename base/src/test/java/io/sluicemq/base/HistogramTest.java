@@ -7,11 +7,10 @@ import com.sun.management.ThreadMXBean;
 import java.lang.management.ManagementFactory;
 import org.junit.jupiter.api.Test;
 
-/** Values by their ranges. */
 class HistogramTest {
 
     @Test
-    void shouldCountAValueInTheRangeWhoseUpperBoundItDoesNotPass() {
+    void shouldUseInclusiveUpperBounds() {
         Histogram histogram = new Histogram(10, 20);
         for (long value : new long[] {0, 10, 11, 20, 21, 1_000}) {
             histogram.record(value);
@@ -26,7 +25,7 @@ class HistogramTest {
     }
 
     @Test
-    void shouldAddDistributionsOfTheSameRanges() {
+    void shouldMergeSnapshotsWithEqualBounds() {
         Histogram one = new Histogram(10);
         Histogram other = new Histogram(10);
         one.record(5);
@@ -45,7 +44,7 @@ class HistogramTest {
     void shouldAllocateNothingForAValue() {
         ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
         Histogram histogram = Histogram.ofLatencies();
-        record(histogram, 1_000); // links what it calls
+        record(histogram, 1_000); // warm up: linking call sites allocates
         long before = threads.getCurrentThreadAllocatedBytes();
         record(histogram, 10_000);
         long allocated = threads.getCurrentThreadAllocatedBytes() - before;
@@ -66,7 +65,7 @@ class HistogramTest {
     }
 
     @Test
-    void shouldHaveRangesThatAscendForWhatIsMeasured() {
+    void shouldHaveAscendingPredefinedBounds() {
         assertThat(Histogram.ofLatencies().snapshot().bounds()).isSorted().contains(100_000L, 10_000_000_000L);
         assertThat(Histogram.ofWaits().snapshot().bounds()).isSorted().contains(1_000_000L, 25_000_000_000L);
         assertThat(Histogram.ofSizes().snapshot().bounds()).isSorted().contains(1_024L, 16L << 20);

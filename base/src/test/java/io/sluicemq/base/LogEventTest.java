@@ -32,7 +32,7 @@ class LogEventTest {
 
     @ParameterizedTest
     @EnumSource
-    void shouldSayWhenItAppearsAndWhatToDo(LogEvent event) {
+    void shouldHaveDescriptionAndAdvice(LogEvent event) {
         assertThat(event.says()).endsWith(".").doesNotContain("|", "\n");
         assertThat(event.advice()).endsWith(".").doesNotContain("|", "\n");
     }
@@ -51,7 +51,7 @@ class LogEventTest {
     }
 
     @Test
-    void shouldWriteATraceForAThrowableAtTheEndAlone() {
+    void shouldLogStackTraceOnlyForTrailingThrowable() {
         var e = new IllegalStateException("meant by the test\nin two lines");
         LogEvent.TASK_FAILED.log(logger, "failed: {}{}", e, "", e);
 
@@ -62,9 +62,9 @@ class LogEventTest {
         });
     }
 
-    /** What peers name things may be in any argument. */
+    /** Any argument may contain names chosen by a peer. */
     @Test
-    void shouldKeepALineOneLineWhateverIsInIt() {
+    void shouldSanitizeAndTruncateArguments() {
         LogEvent.CHANNEL_ERROR.log(logger, "no queue '{}', {}", "q\r\nERROR {} \u001b[2J\u202e", null);
         LogEvent.CHANNEL_ERROR.log(logger, "no queue '{}'", "x".repeat(100_000));
 

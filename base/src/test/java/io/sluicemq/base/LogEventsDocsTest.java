@@ -11,14 +11,14 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** The documentation of log events, and the ids that any of it has. */
+/** Checks the documentation against the log event catalogue. */
 class LogEventsDocsTest {
 
     private static final String BEGIN = "<!-- events:begin -->\n";
     private static final String END = "<!-- events:end -->";
 
     @Test
-    void shouldHaveTheReferenceOfTheEventsThatThereAre() throws IOException {
+    void shouldHaveUpToDateEventReference() throws IOException {
         String document = Files.readString(docs().resolve("log-events.md"));
         String reference = reference();
         String written = document.substring(document.indexOf(BEGIN) + BEGIN.length(), document.indexOf(END));
@@ -27,12 +27,12 @@ class LogEventsDocsTest {
             Files.writeString(Path.of("target/log-events-reference.md"), reference);
         }
         assertThat(written)
-                .as("docs/log-events.md between its marks; it should be base/target/log-events-reference.md")
+                .as("docs/log-events.md is out of date; copy the tables from base/target/log-events-reference.md")
                 .isEqualTo(reference);
     }
 
     @Test
-    void shouldNameNoEventThatThereIsNot() throws IOException {
+    void shouldMentionOnlyExistingEventIds() throws IOException {
         List<String> ids = Arrays.stream(LogEvent.values()).map(LogEvent::id).toList();
         try (Stream<Path> documents = Files.list(docs())) {
             for (Path document : documents.filter(file -> file.toString().endsWith(".md")).toList()) {
@@ -53,7 +53,7 @@ class LogEventsDocsTest {
             if (event.area() != area) {
                 area = event.area();
                 reference.append("\n### ").append(area.title())
-                        .append("\n\n| id | level | when | what to do |\n| --- | --- | --- | --- |\n");
+                        .append("\n\n| ID | Level | Meaning | Action |\n| --- | --- | --- | --- |\n");
             }
             reference.append("| ").append(event.id()).append(" | ").append(event.level()).append(" | ")
                     .append(event.says()).append(" | ").append(event.advice()).append(" |\n");
@@ -67,7 +67,7 @@ class LogEventsDocsTest {
             folder = folder.getParent();
         }
         if (folder == null) {
-            throw new IllegalStateException("no folder above has a folder docs");
+            throw new IllegalStateException("docs directory not found");
         }
         return folder.resolve("docs");
     }

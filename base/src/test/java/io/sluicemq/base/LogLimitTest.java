@@ -10,7 +10,7 @@ class LogLimitTest {
 
     @ParameterizedTest
     @ValueSource(longs = {0, -5_000, Long.MAX_VALUE - 150, Long.MIN_VALUE + 50})
-    void shouldLogTheFirstAndThenOnceAnInterval(long start) {
+    void shouldAllowOneLinePerInterval(long start) {
         var limit = new LogLimit(100);
         assertThat(limit.take(start)).isEqualTo(1);
         assertThat(limit.take(start + 1)).isZero();
@@ -21,7 +21,7 @@ class LogLimitTest {
     }
 
     @Test
-    void shouldLogAFewAnInterval() {
+    void shouldAllowSeveralLinesPerInterval() {
         var limit = new LogLimit(100, 3);
         assertThat(limit.take(0)).isEqualTo(1);
         assertThat(limit.take(1)).isEqualTo(1);

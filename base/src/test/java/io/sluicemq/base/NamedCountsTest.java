@@ -9,7 +9,7 @@ class NamedCountsTest {
     private final NamedCounts counts = new NamedCounts();
 
     @Test
-    void shouldTakeNoMoreThanTheLimitForEachName() {
+    void shouldEnforceLimitPerName() {
         assertThat(counts.tryTake("a", 2)).isTrue();
         assertThat(counts.tryTake("a", 2)).isTrue();
         assertThat(counts.tryTake("a", 2)).isFalse();
@@ -20,7 +20,7 @@ class NamedCountsTest {
     }
 
     @Test
-    void shouldTakeAgainWhatWasGivenBack() {
+    void shouldAcquireAgainAfterRelease() {
         counts.take("a");
         counts.take("a");
         assertThat(counts.tryTake("a", 1)).isFalse();
@@ -32,7 +32,7 @@ class NamedCountsTest {
     }
 
     @Test
-    void shouldCountNothingForANameThatHasNone() {
+    void shouldReturnZeroForUnknownName() {
         counts.give("a");
         assertThat(counts.of("a")).isZero();
     }

@@ -12,7 +12,7 @@ class QuotaTest {
     private final Quota quota = new Quota();
 
     @Test
-    void shouldAllowAnyNumberUnlessThereIsALimit() {
+    void shouldBeUnlimitedByDefault() {
         assertThat(quota.tryTake()).isTrue();
         quota.limit(2);
         assertThat(quota.tryTake()).isTrue();
@@ -28,7 +28,7 @@ class QuotaTest {
     }
 
     @Test
-    void shouldNeverBeExceededBySeveralAtATime() throws InterruptedException {
+    void shouldEnforceLimitUnderConcurrency() throws InterruptedException {
         quota.limit(1_000);
         var taken = new AtomicInteger();
         List<Thread> threads = new ArrayList<>();

@@ -35,25 +35,23 @@ import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * {@code sluicemq bench}: puts a load on an AMQP broker and shows what it makes of it. Runs on the thread of the
- * command line; an interrupt by Ctrl-C ends the run in order, with the figures so far.
+ * {@code sluicemq bench}: generates load on an AMQP broker and reports throughput and latency.
  *
- * <p>Exit codes: 0 the load was carried and checked, 1 it was not (one line says why), 2 a wrong option.
+ * <p>Exit codes: 0 success, 1 the run or its verification failed, 2 usage error.
  */
 @Command(
         name = "bench",
         sortOptions = false,
-        description = "Put a load on an AMQP 0-9-1 or 1.0 broker and measure it.",
+        description = "Benchmark an AMQP 0-9-1 or 1.0 broker.",
         footer = {
             "",
-            "Each second a line; at the end totals. Order and loss are checked: exit code 1",
-            "if a message was missing, repeated or out of order. Ctrl-C ends a run early,",
-            "with the figures so far.",
+            "Prints one line per second, then a summary. Exits with 1 if a message was lost, duplicated or",
+            "reordered. Ctrl-C stops the run and prints the results so far.",
             "",
             "  sluicemq bench                       1 producer, 1 consumer, 1 KiB, localhost",
             "  sluicemq bench --confirm 500 --persistent --durable",
             "  sluicemq bench --exchange-type topic --subscribers 20 --size 100",
-            "  sluicemq bench --rate 5000 --pid 4711     latency at a rate, and broker's CPU"
+            "  sluicemq bench --rate 5000 --pid 4711     fixed rate, with broker CPU usage"
         })
 public final class BenchCommand implements Callable<Integer> {
 
@@ -65,54 +63,48 @@ public final class BenchCommand implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
 
-    @Option(names = {"-h", "--help"}, usageHelp = true, description = "Show this text and end.")
+    @Option(names = {"-h", "--help"}, usageHelp = true, description = "Show this help message and exit.")
     private boolean help;
 
     @Option(
             names = "--uri",
             paramLabel = "URI",
-            description = "The broker (default: ${DEFAULT-VALUE}).",
+            description = "Broker URI (default: ${DEFAULT-VALUE}).",
             defaultValue = "amqp://guest:guest@127.0.0.1:5672")
     private String uri;
 
     @Option(
             names = "--ca",
             paramLabel = "FILE",
-            description = "Certificates of who has issued the broker's, in PEM form, for amqps (default: what Java trusts).")
+            description = "PEM file of trusted CA certificates for amqps (default: the JVM trust store).")
     private Path ca;
 
     @Option(
             names = "--protocol",
             paramLabel = "NAME",
-            description = {
-                "amqp091: AMQP 0-9-1 by the RabbitMQ Java client; amqp10: AMQP 1.0 by Qpid JMS",
-                "(default: ${DEFAULT-VALUE})."
-            },
+            description = "amqp091 (RabbitMQ Java client) or amqp10 (Qpid JMS) (default: ${DEFAULT-VALUE}).",
             defaultValue = "amqp091")
     private WireProtocol protocol;
 
     @Option(
             names = "--exchange-type",
             paramLabel = "TYPE",
-            description = {
-                "direct: by the default exchange, each message to one queue;",
-                "fanout or topic: by an exchange of the run's own, each message to all queues",
-                "(default: ${DEFAULT-VALUE})."
-            },
+            description = "direct routes each message to one queue; fanout and topic route it to all queues"
+                    + " (default: ${DEFAULT-VALUE}).",
             defaultValue = "direct")
     private ExchangeKind exchangeType;
 
-    @Option(names = "--queues", paramLabel = "N", description = "Queues (default: 1).")
+    @Option(names = "--queues", paramLabel = "N", description = "Number of queues (default: 1).")
     private Integer queues;
 
     @Option(
             names = "--producers",
             paramLabel = "N",
-            description = "Publishing threads (default: ${DEFAULT-VALUE}).",
+            description = "Number of producer threads (default: ${DEFAULT-VALUE}).",
             defaultValue = "1")
     private int producers;
 
-    @Option(names = "--consumers", paramLabel = "N", description = "Consumers (default: 1 a queue).")
+    @Option(names = "--consumers", paramLabel = "N", description = "Number of consumers (default: 1 per queue).")
     private Integer consumers;
 
     @Option(
@@ -124,77 +116,72 @@ public final class BenchCommand implements Callable<Integer> {
     @Option(
             names = "--size",
             paramLabel = "BYTES",
-            description = "Body of a message, at least 16 (default: ${DEFAULT-VALUE}).",
+            description = "Message body size, at least 16 (default: ${DEFAULT-VALUE}).",
             defaultValue = "1024")
     private int size;
 
     @Option(names = "--persistent", description = "Publish with delivery mode 2.")
     private boolean persistent;
 
-    @Option(names = "--durable", description = "Durable queues; without it they end with their last consumer.")
+    @Option(names = "--durable", description = "Use durable queues instead of auto-delete queues.")
     private boolean durable;
 
     @Option(
             names = "--queue-args",
             paramLabel = "KEY=VALUE",
             split = ",",
-            description = "Arguments of the queues, with commas between: x-max-length=1000,x-queue-mode=lazy.")
+            description = "Comma-separated queue arguments, such as x-max-length=1000,x-queue-mode=lazy.")
     private Map<String, String> queueArguments = new LinkedHashMap<>();
 
     @Option(
             names = "--confirm",
             paramLabel = "N",
-            description = "Publisher confirms, N unconfirmed a producer at most; 0 = off (default: ${DEFAULT-VALUE}).",
+            description = "Maximum unconfirmed messages per producer; 0 disables confirms (default: ${DEFAULT-VALUE}).",
             defaultValue = "0")
     private int confirm;
 
-    @Option(names = "--mandatory", description = "Have unroutable messages returned, and count them.")
+    @Option(names = "--mandatory", description = "Set the mandatory flag and count returned messages.")
     private boolean mandatory;
 
     @Option(
             names = "--prefetch",
             paramLabel = "N",
-            description = "Unacknowledged messages a consumer; 0 = no limit (default: ${DEFAULT-VALUE}).",
+            description = "Maximum unacknowledged messages per consumer; 0 = unlimited (default: ${DEFAULT-VALUE}).",
             defaultValue = "500")
     private int prefetch;
 
     @Option(
             names = "--ack-every",
             paramLabel = "N",
-            description = {
-                "Acknowledge each N-th with those before it; 0 = automatic (default: 50, and no more than half",
-                "of the prefetch)."
-            })
+            description = "Acknowledge in batches of N; 0 = auto-ack (default: half the prefetch, at most 50).")
     private Integer ackEvery;
 
     @Option(
             names = "--rate",
             paramLabel = "N",
-            description = {
-                "Messages a second by all producers together, on a schedule that does not slip: latency is then",
-                "counted from the intended send; 0 = as fast as they can (default: ${DEFAULT-VALUE})."
-            },
+            description = "Total messages per second; latency is then measured from the scheduled send time."
+                    + " 0 = unlimited (default: ${DEFAULT-VALUE}).",
             defaultValue = "0")
     private long rate;
 
     @Option(
             names = "--seconds",
             paramLabel = "N",
-            description = "Length of the measured part (default: ${DEFAULT-VALUE}).",
+            description = "Measurement duration (default: ${DEFAULT-VALUE}).",
             defaultValue = "10")
     private int seconds;
 
     @Option(
             names = "--warmup",
             paramLabel = "SECONDS",
-            description = "Load before it that is not counted (default: ${DEFAULT-VALUE}).",
+            description = "Warm-up duration, excluded from the results (default: ${DEFAULT-VALUE}).",
             defaultValue = "3")
     private int warmup;
 
     @Option(
             names = "--drain",
             paramLabel = "SECONDS",
-            description = "Longest wait at the end for what is still queued (default: ${DEFAULT-VALUE}).",
+            description = "Timeout for draining the queues after the run (default: ${DEFAULT-VALUE}).",
             defaultValue = "10")
     private int drain;
 
@@ -202,12 +189,12 @@ public final class BenchCommand implements Callable<Integer> {
             names = "--pid",
             paramLabel = "PID",
             split = ",",
-            description = "The broker's processes on this machine: shows CPU time and memory (Linux).")
+            description = "Local broker process IDs, to report CPU and memory usage (Linux only).")
     private List<Long> pids = List.of();
 
     @Option(
             names = "--connections-shared",
-            description = "One connection for all producers and one for all consumers, not one each.")
+            description = "Share one connection among all producers and one among all consumers.")
     private boolean connectionsShared;
 
     @Option(
@@ -220,28 +207,25 @@ public final class BenchCommand implements Callable<Integer> {
     @Option(
             names = "--dispatch",
             paramLabel = "KIND",
-            description = {
-                "Where the client library runs consumers: pool (a pool for each connection) or direct (the thread",
-                "that reads) (default: ${DEFAULT-VALUE})."
-            },
+            description = "Run consumer callbacks on a thread pool (pool) or on the I/O thread (direct)"
+                    + " (default: ${DEFAULT-VALUE}).",
             defaultValue = "direct")
     private Dispatch dispatch;
 
-    @Option(names = "--allow-loss", description = "Missing messages (a length limit, say) do not fail the run.")
+    @Option(names = "--allow-loss", description = "Do not fail on lost messages, for example with a length limit.")
     private boolean allowLoss;
 
-    @Option(names = "--json", description = "The result as one JSON object on standard output; lines go to stderr.")
+    @Option(names = "--json", description = "Print the result as JSON; progress goes to standard error.")
     private boolean json;
 
-    @Option(names = "--flow-samples", description = "With --json: also each second's figures.")
+    @Option(names = "--flow-samples", description = "With --json, include the per-second samples.")
     private boolean flowSamples;
 
-    @Option(names = "--quiet", description = "No live lines.")
+    @Option(names = "--quiet", description = "Do not print per-second progress.")
     private boolean quiet;
 
     private int lines;
 
-    /** A load by the protocol that is asked for. */
     public BenchCommand() {
         this(null);
     }
@@ -250,21 +234,19 @@ public final class BenchCommand implements Callable<Integer> {
         this.opener = opener;
     }
 
-    /** Runs this command alone. */
     public static void main(String[] arguments) {
         System.exit(commandLine().execute(arguments));
     }
 
-    /** A command line for this command alone. */
+    /** Returns a standalone command line for this command. */
     public static CommandLine commandLine() {
         return commandLine(null);
     }
 
     /**
-     * The same load, options and result by another client library. Of the URI, whose scheme stays {@code amqp}, host,
-     * port, user and password count.
+     * Returns a command line that uses another client library. The URI scheme remains {@code amqp}.
      *
-     * @param opener null for that of the protocol that is asked for
+     * @param opener creates the client; null to select it by {@code --protocol}
      */
     public static CommandLine commandLine(LoadClient.Opener opener) {
         return new CommandLine(new BenchCommand(opener))
@@ -326,7 +308,7 @@ public final class BenchCommand implements Callable<Integer> {
         try {
             Runtime.getRuntime().removeShutdownHook(hook);
         } catch (IllegalStateException shutdownHasBegun) {
-            // Then the hook is what ended the run, and it ends by itself.
+            // The hook itself stopped the run and is about to finish.
             return;
         }
     }
@@ -351,7 +333,7 @@ public final class BenchCommand implements Callable<Integer> {
         return mapper.writerWithDefaultPrettyPrinter().writeValueAsString(tree);
     }
 
-    /** The options as a plan; what is wrong with them becomes picocli's usage error, exit code 2. */
+    /** Validates the options; invalid values become a usage error (exit code 2). */
     BenchPlan plan() {
         if (flowSamples && !json) {
             throw usage("--flow-samples needs --json");
@@ -361,7 +343,7 @@ public final class BenchCommand implements Callable<Integer> {
                 throw usage("--subscribers needs --exchange-type fanout or topic");
             }
             if (queues != null || consumers != null) {
-                throw usage("--subscribers stands for --queues and --consumers: give one or the other");
+                throw usage("--subscribers cannot be combined with --queues or --consumers");
             }
         }
         int queueCount = subscribers != null ? subscribers : queues != null ? queues : 1;
@@ -399,7 +381,7 @@ public final class BenchCommand implements Callable<Integer> {
         }
     }
 
-    /** Null for what speaks no TLS. */
+    /** Returns null for a plaintext connection. */
     private SSLContext trust() throws WrongAccess {
         if (ca != null) {
             return Trust.of(ca);
@@ -407,7 +389,7 @@ public final class BenchCommand implements Callable<Integer> {
         try {
             return uri.regionMatches(true, 0, "amqps:", 0, 6) ? SSLContext.getDefault() : null;
         } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("every JVM has TLS", e);
+            throw new IllegalStateException("TLS is not available in this JVM", e);
         }
     }
 
@@ -415,7 +397,7 @@ public final class BenchCommand implements Callable<Integer> {
         return new ParameterException(spec.commandLine(), message);
     }
 
-    /** Queue arguments have types on the wire: whole numbers and true or false are told from text by their look. */
+    /** Infers integer and boolean values, because queue arguments are typed on the wire. */
     static Map<String, Object> typed(Map<String, String> arguments) {
         Map<String, Object> typed = new LinkedHashMap<>();
         arguments.forEach((key, value) -> {

@@ -14,15 +14,12 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Model.UsageMessageSpec;
 
-/**
- * How {@code --help} is laid out: first what is a command's own, then by which options it finds the broker, which are alike everywhere; what is
- * said below is wrapped as one text, and its examples are left as they are. Stateless; runs on the thread of the command line.
- */
+/** Renders {@code --help}: lists connection options separately and wraps footer text, except indented examples. */
 public final class HelpText {
 
     private HelpText() {}
 
-    /** Has a command and those below it show their help so. */
+    /** Installs this layout on a command and its subcommands. */
     public static CommandLine of(CommandLine command) {
         Map<String, IHelpSectionRenderer> sections = new LinkedHashMap<>(command.getHelpSectionMap());
         sections.put(UsageMessageSpec.SECTION_KEY_OPTION_LIST, HelpText::options);
@@ -32,7 +29,7 @@ public final class HelpText {
         return command;
     }
 
-    /** So many options would hide what a command is given. */
+    /** The connection options would otherwise crowd the parameters out of the synopsis. */
     private static void abbreviate(CommandLine command) {
         if (command.getCommandSpec().options().stream().anyMatch(BrokerAccess::isOne)) {
             command.getCommandSpec().usageMessage().abbreviateSynopsis(true);
@@ -46,7 +43,7 @@ public final class HelpText {
         List<OptionSpec> own = shown(command).filter(option -> !BrokerAccess.isOne(option)).sorted(general).toList();
         List<OptionSpec> access = shown(command).filter(BrokerAccess::isOne).toList();
         return list(help, own)
-                + (access.isEmpty() ? "" : "%nWhich broker, and who asks:%n".formatted() + list(help, access));
+                + (access.isEmpty() ? "" : "%nConnection options:%n".formatted() + list(help, access));
     }
 
     private static Stream<OptionSpec> shown(CommandSpec command) {
@@ -55,7 +52,7 @@ public final class HelpText {
 
     private static String list(Help help, List<OptionSpec> options) {
         CommandSpec command = help.commandSpec();
-        // Made for all of them, so that both lists and the parameters are in line.
+        // Size the layout for all options so that both lists and the parameters align.
         Help.Layout layout = help.createDefaultLayout(
                 command.options(), command.positionalParameters(), help.colorScheme());
         layout.addOptions(options, help.parameterLabelRenderer());
@@ -78,7 +75,6 @@ public final class HelpText {
         return text.toString();
     }
 
-    /** Adds a paragraph in lines of the width. */
     private static void end(List<String> paragraph, int width, StringBuilder text) {
         StringBuilder line = new StringBuilder();
         for (String word : String.join(" ", paragraph).split(" ")) {

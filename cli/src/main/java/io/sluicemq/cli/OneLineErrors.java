@@ -19,10 +19,7 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.TypeConversionException;
 import picocli.CommandLine.UnmatchedArgumentException;
 
-/**
- * Answers a wrong command line with one line that says what is wrong, in the words of who has typed it, and a second that says where the options
- * are listed, in place of picocli's full page. A password is never said again. Stateless; runs on the thread that parses.
- */
+/** Reports a usage error in one line, followed by a pointer to {@code --help}. Never echoes a password. */
 public final class OneLineErrors implements IParameterExceptionHandler {
 
     private static final String PASSWORD = "--password";
@@ -41,10 +38,10 @@ public final class OneLineErrors implements IParameterExceptionHandler {
     private static String words(ParameterException error, String[] arguments) {
         CommandSpec command = error.getCommandLine().getCommandSpec();
         if (Arrays.stream(arguments).anyMatch(each -> each.equals(PASSWORD) || each.startsWith(PASSWORD + "="))) {
-            return "a password is no argument, since every user of this machine sees those: say it by "
+            return "--password is not supported because other users can see command-line arguments; use "
                     + (command.findOption("--url") == null ? "" : "SLUICEMQ_PASSWORD or ") + "--password-file FILE";
         }
-        // Its value may have been taken for something else, which would then be what is wrong.
+        // Report an unknown option first: its value may have been parsed as another argument and caused this error.
         Optional<String> unknown = error.getArgSpec() == null && !(error instanceof UnmatchedArgumentException)
                 ? Optional.empty()
                 : Arrays.stream(arguments)
@@ -60,7 +57,7 @@ public final class OneLineErrors implements IParameterExceptionHandler {
         return switch (error) {
             case UnmatchedArgumentException unmatched -> unmatched(command, unmatched);
             case MissingParameterException missing -> missing(command, missing);
-            case OverwrittenOptionException twice -> called(twice.getOverwritten()) + " is said twice";
+            case OverwrittenOptionException twice -> called(twice.getOverwritten()) + " is specified twice";
             case ParameterException _ when error.getArgSpec() != null && error.getValue() != null ->
                 value(error, error.getArgSpec());
             default -> error.getMessage();
@@ -77,7 +74,7 @@ public final class OneLineErrors implements IParameterExceptionHandler {
                 .flatMap(each -> Arrays.stream(each.names()))
                 .filter(each -> each.startsWith("--"))
                 .toList();
-        return "there is no option " + option + (option.startsWith("--") ? meant(option, known) : "");
+        return "unknown option " + option + (option.startsWith("--") ? meant(option, known) : "");
     }
 
     private static String unmatched(CommandSpec command, UnmatchedArgumentException error) {
@@ -88,12 +85,12 @@ public final class OneLineErrors implements IParameterExceptionHandler {
         if (!command.subcommands().isEmpty()) {
             List<String> known = List.copyOf(command.subcommands().keySet());
             String meant = meant(first, known);
-            return "no command '" + first + "'" + (meant.isEmpty() && known.size() <= 10
+            return "unknown command '" + first + "'" + (meant.isEmpty() && known.size() <= 10
                     ? ": expected " + either(known)
                     : meant);
         }
         List<String> expected = command.positionalParameters().stream().map(ArgSpec::paramLabel).toList();
-        return "'" + first + "' is more than is expected: " + (expected.isEmpty()
+        return "unexpected argument '" + first + "': expected " + (expected.isEmpty()
                 ? "only options"
                 : String.join(" ", expected));
     }
@@ -104,7 +101,7 @@ public final class OneLineErrors implements IParameterExceptionHandler {
             return error.getMessage();
         }
         if (error.getMissing().getFirst() instanceof OptionSpec option && !option.required()) {
-            return missing + " lacks its value: expected " + option.paramLabel();
+            return missing + " requires a value: expected " + option.paramLabel();
         }
         return missing + (error.getMissing().size() == 1 ? " is missing" : " are missing");
     }
@@ -126,12 +123,12 @@ public final class OneLineErrors implements IParameterExceptionHandler {
             return name + " is '" + value + "': expected " + either(known) + meant(value, known);
         }
         if (Stream.of(int.class, Integer.class, long.class, Long.class).anyMatch(type::equals)) {
-            return name + " is '" + value + "': expected a whole number";
+            return name + " is '" + value + "': expected an integer";
         }
         if (type == double.class || type == Double.class) {
             return name + " is '" + value + "': expected a number";
         }
-        return name + " is '" + value + "', which it can't be";
+        return "invalid value '" + value + "' for " + name;
     }
 
     private static String called(ArgSpec argument) {

@@ -1,2 +1,2 @@
-/** The commands that are clients: they talk to a broker over its protocols and know nothing of its inside. */
+/** The client commands. They use the broker's network interfaces and do not depend on its internals. */
 package io.sluicemq.cli;

@@ -49,14 +49,14 @@ class BenchCommandTest {
         assertThat(plan.warmupSeconds()).isEqualTo(3);
     }
 
-    /** By itself the client library would take any certificate. */
+    /** By default the client library trusts any certificate. */
     @Test
-    void shouldSpeakTlsOnlyWithWhomItTrusts() {
+    void shouldVerifyTlsCertificates() {
         assertThat(plan().trust()).isNull();
         assertThat(plan("--uri", "amqps://localhost").trust()).isNotNull();
         assertThat(execute("--ca", "nowhere.pem", "--uri", "amqps://localhost")).isEqualTo(2);
         assertThat(execute("--uri", "AMQPS://localhost", "--io", "netty")).isEqualTo(2);
-        assertThat(err.toString()).contains("there is no file nowhere.pem", "--io netty goes with --uri amqp://");
+        assertThat(err.toString()).contains("file not found: nowhere.pem", "--io netty does not support amqps");
     }
 
     @Test
@@ -66,7 +66,7 @@ class BenchCommandTest {
     }
 
     @Test
-    void shouldMakeSubscribersOfQueuesAndConsumers() {
+    void shouldExpandSubscribersToQueuesAndConsumers() {
         BenchPlan plan = plan("--exchange-type", "topic", "--subscribers", "20");
 
         assertThat(plan.exchangeKind()).isEqualTo(ExchangeKind.TOPIC);
@@ -81,14 +81,14 @@ class BenchCommandTest {
     }
 
     @Test
-    void shouldTellNumbersAndTruthsInQueueArgumentsFromText() {
+    void shouldInferQueueArgumentTypes() {
         assertThat(plan("--queue-args", "x-max-length=1000,x-single-active-consumer=true,x-overflow=drop-head")
                 .queueArguments())
                 .isEqualTo(Map.of("x-max-length", 1000L, "x-single-active-consumer", true, "x-overflow", "drop-head"));
     }
 
     @Test
-    void shouldTakeProcessesWithCommasBetween() {
+    void shouldParseCommaSeparatedPids() {
         assertThat(plan("--pid", "12,13").brokerPids()).containsExactly(12L, 13L);
     }
 
@@ -121,7 +121,7 @@ class BenchCommandTest {
                 "--no-such-option",
                 "surplus"
             })
-    void shouldRefuseAWrongOptionByOneLineAndExitCode2(String arguments) {
+    void shouldRejectInvalidOptionWithExitCode2(String arguments) {
         int code = execute(arguments.split(" "));
 
         assertThat(code).isEqualTo(2);
@@ -133,7 +133,7 @@ class BenchCommandTest {
     }
 
     @Test
-    void shouldSayInOneLineThatNobodyAnswers() throws IOException {
+    void shouldReportConnectionRefused() throws IOException {
         int port;
         try (ServerSocket closed = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             port = closed.getLocalPort();
@@ -147,7 +147,7 @@ class BenchCommandTest {
     }
 
     @Test
-    void shouldSayThatTheBrokersProcessIsNotThere() {
+    void shouldReportMissingBrokerProcess() {
         int code = execute("--pid", "2147483647");
 
         assertThat(code).isEqualTo(1);

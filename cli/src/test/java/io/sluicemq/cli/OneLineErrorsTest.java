@@ -17,38 +17,38 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import picocli.CommandLine;
 
-/** What people are told whose command line is wrong: nothing in it is the library's, and no broker is asked. */
+/** Usage errors must not expose picocli's wording or contact a broker. */
 class OneLineErrorsTest {
 
     private final StringWriter err = new StringWriter();
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', quoteCharacter = '"', value = {
-        "get --srot depth queues         | there is no option --srot, did you mean --sort?",
-        "get --nonsense=5 queues         | there is no option --nonsense",
-        "status -z                       | there is no option -z",
+        "get --srot depth queues         | unknown option --srot, did you mean --sort?",
+        "get --nonsense=5 queues         | unknown option --nonsense",
+        "status -z                       | unknown option -z",
         "get                             | KIND is missing",
-        "get queues a b                  | 'b' is more than is expected: KIND NAME",
-        "get queues --limit x            | --limit is 'x': expected a whole number",
-        "get queues --limit              | --limit lacks its value: expected N",
+        "get queues a b                  | unexpected argument 'b': expected KIND NAME",
+        "get queues --limit x            | --limit is 'x': expected an integer",
+        "get queues --limit              | --limit requires a value: expected N",
         "get queues -o jsn               | --output is 'jsn': expected table, wide, json or yaml, did you mean json?",
-        "get teapots                     | KIND: there are no 'teapots'",
+        "get teapots                     | KIND: unknown kind 'teapots'",
         "get qeues                       | did you mean queues?",
-        "get orders                      | such as 'sluicemq get queue orders'",
+        "get orders                      | as in 'sluicemq get queue orders'",
         "describe orders                 | such as 'sluicemq describe queue orders'",
-        "describe users guest            | users are not described",
+        "describe users guest            | cannot describe users",
         "describe queue                  | NAME is missing",
         "top --interval soon             | --interval is 'soon': expected a number",
         "receive q --outcome keep        | --outcome is 'keep': expected accept, requeue or reject",
         "receive q --amqp here           | --amqp: 'here': expected HOST:PORT, amqp://HOST:PORT or amqps://HOST:PORT",
-        "receive q --count 1 --count 2   | --count is said twice",
+        "receive q --count 1 --count 2   | --count is specified twice",
         "send q x -H cups                | --header is 'cups': expected NAME=VALUE",
-        "send q x -p contenttype=a       | there is no property contenttype, did you mean content_type?",
-        "declare qeue a                  | no command 'qeue', did you mean queue?",
-        "declare teapot a                | no command 'teapot': expected binding, exchange or queue",
-        "status --user                   | --user lacks its value: expected NAME"
+        "send q x -p contenttype=a       | unknown message property contenttype, did you mean content_type?",
+        "declare qeue a                  | unknown command 'qeue', did you mean queue?",
+        "declare teapot a                | unknown command 'teapot': expected binding, exchange or queue",
+        "status --user                   | --user requires a value: expected NAME"
     })
-    void shouldSayWhatIsWrongInTheWordsOfWhoHasTypedIt(String line, String said) {
+    void shouldExplainUsageErrors(String line, String said) {
         assertThat(run(line.strip())).as(err.toString()).isEqualTo(2);
 
         assertThat(err.toString()).contains(said).endsWith("--help' for the "
@@ -59,14 +59,14 @@ class OneLineErrorsTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"status --password s3cret", "status --password=s3cret", "get --password s3cret queues"})
-    void shouldNeverSayAPasswordAgain(String line) {
+    void shouldNeverEchoPassword(String line) {
         assertThat(run(line)).isEqualTo(2);
 
         assertThat(err.toString()).contains("--password-file").contains("SLUICEMQ_PASSWORD").doesNotContain("s3cret");
     }
 
     @Test
-    void shouldPrintNothingThatSteersATerminal() {
+    void shouldEscapeControlCharacters() {
         assertThat(run("get \u001b[2J")).isEqualTo(2);
 
         assertThat(err.toString()).contains("\\u001b").doesNotContain("\u001b");

@@ -9,15 +9,11 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/**
- * {@code sluicemq config}: looks at a configuration without starting a broker. Runs on the main thread; changes nothing.
- *
- * <p>Exit codes: 0 it is valid, 2 a wrong option, or it is not (one line for each mistake).
- */
+/** {@code sluicemq config}: inspects a configuration without starting a broker. */
 @Command(
         name = "config",
         mixinStandardHelpOptions = true,
-        description = "Check and explain configurations.",
+        description = "Validate and explain the configuration.",
         synopsisSubcommandLabel = "COMMAND",
         footer = {"",
             "'sluicemq config COMMAND --help' lists the options of a command; docs/configuration.md has all keys."})
@@ -26,11 +22,10 @@ final class ConfigCommand implements Runnable {
     @Spec
     private CommandSpec spec;
 
-    /** Without a subcommand there is nothing to do. */
     @Override
     public void run() {
         throw new ParameterException(
-                spec.commandLine(), "a command is missing: check, explain, show-effective or schema");
+                spec.commandLine(), "missing command: check, explain, show-effective or schema");
     }
 
     private PrintWriter out() {
@@ -45,11 +40,11 @@ final class ConfigCommand implements Runnable {
             name = "check",
             mixinStandardHelpOptions = true,
             sortOptions = false,
-            description = "Tell all that is wrong with a configuration, as a start would.",
+            description = "Validate a configuration and report every error.",
             footer = {
                 "",
-                "Reads the files of certificates and keys, too. Opens no port and touches no data folder.",
-                "Exit codes: 0 it is valid, 2 it is not; then a line for each mistake: file, line, column, what was expected.",
+                "Also reads certificate and key files. Does not open ports or modify the data directory.",
+                "Exit codes: 0 valid, 2 invalid (one line per error, with file, line and column).",
                 "",
                 "  sluicemq config check --config /etc/sluicemq.yaml"
             })
@@ -60,11 +55,11 @@ final class ConfigCommand implements Runnable {
     @Command(
             name = "explain",
             mixinStandardHelpOptions = true,
-            description = "Tell what a key is, what it may hold and when a change of it holds.",
+            description = "Describe a key, its valid values and when a change takes effect.",
             footer = {"", "  sluicemq config explain", "  sluicemq config explain limits.heartbeat"})
     int explain(
             @Parameters(paramLabel = "KEY", defaultValue = "",
-                    description = "Such as limits.heartbeat; all if left out.") String key) {
+                    description = "Such as limits.heartbeat (default: list the top-level keys).") String key) {
         return InspectConfig.explain(key, out(), err());
     }
 
@@ -72,10 +67,10 @@ final class ConfigCommand implements Runnable {
             name = "show-effective",
             mixinStandardHelpOptions = true,
             sortOptions = false,
-            description = "Print all that a configuration comes to, with the place where each value was written.",
+            description = "Print the effective configuration and the source of each value.",
             footer = {
                 "",
-                "Values without a place are defaults. Secrets are left out.",
+                "Values without a source are defaults. Secrets are masked.",
                 "",
                 "  sluicemq config show-effective --config /etc/sluicemq.yaml"
             })
@@ -86,8 +81,8 @@ final class ConfigCommand implements Runnable {
     @Command(
             name = "schema",
             mixinStandardHelpOptions = true,
-            description = "Print the JSON Schema of the configuration file, by which editors complete and check it.",
-            footer = {"", "The archive has it as conf/sluicemq.schema.json."})
+            description = "Print the JSON Schema of the configuration file, for editor completion and validation.",
+            footer = {"", "The distribution includes it as conf/sluicemq.schema.json."})
     int schema() {
         return InspectConfig.schema(out());
     }

@@ -6,27 +6,27 @@ import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Option;
 
-/** The options that say what a broker's configuration is; those of the commands that start one or look at it. */
+/** The configuration options shared by {@code serve} and {@code config}. */
 final class ConfigSelection {
 
-    @Option(names = "--config", paramLabel = "FILE", description = "Configuration in YAML (default: none).")
+    @Option(names = "--config", paramLabel = "FILE", description = "YAML configuration file (default: none).")
     private Path config;
 
-    @Option(names = "--data", paramLabel = "DIR", description = "Data folder, created if need be (default: data).")
+    @Option(names = "--data", paramLabel = "DIR", description = "Data directory, created if missing (default: data).")
     private Path data;
 
     @Option(names = "--host", paramLabel = "HOST", description = "Address to listen on (default: 127.0.0.1).")
     private String host;
 
     @Option(names = "--port", paramLabel = "PORT",
-            description = "Port to listen on; 0 for any free one (default: 5672).")
+            description = "Port to listen on; 0 picks a free port (default: 5672).")
     private Integer port;
 
-    @Option(names = "--loops", paramLabel = "N", description = "Event loops (default: one a processor).")
+    @Option(names = "--loops", paramLabel = "N", description = "Event loop threads (default: one per processor).")
     private Integer loops;
 
     @Option(names = "--set", paramLabel = "KEY=VALUE",
-            description = "Any key of the configuration, such as limits.heartbeat=30s; can be repeated.")
+            description = "Override a configuration key, such as limits.heartbeat=30s; repeatable.")
     private List<String> set = new ArrayList<>();
 
     ServeOptions options() {

@@ -9,18 +9,18 @@ import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 import picocli.CommandLine.UnmatchedArgumentException;
 
-/** {@code sluicemq help}: says how a command is used, as its {@code --help} does. Runs on the thread of the command line. */
+/** {@code sluicemq help}: equivalent to a command's {@code --help}. */
 @Command(
         name = "help",
         mixinStandardHelpOptions = true,
-        description = "Say how a command is used.",
+        description = "Show help for a command.",
         footer = {"", "  sluicemq help declare queue"})
 final class HelpCommand implements Callable<Integer> {
 
     @Spec
     private CommandSpec spec;
 
-    @Parameters(arity = "0..*", paramLabel = "COMMAND", description = "Which one (default: all, in a line each).")
+    @Parameters(arity = "0..*", paramLabel = "COMMAND", description = "The command (default: list all commands).")
     private List<String> words = List.of();
 
     @Override

@@ -7,14 +7,14 @@ import java.util.List;
 import org.slf4j.Marker;
 
 /**
- * Lines of the log as JSON objects, with the id of what has happened in the field {@value #EVENT}; lines that have none, which are those of
- * libraries and of DEBUG, lack the field. Named in {@code log-json.xml}. Used by whoever logs, one at a time.
+ * Encodes log lines as JSON, with the event id in the {@value #EVENT} field. Library and DEBUG lines have no id and
+ * omit the field. Referenced by {@code log-json.xml}.
  */
 public final class JsonLines extends JsonEncoder {
 
     static final String EVENT = "event";
 
-    /** In the place of an array of markers: a line has one at most, and it is an id. */
+    /** Replaces Logback's marker array: a line has at most one marker, its event id. */
     @Override
     protected void appendMarkers(StringBuilder line, ILoggingEvent event) {
         List<Marker> markers = event.getMarkerList();

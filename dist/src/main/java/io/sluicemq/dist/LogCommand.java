@@ -11,21 +11,16 @@ import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 import picocli.CommandLine.TypeConversionException;
 
-/**
- * {@code sluicemq log verify} and {@code sluicemq log dump}: look into the log of a broker that is stopped. Run on the main
- * thread; change nothing.
- *
- * <p>Exit codes: 0 the log is whole, 1 something is damaged, 2 a wrong option, or there is no log that could be read.
- */
+/** {@code sluicemq journal verify} and {@code dump}: read-only inspection of a stopped broker's journal. */
 @Command(
         name = "log",
         mixinStandardHelpOptions = true,
-        description = "Look into the log of a broker that is stopped.",
+        description = "Inspect the journal of a stopped broker.",
         synopsisSubcommandLabel = "COMMAND",
         footer = {
             "",
-            "DIR is the data folder that 'sluicemq serve --data' was given, or one that holds .log files.",
-            "A broker can't start on the folder meanwhile. Nothing in it is changed.",
+            "DIR is the broker's data directory or a directory of .log segment files.",
+            "The directory is not modified. A broker cannot start on it while the command runs.",
             "",
             "  sluicemq log verify data",
             "  sluicemq log dump data --from 0x4000000",
@@ -37,10 +32,9 @@ final class LogCommand implements Runnable {
     @Spec
     private CommandSpec spec;
 
-    /** Without a subcommand there is nothing to do. */
     @Override
     public void run() {
-        throw new ParameterException(spec.commandLine(), "a command is missing: verify or dump");
+        throw new ParameterException(spec.commandLine(), "missing command: verify or dump");
     }
 
     @Command(
@@ -49,12 +43,12 @@ final class LogCommand implements Runnable {
             description = "Check every record and every checkpoint.",
             footer = {
                 "",
-                "Prints a line for each file, and for each damage the file and the offset in it.",
-                "Exit codes: 0 the log is whole, 1 something is damaged or missing, 2 there is no log that could be read.",
+                "Prints one line per file, and the file and offset of any corruption.",
+                "Exit codes: 0 intact, 1 corrupt or missing data, 2 no readable journal.",
                 "",
                 "  sluicemq log verify data"
             })
-    int verify(@Parameters(paramLabel = "DIR", description = "The data folder, or one with .log files.") Path folder) {
+    int verify(@Parameters(paramLabel = "DIR", description = "Data or segment directory.") Path folder) {
         return InspectLog.verify(
                 folder, spec.commandLine().getOut(), spec.commandLine().getErr());
     }
@@ -63,30 +57,30 @@ final class LogCommand implements Runnable {
             name = "dump",
             mixinStandardHelpOptions = true,
             sortOptions = false,
-            description = "Print a line for each record: position, type, length.",
+            description = "Print the position, type and length of each record.",
             footer = {
                 "",
-                "A position is a byte position in the whole log; a segment's name is its first one, in hexadecimal.",
-                "It goes on behind damage with the next segment. Exit codes as of verify, for what was read.",
+                "A position is a byte offset in the journal; segments are named by their first, in hexadecimal.",
+                "After corruption the dump continues with the next segment. Exit codes are as for verify.",
                 "",
                 "  sluicemq log dump data",
                 "  sluicemq log dump data --from 0x4000000 --payload"
             })
     int dump(
-            @Parameters(paramLabel = "DIR", description = "The data folder, or one with .log files.") Path folder,
+            @Parameters(paramLabel = "DIR", description = "Data or segment directory.") Path folder,
             @Option(
                     names = "--from",
                     paramLabel = "POSITION",
                     defaultValue = "0",
                     converter = Position.class,
-                    description = "Begin here; decimal, or hexadecimal after 0x (default: 0).") long from,
+                    description = "Start position; decimal, or hexadecimal with 0x (default: 0).") long from,
             @Option(names = "--payload",
-                    description = "Print the payload of each record, too, in hexadecimal.") boolean payload) {
+                    description = "Also print each record's payload in hexadecimal.") boolean payload) {
         return InspectLog.dump(
                 folder, from, payload, spec.commandLine().getOut(), spec.commandLine().getErr());
     }
 
-    /** Reads a position. No octal numbers: the names of segments begin with zeros. */
+    /** Does not treat a leading zero as octal, because segment names are zero-padded. */
     static final class Position implements ITypeConverter<Long> {
 
         @Override
@@ -98,7 +92,7 @@ final class LogCommand implements Runnable {
                 return Long.parseLong(text);
             }
             throw new TypeConversionException(
-                    "'" + text + "' is no position: expected a decimal number, or a hexadecimal one after 0x");
+                    "invalid position '" + text + "': expected a decimal number, or hexadecimal with 0x");
         }
     }
 }

@@ -33,20 +33,19 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
 /**
- * The command {@code sluicemq}. Holds only its subcommands; runs on the main thread.
+ * Entry point of the {@code sluicemq} command.
  *
- * <p>Exit codes: 0 all went well, 1 it did not (one line on standard error says why), 2 the command line is wrong, 3 of commands that ask a broker
- * over HTTP: none has answered.
+ * <p>Exit codes: 0 success, 1 failure (with one line on standard error), 2 usage error, 3 broker unreachable.
  */
 @Command(
         name = "sluicemq",
         mixinStandardHelpOptions = true,
         versionProvider = Version.class,
-        description = "SluiceMQ, a message broker in which flow control is the design.",
+        description = "SluiceMQ, a message broker designed around flow control.",
         synopsisSubcommandLabel = "COMMAND",
         footer = {
             "",
-            "  sluicemq serve                          a broker, until Ctrl-C",
+            "  sluicemq serve                          run a broker until Ctrl-C",
             "  sluicemq declare queue orders",
             "  sluicemq send orders 'two espressos'",
             "  sluicemq get queues",
@@ -56,25 +55,24 @@ import picocli.CommandLine.Spec;
         })
 public final class Main implements Runnable {
 
-    /** In the order in which they are listed. */
+    /** In help order. */
     private static final List<String> COMMANDS = List.of(
             "serve", "user", "status", "get", "describe", "top", "why", "addresses", "declare", "delete", "send",
             "receive", "browse", "purge", "move", "retry", "pause", "resume", "close", "limit", "reload",
             "bench", "config", "log", "prepare", "completion", "help", "version");
 
-    /** Those that look at the others. */
+    /** Commands that need all other commands loaded. */
     private static final Set<String> OF_ALL = Set.of("completion", "help");
 
     @Spec
     private CommandSpec spec;
 
-    /** Runs the command that {@code arguments} name and ends the process with its exit code. */
     public static void main(String[] arguments) {
         System.exit(run(new PrintWriter(System.out, true), new PrintWriter(System.err, true), arguments));
     }
 
     static int run(PrintWriter out, PrintWriter err, String... arguments) {
-        // A command that is named needs no other, and looking at all of them takes longer than most take to do their work.
+        // Load only the named command: introspecting all of them takes longer than most commands run.
         boolean named = arguments.length > 0 && COMMANDS.contains(arguments[0]) && !OF_ALL.contains(arguments[0]);
         return commandLine(named ? List.of(arguments[0]) : COMMANDS)
                 .setOut(out)
@@ -84,14 +82,12 @@ public final class Main implements Runnable {
                 .execute(arguments);
     }
 
-    /** The command line with these of its commands. */
     static CommandLine commandLine(List<String> commands) {
         CommandLine main = new CommandLine(new Main());
         commands.forEach(name -> main.addSubcommand(name, command(name)));
         return HelpText.of(main);
     }
 
-    /** The names of all commands. */
     static List<String> commands() {
         return COMMANDS;
     }
@@ -126,13 +122,12 @@ public final class Main implements Runnable {
             case "completion" -> new CompletionCommand();
             case "help" -> new HelpCommand();
             case "version" -> new VersionCommand();
-            default -> throw new IllegalArgumentException("there is no command " + name);
+            default -> throw new IllegalArgumentException("unknown command " + name);
         };
     }
 
-    /** Without a subcommand there is nothing to do. */
     @Override
     public void run() {
-        throw new ParameterException(spec.commandLine(), "a command is missing");
+        throw new ParameterException(spec.commandLine(), "missing command");
     }
 }

@@ -20,25 +20,22 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
 
 /**
- * {@code sluicemq prepare}: starts a broker once, on any free port and with a data folder of its own, and keeps what the JVM has loaded
- * and linked by then in a file beside the program (an AOT cache, JEP 483 and 514), by which {@code bin/sluicemq} starts in half the
- * time. Runs on the main thread.
- *
- * <p>Exit codes: 0 it is made, 1 it is not (one line says why), 2 a wrong option.
+ * {@code sluicemq aot-cache}: runs a temporary broker to record an AOT cache (JEP 483 and 514), which halves the
+ * startup time of {@code bin/sluicemq}.
  */
 @Command(
         name = "prepare",
         mixinStandardHelpOptions = true,
-        description = "Make starts faster, for this installation and the Java that runs it.",
+        description = "Create a JVM ahead-of-time cache for faster startup.",
         footer = {
             "",
-            "Starts a broker once and writes lib/sluicemq.aot, some 40 MB. The JVM ignores it when the installation or the Java",
-            "has changed since: run this again then. Remove the file to go back.",
-            "Exit codes: 0 it is made, 1 it is not."
+            "Starts a temporary broker and writes lib/sluicemq.aot (about 40 MB). Run it again after upgrading",
+            "SluiceMQ or Java: the JVM ignores a stale cache. Delete the file to disable the cache.",
+            "Exit codes: 0 success, 1 failure."
         })
 final class PrepareCommand implements Callable<Integer> {
 
-    /** In the folder of the program's other files; {@code bin/sluicemq} knows it by this name. */
+    /** {@code bin/sluicemq} looks for this file in {@code lib}. */
     private static final String CACHE = "sluicemq.aot";
 
     private static final long LIMIT_SECONDS = 120;
@@ -50,7 +47,7 @@ final class PrepareCommand implements Callable<Integer> {
     public Integer call() throws IOException, InterruptedException, URISyntaxException {
         Path jar = Path.of(Main.class.getProtectionDomain().getCodeSource().getLocation().toURI());
         if (!Files.isRegularFile(jar)) {
-            return fail("this is not an installation: " + jar + " is no file");
+            return fail("not running from an installed distribution: " + jar + " is not a file");
         }
         Path cache = jar.resolveSibling(CACHE);
         Path folder = Files.createTempDirectory("sluicemq-prepare");
@@ -62,7 +59,7 @@ final class PrepareCommand implements Callable<Integer> {
                 Files.deleteIfExists(made);
             }
         } catch (AccessDeniedException e) {
-            return fail("you may not write into " + jar.getParent());
+            return fail("no write permission for " + jar.getParent());
         } finally {
             delete(folder);
         }
@@ -75,7 +72,7 @@ final class PrepareCommand implements Callable<Integer> {
             String ready = out.readLine();
             process.toHandle().destroy();
             if (ready == null || !process.waitFor(LIMIT_SECONDS, TimeUnit.SECONDS) || Files.size(made) == 0) {
-                return fail("the broker that was started for it has made nothing; its log:\n" + Files.readString(log));
+                return fail("the temporary broker did not produce an AOT cache; its log:\n" + Files.readString(log));
             }
         } finally {
             process.destroyForcibly();
@@ -83,11 +80,11 @@ final class PrepareCommand implements Callable<Integer> {
         Files.setPosixFilePermissions(made, Files.getPosixFilePermissions(jar));
         Files.move(made, cache, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
         PrintWriter out = spec.commandLine().getOut();
-        out.println("Made " + cache + " (" + (Files.size(cache) >> 20) + " MiB), for Java " + Runtime.version() + ".");
+        out.println("Created " + cache + " (" + (Files.size(cache) >> 20) + " MiB) for Java " + Runtime.version());
         return 0;
     }
 
-    /** As this JVM was started: a cache is good for the same options only, as far as they matter to it. */
+    /** Reuses this JVM's options, because a cache is valid only with compatible options. */
     private static List<String> command(Path jar, Path made, Path folder) {
         List<String> command = new ArrayList<>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());

@@ -8,11 +8,7 @@ import picocli.CommandLine.Model.CommandSpec;
 
 import picocli.CommandLine.Spec;
 
-/**
- * {@code sluicemq serve}: runs a broker on the thread of the command line until the process is told to end.
- *
- * <p>Exit codes: 0 it was told to end, 1 it could not start (one line says why), 2 a wrong option or configuration.
- */
+/** {@code sluicemq serve}. Exit codes: 0 clean shutdown, 1 failure, 2 invalid option or configuration. */
 @Command(
         name = "serve",
         mixinStandardHelpOptions = true,
@@ -20,10 +16,10 @@ import picocli.CommandLine.Spec;
         description = "Run a broker until Ctrl-C or SIGTERM.",
         footer = {
             "",
-            "It prints one line when it is ready; its log goes to standard error.",
-            "An option given here wins over an environment variable, such as SLUICEMQ__LIMITS__HEARTBEAT=30s for the key",
-            "limits.heartbeat, and that over the configuration file. docs/configuration.md lists all keys, and",
-            "'sluicemq config explain KEY' tells what one is.",
+            "Prints one line when ready and logs to standard error.",
+            "Options override environment variables (SLUICEMQ__LIMITS__HEARTBEAT=30s sets limits.heartbeat),",
+            "which override the configuration file. For all keys see docs/configuration.md or",
+            "'sluicemq config explain KEY'.",
             "",
             "  sluicemq serve                             127.0.0.1:5672, data in ./data",
             "  sluicemq serve --port 0 --data /tmp/try    any free port",

@@ -33,15 +33,13 @@ import picocli.CommandLine.Spec;
 import picocli.CommandLine.Spec.Target;
 
 /**
- * {@code sluicemq user}: changes the file of users, and has the broker read it if one runs. A password is never an argument, where
- * others on the machine could see it. Runs on the thread of the command line.
- *
- * <p>Exit codes: 0 it is done, 1 it is not (one line says why), 2 a wrong option, or a file is not valid.
+ * {@code sluicemq user}: edits the users file and notifies a running broker. Passwords are never arguments, which other
+ * local users could see. Exit codes: 0 success, 1 failure, 2 invalid option or file.
  */
 @Command(
         name = "user",
         mixinStandardHelpOptions = true,
-        description = "Make and change users, whether or not a broker runs.",
+        description = "Manage users, with or without a running broker.",
         synopsisSubcommandLabel = "COMMAND",
         subcommands = {
             UserCommand.Add.class,
@@ -54,8 +52,8 @@ import picocli.CommandLine.Spec.Target;
         },
         footer = {
             "",
-            "Users are kept in users.yaml in the data folder, or where users-file of the configuration says.",
-            "Passwords are asked for, or read from --password-file; only salted slow hashes of them are stored.",
+            "Users are stored in users.yaml in the data directory, or in the configured users-file.",
+            "Passwords are prompted for or read from --password-file. Only salted hashes are stored.",
             "",
             "  sluicemq user add ann --role administrator --all",
             "  sluicemq user add app --password-file secret.txt",
@@ -68,14 +66,12 @@ final class UserCommand implements Runnable {
     @Spec
     private CommandSpec spec;
 
-    /** Without a subcommand there is nothing to do. */
     @Override
     public void run() {
         throw new ParameterException(spec.commandLine(),
-                "a command is missing: add, passwd, alter, list, grant, revoke or remove");
+                "missing command: add, passwd, alter, list, grant, revoke or remove");
     }
 
-    /** Offers the roles as they are written. */
     static final class RoleWords implements Iterable<String> {
 
         @Override
@@ -84,21 +80,20 @@ final class UserCommand implements Runnable {
         }
     }
 
-    /** Where the users are. */
     static final class Place {
 
         @Spec(Target.MIXEE)
         private CommandSpec spec;
 
-        @Option(names = "--data", paramLabel = "DIR", description = "The broker's data folder (default: data).")
+        @Option(names = "--data", paramLabel = "DIR", description = "The broker's data directory (default: data).")
         private Path data;
 
         @Option(names = "--config", paramLabel = "FILE",
-                description = "The broker's configuration, which may name another folder or users-file.")
+                description = "Configuration file to take data and users-file from.")
         private Path config;
 
         @Option(names = "--users-file", paramLabel = "FILE",
-                description = "The file itself (default: users.yaml in the data folder).")
+                description = "Users file (default: users.yaml in the data directory).")
         private Path usersFile;
 
         int edit(ToIntFunction<UserEditor> edit) {
@@ -108,14 +103,13 @@ final class UserCommand implements Runnable {
         }
     }
 
-    /** Where the password comes from. */
     static final class Secret {
 
         @Spec(Target.MIXEE)
         private CommandSpec spec;
 
         @Option(names = "--password-file", paramLabel = "FILE",
-                description = "Take the password from the first line of a file; - for standard input. It is asked for otherwise.")
+                description = "Read the password from the first line of FILE; - for standard input (default: prompt).")
         private Path file;
 
         String read() {
@@ -128,15 +122,15 @@ final class UserCommand implements Runnable {
                 Console console = System.console();
                 return file == null && console != null && console.isTerminal() ? asked(console) : firstLine(System.in);
             } catch (IOException e) {
-                throw new ParameterException(spec.commandLine(), "the password can't be read: " + FileFailure.words(e));
+                throw new ParameterException(spec.commandLine(), "cannot read the password: " + FileFailure.words(e));
             }
         }
 
         private String asked(Console console) {
             char[] first = console.readPassword("Password: ");
-            char[] again = console.readPassword("The same again: ");
+            char[] again = console.readPassword("Repeat password: ");
             if (first == null || again == null || !Arrays.equals(first, again)) {
-                throw new ParameterException(spec.commandLine(), "the two passwords are not the same");
+                throw new ParameterException(spec.commandLine(), "the passwords do not match");
             }
             return new String(first);
         }
@@ -144,24 +138,23 @@ final class UserCommand implements Runnable {
         private String firstLine(InputStream in) throws IOException {
             String line = new BufferedReader(new InputStreamReader(in, StandardCharsets.UTF_8)).readLine();
             if (line == null || line.isEmpty()) {
-                throw new ParameterException(spec.commandLine(), "there is no password: expected one line of text");
+                throw new ParameterException(spec.commandLine(), "the password is empty: expected one line of text");
             }
             return line;
         }
     }
 
-    /** Makes a user. */
-    @Command(name = "add", mixinStandardHelpOptions = true, sortOptions = false, description = "Make a user.",
+    @Command(name = "add", mixinStandardHelpOptions = true, sortOptions = false, description = "Add a user.",
             footer = {
                 "",
-                "Without --all they have no permissions until 'sluicemq user grant' gives some.",
+                "Without --all the user has no permissions; add them with 'sluicemq user grant'.",
                 "",
                 "  sluicemq user add ann --role administrator --all",
                 "  sluicemq user add app --password-file secret.txt"
             })
     static final class Add implements Callable<Integer> {
 
-        @Parameters(paramLabel = "NAME", description = "The name they log in with.")
+        @Parameters(paramLabel = "NAME", description = "User name.")
         private String name;
 
         @Option(names = "--role", paramLabel = "ROLE", completionCandidates = RoleWords.class,
@@ -169,13 +162,13 @@ final class UserCommand implements Runnable {
         private Role role;
 
         @Option(names = "--all", arity = "0..1", fallbackValue = "/", paramLabel = "VHOST",
-                description = "Give all permissions in a virtual host (${FALLBACK-VALUE} if none is named).")
+                description = "Grant all permissions in a virtual host (${FALLBACK-VALUE} if none is named).")
         private List<String> all;
 
-        @Option(names = "--loopback-only", description = "They may log in from the broker's machine only.")
+        @Option(names = "--loopback-only", description = "Allow logins only from the broker's machine.")
         private boolean loopbackOnly;
 
-        @Option(names = "--no-password", description = "They log in by a certificate only.")
+        @Option(names = "--no-password", description = "Allow only client certificate logins.")
         private boolean noPassword;
 
         @Mixin
@@ -193,11 +186,10 @@ final class UserCommand implements Runnable {
         }
     }
 
-    /** Changes a password. */
     @Command(name = "passwd", mixinStandardHelpOptions = true, sortOptions = false, description = "Change a password.")
     static final class Passwd implements Callable<Integer> {
 
-        @Parameters(paramLabel = "NAME", description = "Whose.")
+        @Parameters(paramLabel = "NAME", description = "User name.")
         private String name;
 
         @Mixin
@@ -213,43 +205,39 @@ final class UserCommand implements Runnable {
         }
     }
 
-    /** Changes what a user is. */
     @Command(name = "alter", mixinStandardHelpOptions = true, sortOptions = false,
-            description = "Change a user's role, from where they may log in, or how much they may have.")
+            description = "Change a user's role, loopback restriction or limits.")
     static final class Alter implements Callable<Integer> {
 
-        @Parameters(paramLabel = "NAME", description = "Who.")
+        @Parameters(paramLabel = "NAME", description = "User name.")
         private String name;
 
         @Option(names = "--role", paramLabel = "ROLE", completionCandidates = RoleWords.class,
                 description = "monitor, operator or administrator.")
         private Role role;
 
-        @Option(names = "--no-role", description = "No role any more.")
+        @Option(names = "--no-role", description = "Remove the role.")
         private boolean noRole;
 
         @Option(names = "--loopback-only", negatable = true,
-                description = "They may log in from the broker's machine only, or from anywhere.")
+                description = "Allow logins only from the broker's machine, or from anywhere.")
         private Boolean loopbackOnly;
 
         @Option(names = "--max-connections", paramLabel = "N",
-                description = "How many connections they may have; -1 for any number, here and below.")
+                description = "Maximum connections. For every limit, -1 means unlimited.")
         private String maxConnections;
 
-        @Option(names = "--max-channels", paramLabel = "N",
-                description = "How many channels they may have on all of them together.")
+        @Option(names = "--max-channels", paramLabel = "N", description = "Maximum channels across all connections.")
         private String maxChannels;
 
-        @Option(names = "--max-queues", paramLabel = "N",
-                description = "How many queues there may be that they have declared.")
+        @Option(names = "--max-queues", paramLabel = "N", description = "Maximum queues declared by the user.")
         private String maxQueues;
 
-        @Option(names = "--max-message-size", paramLabel = "SIZE",
-                description = "How large a message may be that they publish, such as 64KiB.")
+        @Option(names = "--max-message-size", paramLabel = "SIZE", description = "Maximum message size, such as 64KiB.")
         private String maxMessageSize;
 
         @Option(names = "--max-kept-links", paramLabel = "N",
-                description = "AMQP 1.0: how many of their links that have ended are kept for links that come back.")
+                description = "Maximum detached AMQP 1.0 links retained for resumption.")
         private String maxKeptLinks;
 
         @Mixin
@@ -274,9 +262,8 @@ final class UserCommand implements Runnable {
         }
     }
 
-    /** Lists users. */
     @Command(name = "list", mixinStandardHelpOptions = true, sortOptions = false,
-            description = "List the users of the file, and what they may do.")
+            description = "List the stored users and their permissions.")
     static final class ListAll implements Callable<Integer> {
 
         @Mixin
@@ -288,26 +275,25 @@ final class UserCommand implements Runnable {
         }
     }
 
-    /** Gives permissions. */
     @Command(name = "grant", mixinStandardHelpOptions = true, sortOptions = false,
-            description = "Give a user permissions in a virtual host, in place of those they have there.",
+            description = "Replace a user's permissions in a virtual host.",
             footer = {
                 "",
-                "PATTERN is words between dots, * for any word, # for any number of words; or regex: and a regular expression.",
-                "What is left out is not allowed.",
+                "PATTERN is dot-separated words (* matches one, # zero or more) or regex:EXPRESSION.",
+                "An omitted permission is denied.",
                 "",
                 "  sluicemq user grant app --write 'orders.#' --read 'orders.#'"
             })
     static final class Grant implements Callable<Integer> {
 
-        @Parameters(paramLabel = "NAME", description = "Who.")
+        @Parameters(paramLabel = "NAME", description = "User name.")
         private String name;
 
         @Option(names = "--virtual-host", paramLabel = "VHOST", defaultValue = "/",
-                description = "Where (default: ${DEFAULT-VALUE}).")
+                description = "Virtual host (default: ${DEFAULT-VALUE}).")
         private String virtualHost;
 
-        @Option(names = "--configure", paramLabel = "PATTERN", description = "Queues and exchanges to make and delete.")
+        @Option(names = "--configure", paramLabel = "PATTERN", description = "Queues and exchanges to create, delete.")
         private List<String> configure = List.of();
 
         @Option(names = "--write", paramLabel = "PATTERN", description = "Addresses and exchanges to publish to.")
@@ -326,16 +312,15 @@ final class UserCommand implements Runnable {
         }
     }
 
-    /** Takes permissions. */
     @Command(name = "revoke", mixinStandardHelpOptions = true, sortOptions = false,
-            description = "Take all permissions of a user in a virtual host.")
+            description = "Revoke all of a user's permissions in a virtual host.")
     static final class Revoke implements Callable<Integer> {
 
-        @Parameters(paramLabel = "NAME", description = "Whose.")
+        @Parameters(paramLabel = "NAME", description = "User name.")
         private String name;
 
         @Option(names = "--virtual-host", paramLabel = "VHOST", defaultValue = "/",
-                description = "Where (default: ${DEFAULT-VALUE}).")
+                description = "Virtual host (default: ${DEFAULT-VALUE}).")
         private String virtualHost;
 
         @Mixin
@@ -347,12 +332,11 @@ final class UserCommand implements Runnable {
         }
     }
 
-    /** Removes a user. */
     @Command(name = "remove", mixinStandardHelpOptions = true, sortOptions = false,
-            description = "Remove a user; connections of theirs are closed.")
+            description = "Remove a user and close the user's connections.")
     static final class Remove implements Callable<Integer> {
 
-        @Parameters(paramLabel = "NAME", description = "Who.")
+        @Parameters(paramLabel = "NAME", description = "User name.")
         private String name;
 
         @Mixin

@@ -6,10 +6,7 @@ import java.io.UncheckedIOException;
 import java.util.Properties;
 import picocli.CommandLine.IVersionProvider;
 
-/**
- * Tells which SluiceMQ this is, and what runs it. The build writes the version into a resource beside this class.
- * Stateless.
- */
+/** Provides the SluiceMQ and Java versions for {@code --version}. */
 final class Version implements IVersionProvider {
 
     @Override
@@ -21,7 +18,7 @@ final class Version implements IVersionProvider {
     static String ofProduct() {
         try (InputStream in = Version.class.getResourceAsStream("version.properties")) {
             if (in == null) {
-                throw new IllegalStateException("the build has left version.properties out");
+                throw new IllegalStateException("version.properties is missing from the class path");
             }
             Properties properties = new Properties();
             properties.load(in);

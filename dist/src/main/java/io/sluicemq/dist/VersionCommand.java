@@ -4,8 +4,8 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
 
-/** {@code sluicemq version}: as {@code --version}. Runs on the thread of the command line. */
-@Command(name = "version", mixinStandardHelpOptions = true, description = "Say which version this is.")
+/** {@code sluicemq version}: equivalent to {@code --version}. */
+@Command(name = "version", mixinStandardHelpOptions = true, description = "Print the version.")
 final class VersionCommand implements Runnable {
 
     @Spec

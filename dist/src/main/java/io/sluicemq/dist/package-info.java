@@ -1,2 +1,2 @@
-/** The command line {@code sluicemq}: what {@code bin/sluicemq} starts. */
+/** The {@code sluicemq} command started by {@code bin/sluicemq}. */
 package io.sluicemq.dist;

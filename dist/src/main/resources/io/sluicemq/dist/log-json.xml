@@ -1,7 +1,7 @@
 <included>
   <appender name="stderr" class="ch.qos.logback.core.ConsoleAppender">
     <target>System.err</target>
-    <encoder class="io.sluicemq.dist.JsonLines">
+    <encoder class="io.sluicemq.dist.JsonLogEncoder">
       <withFormattedMessage>true</withFormattedMessage>
       <withMessage>false</withMessage>
       <withArguments>false</withArguments>

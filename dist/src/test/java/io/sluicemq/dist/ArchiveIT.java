@@ -14,17 +14,16 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Unpacks the archive that was just built, somewhere with an awkward name, and starts what is in it. */
+/** Unpacks the built archive into a path with spaces and runs it. */
 class ArchiveIT {
     private static final String JAVA = System.getProperty("java.home");
 
     @TempDir
     static Path temp;
 
-    /** Where the archive lies unpacked, in a folder whose name has blanks. */
     private static Path home;
 
-    /** A working folder that is not the installation. */
+    /** A working directory outside the installation. */
     private static Path elsewhere;
 
     @BeforeAll
@@ -40,7 +39,7 @@ class ArchiveIT {
     }
 
     @Test
-    void shouldHoldWhatPeopleExpect() throws IOException {
+    void shouldContainExpectedFiles() throws IOException {
         assertThat(home.resolve("bin/sluicemq")).isExecutable();
         assertThat(home.resolve("conf/sluicemq.yaml")).isRegularFile();
         assertThat(home.resolve("docs/getting-started.md")).isRegularFile();
@@ -53,7 +52,7 @@ class ArchiveIT {
     }
 
     @Test
-    void shouldRunFromAnywhereWithoutAWordOfTheJvm() throws Exception {
+    void shouldRunFromAnyDirectoryWithoutJvmWarnings() throws Exception {
         assertTellsVersion(Script.run(elsewhere, Map.of("JAVA_HOME", JAVA), script(), "--version"));
     }
 
@@ -71,57 +70,57 @@ class ArchiveIT {
     }
 
     @Test
-    void shouldPassOverAJavaHomeThatIsTooOld() throws Exception {
+    void shouldSkipOutdatedJavaHome() throws Exception {
         Map<String, String> environment = Map.of("JAVA_HOME", fakeJava("17.0.15").toString(), "JAVA25_HOME", JAVA);
         assertTellsVersion(Script.run(elsewhere, environment, script(), "--version"));
     }
 
     @Test
-    void shouldTakeTheJavaOfThePath() throws Exception {
+    void shouldUseJavaFromPath() throws Exception {
         Map<String, String> environment = Map.of("PATH", JAVA + "/bin:/usr/bin:/bin");
         assertTellsVersion(Script.run(elsewhere, environment, script(), "--version"));
     }
 
     @Test
-    void shouldSayInOneLineThatTheChosenJavaIsTooOld() throws Exception {
+    void shouldReportOutdatedExplicitJava() throws Exception {
         Path old = fakeJava("1.8.0_402");
         Map<String, String> environment = Map.of("SLUICEMQ_JAVA_HOME", old.toString(), "JAVA_HOME", JAVA);
         Script.Result result = Script.run(elsewhere, environment, script(), "--version");
         assertThat(result.exitCode()).isEqualTo(1);
         assertThat(result.out()).isEmpty();
         assertThat(result.err()).containsExactly(
-                "sluicemq: SLUICEMQ_JAVA_HOME is a Java 8 (" + old + "), but Java 25 or newer is needed");
+                "sluicemq: SLUICEMQ_JAVA_HOME is Java 8 (" + old + "), but Java 25 or newer is required");
     }
 
     @Test
-    void shouldSayInOneLineThatTheChosenJavaIsNone() throws Exception {
+    void shouldReportMissingExplicitJava() throws Exception {
         Map<String, String> environment = Map.of("SLUICEMQ_JAVA_HOME", "/nowhere", "JAVA_HOME", JAVA);
         Script.Result result = Script.run(elsewhere, environment, script(), "--version");
         assertThat(result.exitCode()).isEqualTo(1);
-        assertThat(result.err()).containsExactly("sluicemq: SLUICEMQ_JAVA_HOME has no bin/java that runs: /nowhere");
+        assertThat(result.err()).containsExactly("sluicemq: SLUICEMQ_JAVA_HOME has no working bin/java: /nowhere");
     }
 
     @Test
-    void shouldSayInOneLineThatItsFolderHasAColon() throws Exception {
+    void shouldReportColonInInstallationPath() throws Exception {
         Path folder = Files.createDirectories(temp.resolve("co:lon/bin"));
         Path copy = Files.copy(Path.of(script()), folder.resolve("sluicemq"), StandardCopyOption.COPY_ATTRIBUTES);
         Script.Result result = Script.run(elsewhere, Map.of("JAVA_HOME", JAVA), copy.toString(), "--version");
         assertThat(result.exitCode()).isEqualTo(1);
         assertThat(result.err()).singleElement().asString()
-                .startsWith("sluicemq: Java cannot run from a folder with a colon in its name: ");
+                .startsWith("sluicemq: Java cannot run from a directory with a colon in its name: ");
     }
 
     @Test
-    void shouldSayInOneLineThatTheInstallationIsNotWhole() throws Exception {
+    void shouldReportIncompleteInstallation() throws Exception {
         Path folder = Files.createDirectories(temp.resolve("not whole/bin"));
         Path copy = Files.copy(Path.of(script()), folder.resolve("sluicemq"), StandardCopyOption.COPY_ATTRIBUTES);
         Script.Result result = Script.run(elsewhere, Map.of("JAVA_HOME", JAVA), copy.toString(), "--version");
         assertThat(result.exitCode()).isEqualTo(1);
-        assertThat(result.err()).singleElement().asString().endsWith("not whole: it has no lib/sluicemq-dist-*.jar");
+        assertThat(result.err()).singleElement().asString().endsWith("incomplete: missing lib/sluicemq-dist-*.jar");
     }
 
     @Test
-    void shouldRefuseALogLevelThatIsNone() throws Exception {
+    void shouldRejectUnknownLogLevel() throws Exception {
         Map<String, String> environment = Map.of("JAVA_HOME", JAVA, "SLUICEMQ_LOG_LEVEL", "LOUD");
         Script.Result result = Script.run(elsewhere, environment, script(), "--version");
         assertThat(result.exitCode()).isEqualTo(2);
@@ -130,7 +129,7 @@ class ArchiveIT {
     }
 
     @Test
-    void shouldRefuseALogFormatThatIsNone() throws Exception {
+    void shouldRejectUnknownLogFormat() throws Exception {
         Map<String, String> environment = Map.of("JAVA_HOME", JAVA, "SLUICEMQ_LOG_FORMAT", "xml");
         Script.Result result = Script.run(elsewhere, environment, script(), "--version");
         assertThat(result.exitCode()).isEqualTo(2);
@@ -139,8 +138,8 @@ class ArchiveIT {
     }
 
     @Test
-    void shouldTakePathsBeyondAsciiInThePlainLocale() throws Exception {
-        // Nothing but the shell touches the path: this JVM may run in that locale itself.
+    void shouldAcceptNonAsciiPathsInCLocale() throws Exception {
+        // Only the shell handles the path, because this JVM may itself run in the C locale.
         Path command = Files.writeString(temp.resolve("command.sh"), """
                 mkdir -p 'dätä'
                 echo 'loops: many' > 'dätä/ö.yaml'
@@ -154,7 +153,7 @@ class ArchiveIT {
     }
 
     @Test
-    void shouldHandTheUsersOptionsToTheJvm() throws Exception {
+    void shouldPassUserOptionsToJvm() throws Exception {
         Map<String, String> environment = Map.of(
                 "JAVA_HOME", JAVA, "JAVA_OPTS", "-Xmx64m -Dfirst=1", "SLUICEMQ_JAVA_OPTS",
                 "-XX:+PrintCommandLineFlags");
@@ -164,10 +163,10 @@ class ArchiveIT {
     }
 
     @Test
-    void shouldEndWithCodeTwoForAWrongOption() throws Exception {
+    void shouldExitWithTwoForInvalidOption() throws Exception {
         Script.Result result = Script.run(elsewhere, Map.of("JAVA_HOME", JAVA), script(), "bench", "--nonsense");
         assertThat(result.exitCode()).isEqualTo(2);
-        assertThat(result.err().getFirst()).isEqualTo("sluicemq bench: there is no option --nonsense");
+        assertThat(result.err().getFirst()).isEqualTo("sluicemq bench: unknown option --nonsense");
     }
 
     private static String script() {
@@ -180,7 +179,7 @@ class ArchiveIT {
         assertThat(result.exitCode()).isZero();
     }
 
-    /** A folder that looks like a Java of some version, whose program must not be run. */
+    /** Creates a fake Java home of the given version, whose executable must not be run. */
     private static Path fakeJava(String version) throws IOException {
         Path folder = Files.createTempDirectory(temp, "java");
         Path program = Files.createDirectory(folder.resolve("bin")).resolve("java");

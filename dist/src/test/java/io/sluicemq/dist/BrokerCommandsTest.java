@@ -28,10 +28,10 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import tools.jackson.databind.JsonNode;
 
-/** The commands that ask a broker over HTTP, as people give them, and what they see. */
+/** End-to-end tests of the commands that use the HTTP API. */
 class BrokerCommandsTest {
 
-    /** What a terminal would obey: it is to be seen, and not to happen. */
+    /** Contains terminal control characters, which must be escaped in output. */
     private static final String ODD = "o/d %d \u001b[31m\u202e";
 
     private static final String ODD_SHOWN = "o/d %d \\u001b[31m\\u202e";
@@ -82,7 +82,7 @@ class BrokerCommandsTest {
         return factory.newConnection();
     }
 
-    // ---- look
+    // ---- inspection
 
     @Test
     void shouldListQueuesInColumns() {
@@ -92,7 +92,7 @@ class BrokerCommandsTest {
         List<String> lines = shell.done("get", "queues").lines();
 
         assertThat(lines.getFirst().split(" {2,}")).containsExactly(
-                "NAME", "STATE", "READY", "UNACKED", "BYTES", "CONSUMERS", "WAITING", "IN/S", "OUT/S", "OLDEST");
+                "NAME", "STATE", "READY", "UNACKED", "BYTES", "CONSUMERS", "BLOCKED", "IN/S", "OUT/S", "OLDEST");
         assertThat(lines.get(1)).matches("orders +running +1 +0 +\\d+ B +0 +0 .*");
         assertThat(lines).hasSize(2);
         assertThat(shell.done("get", "queue", "orders", "-o", "wide").lines().getFirst())
@@ -109,7 +109,7 @@ class BrokerCommandsTest {
         "queues, NAME", "exchanges, NAME", "bindings, SOURCE", "connections, NAME", "channels, NAME",
         "consumers, QUEUE", "addresses, ADDRESS", "vhosts, NAME", "users, NAME", "events, TIME"
     })
-    void shouldListEachKindForPeopleAndForPrograms(String kind, String heading) throws Exception {
+    void shouldListEachKindAsTextAndJson(String kind, String heading) throws Exception {
         shell.done("declare", "queue", "narrow");
         try (Connection connection = connect()) {
             Channel channel = connection.createChannel();
@@ -140,7 +140,7 @@ class BrokerCommandsTest {
         Shell.Result longest =
                 shell.done("get", "queues", "--sort", "depth", "--reverse", "--limit", "2", "-o", "json");
         assertThat(names(longest)).containsExactly("a.2", "a.1");
-        assertThat(longest.err()).isEqualTo("2 of 3 queues are shown.\n");
+        assertThat(longest.err()).isEqualTo("Showing 2 of 3 queues.\n");
         assertThat(names(shell.done("get", "vhosts", "--sort", "name", "--reverse", "-o", "json")))
                 .containsExactly("other", "/");
         assertThat(names(shell.done("get", "vhosts", "--filter", "oth", "-o", "json"))).containsExactly("other");
@@ -150,7 +150,7 @@ class BrokerCommandsTest {
         assertThat(wrong.err()).contains("sort is 'size': expected one of name, vhost,");
         assertThat(shell.run("get", "queues", "--sort", "dpeth").err()).endsWith("; did you mean depth?\n");
         assertThat(shell.run("get", "events", "slow_consumers").err())
-                .contains("there is no kind of event 'slow_consumers': expected one of connection_opened,")
+                .contains("unknown event kind 'slow_consumers': expected one of connection_opened,")
                 .endsWith(", did you mean slow_consumer?\n");
         String kinds = shell.run("get", "events", "teapots").err();
         for (Event.Kind kind : Event.Kind.values()) {
@@ -166,7 +166,7 @@ class BrokerCommandsTest {
     }
 
     @Test
-    void shouldListMoreThanOnePageHas() throws Exception {
+    void shouldListMultiplePages() throws Exception {
         try (Connection connection = connect()) {
             Channel channel = connection.createChannel();
             for (int i = 0; i < 620; i++) {
@@ -191,7 +191,7 @@ class BrokerCommandsTest {
         assertThat(names(shell.done("get", "queues", "-o", "json", "--vhost", "other"))).containsExactly("there");
         assertThat(shell.done("get", "queues", "-A").lines()).hasSize(3).first().asString().startsWith("VHOST");
         Shell.Result none = shell.done("get", "consumers");
-        assertThat(none.err()).isEqualTo("There are no consumers in virtual host /.\n");
+        assertThat(none.err()).isEqualTo("No consumers found in virtual host /.\n");
         for (String[] wrong : new String[][] {{"get", "queues", "--vhost", "nix"}, {"status", "--vhost", "nix"}}) {
             Shell.Result nix = shell.run(wrong);
             assertThat(nix.code()).isEqualTo(1);
@@ -200,7 +200,7 @@ class BrokerCommandsTest {
     }
 
     @Test
-    void shouldDescribeAQueueWithThoseWhoWaitAndHowSlowItsConsumersAre() throws Exception {
+    void shouldDescribeQueueWithBlockedProducersAndSlowConsumers() throws Exception {
         shell.done("declare", "queue", "narrow");
         Connection connection = connect();
         try {
@@ -217,10 +217,10 @@ class BrokerCommandsTest {
             Shell.Result described = shell.done("describe", "queue", "narrow");
 
             assertThat(described.lines()).contains("Queue:              narrow", "Messages:", "Consumers:",
-                    "Bindings that lead to it:", "As an address:",
-                    "  queue narrow in virtual host /: 1 producer waits");
+                    "Incoming bindings:", "Flow control:",
+                    "  queue narrow in virtual host /: 1 producer blocked");
             assertThat(described.out())
-                    .contains("has waited").contains("for max-messages 2").contains("message-count 2 of 1");
+                    .contains("blocked for").contains("by max-messages 2").contains("message-count 2 of 1");
             JsonNode json = shell.done("describe", "queue", "narrow", "-o", "json").json();
             assertThat(json.path("queue").path("messages_unacknowledged").asInt()).isOne();
             JsonNode holder = json.path("address").get(0).path("queues").get(0);
@@ -230,14 +230,14 @@ class BrokerCommandsTest {
 
             String port = "127.0.0.1:" + ((NetworkConnection) connection).getLocalPort();
             Shell.Result client = shell.done("describe", "connection", port);
-            assertThat(client.lines()).contains("Channels:", "Consumers:", "What it waits for:");
-            assertThat(client.out()).contains("room in 'narrow' (max-messages 2)");
-            assertThat(shell.done("describe", "address", "narrow").out()).contains("1 producer waits");
+            assertThat(client.lines()).contains("Channels:", "Consumers:", "Flow control:");
+            assertThat(client.out()).contains("capacity in 'narrow' (max-messages 2)");
+            assertThat(shell.done("describe", "address", "narrow").out()).contains("1 producer blocked");
             Shell.Result none = shell.run("describe", "connection", "127.0.0.1:1 ");
             assertThat(none.code()).isEqualTo(1);
-            assertThat(none.err()).contains("no connection has '127.0.0.1:1 ' in its name");
+            assertThat(none.err()).contains("no connection matches '127.0.0.1:1 '");
         } finally {
-            connection.abort(ABORT_MILLIS); // it waits for room, and would go on doing so
+            connection.abort(ABORT_MILLIS); // the connection is blocked, so close() would hang
         }
     }
 
@@ -248,14 +248,14 @@ class BrokerCommandsTest {
         shell.done("declare", "binding", "events", "orders", "--key", "orders.#");
 
         assertThat(shell.done("describe", "exchange", "events").lines())
-                .contains("Type:               topic", "Bindings that lead away:")
+                .contains("Type:               topic", "Outgoing bindings:")
                 .anyMatch(line -> line.matches(" +events +queue +orders +orders\\.# +-"));
         assertThat(shell.done("describe", "exchange", "amq.default").out()).contains("amq.default");
         assertThat(shell.run("describe", "users", "guest").code()).isEqualTo(2);
     }
 
     @Test
-    void shouldSayTheSameOverHttpAsByTheSocket() {
+    void shouldPrintSameOutputOverHttpAndSocket() {
         shell.done("declare", "queue", "narrow");
         shell.done("send", "narrow", "x", "--count", "2");
         shell.done("pause", "narrow");
@@ -270,8 +270,8 @@ class BrokerCommandsTest {
             bySocket[why.length + 1] = data;
             assertThat(shell.done(why).out()).isEqualTo(Shell.plain(bySocket).out()).isNotEmpty();
         }
-        assertThat(shell.done("why").out()).contains("queue narrow in virtual host /: nobody waits");
-        assertThat(shell.done("why", "narrow").out()).contains("an operator has paused it");
+        assertThat(shell.done("why").out()).contains("queue narrow in virtual host /: no producers blocked");
+        assertThat(shell.done("why", "narrow").out()).contains("delivery paused by an operator");
         JsonNode json = shell.done("why", "-o", "json").json();
         JsonNode same = Shell.plain("why", "-o", "json", "--data", data).json();
         assertThat(json.path("addresses").get(0).path("limits").path("maxMessages"))
@@ -280,7 +280,7 @@ class BrokerCommandsTest {
     }
 
     @Test
-    void shouldShowWhatIsBusiest() throws Exception {
+    void shouldShowBusiestQueues() throws Exception {
         shell.done("declare", "queue", "short");
         shell.done("declare", "queue", "long");
         shell.done("send", "long", "x", "--count", "3");
@@ -308,15 +308,15 @@ class BrokerCommandsTest {
     }
 
     @Test
-    void shouldSayThatItIsWell() {
+    void shouldReportHealthyStatus() {
         Shell.Result status = shell.done("status");
 
-        assertThat(status.lines().getFirst()).matches("SluiceMQ \\S+ at http://127\\.0\\.0\\.1:\\d+: well");
+        assertThat(status.lines().getFirst()).matches("SluiceMQ \\S+ at http://127\\.0\\.0\\.1:\\d+: healthy");
         assertThat(shell.done("status", "-o", "json").json().path("healthy").asBoolean()).isTrue();
         assertThat(shell.done("status", "--quiet").out()).isEmpty();
     }
 
-    // ---- act
+    // ---- actions
 
     @Test
     void shouldDeclareAndDelete() {
@@ -324,8 +324,8 @@ class BrokerCommandsTest {
         JsonNode queue = shell.done("get", "queue", "q", "-o", "json").json();
         assertThat(queue.path("durable").asBoolean()).isFalse();
         assertThat(queue.path("arguments").path("x-max-length").asInt()).isEqualTo(5);
-        assertThat(shell.done("declare", "queue", "r").err()).isEqualTo("queue r is made\n");
-        assertThat(shell.done("declare", "queue", "r").err()).isEqualTo("queue r was there\n");
+        assertThat(shell.done("declare", "queue", "r").err()).isEqualTo("queue r created\n");
+        assertThat(shell.done("declare", "queue", "r").err()).isEqualTo("queue r already exists\n");
         assertThat(shell.run("declare", "exchange", "h", "--type", "topik").err())
                 .endsWith("expected one of direct, fanout, topic, headers, did you mean topic?\n");
         Shell.Result other = shell.run("declare", "queue", "q");
@@ -373,7 +373,7 @@ class BrokerCommandsTest {
         List<String> table = shell.done("browse", "q").lines();
         assertThat(table).hasSize(7);
         assertThat(table.get(1)).endsWith("espresso");
-        assertThat(table.get(2)).endsWith("(not text)");
+        assertThat(table.get(2)).endsWith("(binary)");
         JsonNode first = shell.done("browse", "q", "-o", "json", "--count", "1").json().get(0);
         assertThat(first.path("properties").path("headers").path("cups").asInt()).isEqualTo(2);
         assertThat(first.path("properties").path("headers").path("to").asString()).isEqualTo("007");
@@ -392,7 +392,7 @@ class BrokerCommandsTest {
         assertThat(shell.done("receive", "q", "--count", "9").out()).isEqualTo("one\ntwo\n\nfour\n");
         Shell.Result nothing = shell.run("receive", "q");
         assertThat(nothing.code()).isEqualTo(1);
-        assertThat(nothing.err()).isEqualTo("There are no messages to be had from q.\n");
+        assertThat(nothing.err()).isEqualTo("No messages available in q.\n");
         assertThat(shell.done("get", "queue", "q", "-o", "json").json().path("messages").asInt()).isZero();
     }
 
@@ -407,7 +407,7 @@ class BrokerCommandsTest {
     }
 
     @Test
-    void shouldFollowAQueueUntilItHasSeenEnough() {
+    void shouldFollowQueueUntilCountIsReached() {
         shell.done("declare", "queue", "q");
         shell.done("send", "q", "x", "--count", "3");
 
@@ -418,31 +418,31 @@ class BrokerCommandsTest {
         assertThat(shell.run("receive", "none").err()).contains("no queue 'none'");
         Shell.Result nowhere = shell.run("receive", "q", "--amqp", "127.0.0.1:1");
         assertThat(nowhere.code()).isEqualTo(3);
-        assertThat(nowhere.err()).contains("can't receive from 127.0.0.1:1");
+        assertThat(nowhere.err()).contains("cannot receive from 127.0.0.1:1");
         Shell.Result http = shell.run(
                 "receive", "q", "--amqp", broker.httpUri().orElseThrow().replace("http://", "amqp://"));
         assertThat(http.code()).isEqualTo(3);
-        assertThat(http.err()).contains("what answers there does not speak AMQP").doesNotContain("Exception");
+        assertThat(http.err()).contains("invalid AMQP response").doesNotContain("Exception");
         Shell.Result plain = shell.run("receive", "q", "--amqp", "amqps://127.0.0.1:" + broker.amqpPort());
         assertThat(plain.code()).isEqualTo(3);
-        assertThat(plain.err()).contains("it doesn't speak TLS there").doesNotContain("Exception");
+        assertThat(plain.err()).contains("TLS handshake failed").doesNotContain("Exception");
     }
 
     @Test
-    void shouldSayThatAMessageHasReachedNoQueue() {
+    void shouldReportUnroutedMessage() {
         Shell.Result lost = shell.run("send", "none", "x", "--count", "2");
 
         assertThat(lost.code()).isEqualTo(1);
         assertThat(lost.err())
-                .isEqualTo("2 of 2 messages reached no queue: there is no queue 'none' in virtual host '/',"
-                        + " which 'sluicemq declare queue none' makes\n");
+                .isEqualTo("2 of 2 messages unroutable: no queue 'none' in virtual host '/';"
+                        + " create it with 'sluicemq declare queue none'\n");
         Shell.Result unrouted = shell.run("send", "none", "x", "--exchange", "amq.topic");
-        assertThat(unrouted.err()).isEqualTo("1 of 1 message reached no queue\n");
-        assertThat(shell.run("send", "q", "x", "-p", "colour=red").err()).contains("there is no property colour");
+        assertThat(unrouted.err()).isEqualTo("1 of 1 message unroutable\n");
+        assertThat(shell.run("send", "q", "x", "-p", "colour=red").err()).contains("unknown message property colour");
         assertThat(shell.run("send", "q", "x", "--file", "y").code()).isEqualTo(2);
         Shell.Result missing = shell.run("send", "q", "--file", folder.resolve("none").toString());
         assertThat(missing.code()).isEqualTo(1);
-        assertThat(missing.err()).endsWith("the body can't be read: there is no file " + folder.resolve("none") + "\n");
+        assertThat(missing.err()).endsWith("cannot read the message body: no such file: " + folder.resolve("none") + "\n");
         assertThat(shell.run("send", "k", "x", "--exchange", "none").err()).contains("no exchange 'none'");
     }
 
@@ -455,22 +455,22 @@ class BrokerCommandsTest {
 
         Shell.Result moved = shell.done("move", "q", "--to", "old", "--count", "5", "-o", "json");
         assertThat(moved.json().path("moved").asInt()).isEqualTo(5);
-        assertThat(moved.err()).isEqualTo("5 messages moved, 2 left\n");
+        assertThat(moved.err()).isEqualTo("5 messages moved, 2 remaining\n");
         assertThat(shell.done("move", "old", "--exchange", "amq.default", "--key", "q").out()).isEmpty();
         assertThat(shell.run("move", "q", "--to", "none").err()).contains("no queue 'none'");
         assertThat(shell.run("move", "q", "--exchange", "amq.topic", "--key", "k").code()).isEqualTo(1);
         assertThat(shell.run("move", "q").code()).isEqualTo(2);
         Shell.Result same = shell.run("move", "q", "--to", "q");
         assertThat(same.code()).isEqualTo(2);
-        assertThat(same.err()).contains("the messages are in q already");
+        assertThat(same.err()).contains("source and destination are the same queue: q");
 
         shell.done("receive", "q", "--count", "3", "--outcome", "reject");
         await().until(
                 () -> shell.done("get", "queue", "dead", "-o", "json").json().path("messages_ready").asInt() == 3);
-        assertThat(shell.done("retry", "dead", "--count", "2").err()).isEqualTo("2 messages sent back, 1 left\n");
+        assertThat(shell.done("retry", "dead", "--count", "2").err()).isEqualTo("2 messages retried, 1 remaining\n");
         assertThat(shell.done("get", "queue", "q", "-o", "json").json().path("messages_ready").asInt()).isEqualTo(6);
 
-        assertThat(shell.done("purge", "q").err()).isEqualTo("queue q is purged; it had 6 ready messages\n");
+        assertThat(shell.done("purge", "q").err()).isEqualTo("queue q purged; it had 6 ready messages\n");
         assertThat(shell.done("get", "queue", "q", "-o", "json").json().path("messages").asInt()).isZero();
         assertThat(shell.run("purge", "none").code()).isEqualTo(1);
     }
@@ -484,7 +484,7 @@ class BrokerCommandsTest {
         assertThat(shell.done("get", "queue", "q", "-o", "json").json().path("paused").asBoolean()).isTrue();
         Shell.Result held = shell.run("receive", "q");
         assertThat(held.code()).isEqualTo(1);
-        assertThat(held.err()).isEqualTo("q is paused: 'sluicemq resume q' lets it deliver again\n");
+        assertThat(held.err()).isEqualTo("q is paused; run 'sluicemq resume q' to resume delivery\n");
         shell.done("resume", "q");
         assertThat(shell.done("get", "queue", "q", "-o", "json").json().path("paused").asBoolean()).isFalse();
     }
@@ -510,7 +510,7 @@ class BrokerCommandsTest {
         try (Connection other = connect()) {
             Shell.Result both = shell.run("close", "connection", "127.0.0.1:");
             assertThat(both.code()).isEqualTo(1);
-            assertThat(both.err()).contains("2 connections have '127.0.0.1:' in their names");
+            assertThat(both.err()).contains("2 connections match '127.0.0.1:'");
 
             shell.done("close", "connection", "127.0.0.1:" + ((NetworkConnection) connection).getLocalPort() + " ",
                     "--reason", "moving house");
@@ -522,7 +522,7 @@ class BrokerCommandsTest {
     }
 
     @Test
-    void shouldPrintNothingThatSteersATerminal() {
+    void shouldEscapeTerminalControlCharacters() {
         shell.done("declare", "queue", ODD);
         shell.done("send", ODD, "\u001b[2J\u009b2J");
 
@@ -539,10 +539,10 @@ class BrokerCommandsTest {
         assertThat(shell.done("delete", "queue", ODD).err()).contains(ODD_SHOWN);
     }
 
-    // ---- who may, and what if nobody answers
+    // ---- access control and unreachable brokers
 
     @Test
-    void shouldSayWhoIsNotLetIn() throws Exception {
+    void shouldReportFailedLogin() throws Exception {
         Path secret = secret("wrong");
 
         Shell.Result refused = shell.run("get", "queues", "--user", "ann", "--password-file", secret.toString());
@@ -550,27 +550,27 @@ class BrokerCommandsTest {
         assertThat(refused.code()).isEqualTo(1);
         assertThat(refused.out()).isEmpty();
         assertThat(refused.err())
-                .contains("has not let 'ann' in").contains("SLUICEMQ_PASSWORD").doesNotContain("wrong");
+                .contains("authentication failed for user 'ann'").contains("SLUICEMQ_PASSWORD").doesNotContain("wrong");
         Shell.Result missing = shell.run("get", "queues", "--user", "ann");
         assertThat(missing.code()).isEqualTo(2);
-        assertThat(missing.err()).contains("the password of 'ann' is missing");
+        assertThat(missing.err()).contains("no password for user 'ann'");
     }
 
     @Test
-    void shouldSayWhatIsNotPermitted() throws Exception {
+    void shouldReportDeniedAccess() throws Exception {
         String secret = secret("espresso").toString();
 
         Shell.Result refused = shell.run("get", "queues", "--user", "ann", "--password-file", secret);
 
         assertThat(refused.code()).isEqualTo(1);
-        assertThat(refused.err()).contains("not permitted: user 'ann' may not use vhost '/'");
+        assertThat(refused.err()).contains("permission denied: user 'ann' has no access to vhost '/'");
         assertThat(shell.run("get", "queues", "--user", "ann", "--password-file", secret, "--vhost", "other").code())
                 .isZero();
     }
 
-    /** As a monitor, who may look, and as an operator who may use one queue. */
+    /** Uses a read-only monitor and an operator with access to one queue. */
     @Test
-    void shouldSayWhichPermissionIsMissing() throws Exception {
+    void shouldReportMissingPermission() throws Exception {
         String secret = secret("espresso").toString();
         shell.done("declare", "queue", "theirs");
 
@@ -582,7 +582,7 @@ class BrokerCommandsTest {
         }) {
             Shell.Result refused = as(monitor, act);
             assertThat(refused.code()).as(String.join(" ", act)).isEqualTo(1);
-            assertThat(refused.err()).contains("not permitted: user 'moni' is not ");
+            assertThat(refused.err()).contains("permission denied: user 'moni' needs the role ");
             assertThat(refused.out()).isEmpty();
         }
 
@@ -614,7 +614,7 @@ class BrokerCommandsTest {
     }
 
     @Test
-    void shouldTakeAllFromAFileThatIsItsOwnersAlone() throws Exception {
+    void shouldReadConnectionSettingsFromOwnerOnlyFile() throws Exception {
         Path context = Files.writeString(folder.resolve("cli.yaml"), """
                 url: %s
                 user: ann
@@ -633,7 +633,7 @@ class BrokerCommandsTest {
     }
 
     @Test
-    void shouldSayThatNobodyAnswers() throws Exception {
+    void shouldReportUnreachableBroker() throws Exception {
         int free;
         try (ServerSocket socket = new ServerSocket(0)) {
             free = socket.getLocalPort();
@@ -642,12 +642,12 @@ class BrokerCommandsTest {
         assertThat(nobody.code()).isEqualTo(3);
         assertThat(nobody.out()).isEmpty();
         assertThat(nobody.err()).startsWith(
-                "sluicemq status: can't reach a broker at http://127.0.0.1:" + free + ": nothing listens there\n")
-                .contains("is it running?").contains("--url");
+                "sluicemq status: cannot reach the broker at http://127.0.0.1:" + free + ": connection refused\n")
+                .contains("check that the broker is running").contains("--url");
 
         Shell.Result amqp = Shell.plain("get", "queues", "--url", "http://127.0.0.1:" + broker.amqpPort());
         assertThat(amqp.code()).isEqualTo(3);
-        assertThat(amqp.err()).contains("doesn't speak HTTP").contains("15672");
+        assertThat(amqp.err()).contains("invalid HTTP response").contains("15672");
         String secure = broker.httpUri().orElseThrow().replace("http:", "https:");
         Shell.Result tls = Shell.plain("get", "queues", "--url", secure);
         assertThat(tls.code()).isEqualTo(3);
@@ -657,14 +657,14 @@ class BrokerCommandsTest {
     @ParameterizedTest
     @ValueSource(strings = {"127.0.0.1:15672", "ftp://127.0.0.1", "http://guest:guest@127.0.0.1:15672", "http://",
         "http://a b"})
-    void shouldRefuseWhatIsNoUrlOfABroker(String url) {
+    void shouldRejectInvalidBrokerUrl(String url) {
         Shell.Result result = Shell.plain("status", "--url", url);
 
         assertThat(result.code()).isEqualTo(2);
-        assertThat(result.err()).contains(url.contains("@") ? "seen by all users" : "is no URL of a broker");
+        assertThat(result.err()).contains(url.contains("@") ? "visible to other local users" : "invalid broker URL");
     }
 
-    // ---- around
+    // ---- help and completion
 
     @ParameterizedTest
     @ValueSource(strings = {"bash", "zsh"})

@@ -24,13 +24,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Runs all that docs/cli.md tells people to run, in its order, against a broker that has what it speaks of. A real shell reads the lines; in
- * place of the program it finds a function that writes down with what it was called, which is then done in this process: there are so many that
- * {@link PagesIT}, with a process for each, would take long.
+ * Runs every command in docs/cli.md, in order. A real shell parses each line and records the arguments, and the command
+ * then runs in this JVM, because one process per command as in {@link PagesIT} would be too slow.
  */
 class CliDocsTest {
 
-    /** Commands that are about a process or its files, and stand on pages of their own. */
+    /** Local commands, which are documented on other pages. */
     private static final Set<String> ELSEWHERE =
             Set.of("serve", "reload", "addresses", "log", "config", "prepare", "bench", "user", "help", "version");
 
@@ -86,7 +85,7 @@ class CliDocsTest {
         assertThat(missing).isEmpty();
     }
 
-    /** What the page speaks of. */
+    /** Creates the objects that the page refers to. */
     private static void prepare(Shell shell) {
         shell.done("declare", "queue", "orders.dead");
         shell.done("declare", "queue", "orders",
@@ -135,7 +134,7 @@ class CliDocsTest {
 
     private record Call(List<String> arguments, byte[] input) {}
 
-    /** With what a line calls the program, as a shell reads it. */
+    /** Returns the invocations in a line, as parsed by a shell. */
     private List<Call> calls(String line) throws Exception {
         Path calls = Files.createDirectories(folder.resolve("calls"));
         Process bash = new ProcessBuilder("bash", "-c", FUNCTION + line)

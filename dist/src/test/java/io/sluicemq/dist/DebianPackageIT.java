@@ -11,14 +11,14 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Unpacks the Debian package that was just built, and runs a broker from it, where there is dpkg. */
+/** Unpacks the built Debian package and runs a broker from it. Requires dpkg. */
 class DebianPackageIT {
 
     @TempDir
     Path root;
 
     @Test
-    void shouldHoldABrokerThatRuns() throws Exception {
+    void shouldContainWorkingBroker() throws Exception {
         assumeTrue(Files.isExecutable(Path.of("/usr/bin/dpkg-deb")), "needs dpkg-deb");
         Path deb = Path.of("target", "sluicemq_" + Version.ofProduct() + "_all.deb").toAbsolutePath();
         assertThat(Script.run(root, Map.of(), "dpkg-deb", "-x", deb.toString(), root.toString()).exitCode()).isZero();

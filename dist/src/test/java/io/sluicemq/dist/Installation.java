@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 
-/** The archive that was just built, unpacked and prepared once for all tests that only want to run what is in it. They change nothing there. */
+/** The built archive, unpacked once with an AOT cache and shared by tests that do not modify it. */
 final class Installation {
 
     private static Installation only;
@@ -39,7 +39,7 @@ final class Installation {
         return only;
     }
 
-    /** What the archive unpacks to. */
+    /** The name of the archive's top-level directory. */
     static String name() {
         return "sluicemq-" + Version.ofProduct();
     }
@@ -52,12 +52,12 @@ final class Installation {
         return home;
     }
 
-    /** Its {@code bin/sluicemq}. */
+    /** The path of {@code bin/sluicemq}. */
     String script() {
         return home.resolve("bin/sluicemq").toString();
     }
 
-    /** What {@code sluicemq prepare} has come to. */
+    /** The result of {@code sluicemq aot-cache}. */
     Script.Result prepared() {
         return prepared;
     }

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Unpacks the archive that was just built, and looks into logs with it: the one that is kept of the log's first format. */
+/** Runs {@code sluicemq journal} from the built archive on the golden journal of format 1. */
 class LogIT {
 
     private static final Path GOLDEN = Path.of("../store/src/test/resources/io/sluicemq/store/format-1.zip");
@@ -42,17 +42,17 @@ class LogIT {
 
         Script.Result verified = run("log", "verify", data.toString());
         assertThat(verified.exitCode()).isZero();
-        assertThat(verified.out()).endsWith("whole").anyMatch(line -> line.startsWith(FIRST_SEGMENT + ": "));
+        assertThat(verified.out()).endsWith("intact").anyMatch(line -> line.startsWith(FIRST_SEGMENT + ": "));
         assertThat(verified.err()).isEmpty();
 
         Script.Result dumped = run("log", "dump", log.toString(), "--from", "0x1000", "--payload");
         assertThat(dumped.exitCode()).isZero();
         assertThat(dumped.out().getFirst()).matches("4096 type 1, 5 bytes, .*: 6669727374");
-        assertThat(dumped.out()).endsWith("whole");
+        assertThat(dumped.out()).endsWith("intact");
     }
 
     @Test
-    void shouldEndWithCodeOneForDamage() throws Exception {
+    void shouldExitWithOneForCorruption() throws Exception {
         Path segment = unpackGolden().resolve(FIRST_SEGMENT);
         byte[] bytes = Files.readAllBytes(segment);
         bytes[4096 + 14] ^= 1;
@@ -62,12 +62,12 @@ class LogIT {
 
         assertThat(result.exitCode()).isEqualTo(1);
         assertThat(result.out())
-                .anyMatch(line -> line.startsWith("DAMAGED " + FIRST_SEGMENT + " at offset 4096: "))
-                .endsWith("1 damaged");
+                .anyMatch(line -> line.startsWith("CORRUPT " + FIRST_SEGMENT + " at offset 4096: "))
+                .endsWith("1 corrupt");
     }
 
     @Test
-    void shouldEndWithCodeTwoForARunningBrokersFolder() throws Exception {
+    void shouldExitWithTwoForLockedDirectory() throws Exception {
         ProcessBuilder builder = new ProcessBuilder(
                 script.toString(), "serve", "--port", "0", "--set", "http.enabled=false", "--data", data.toString())
                 .directory(temp.toFile())
@@ -82,7 +82,7 @@ class LogIT {
             assertThat(result.exitCode()).isEqualTo(2);
             assertThat(result.out()).isEmpty();
             assertThat(result.err())
-                    .containsExactly("sluicemq: data folder " + data + " is in use by process " + broker.pid()
+                    .containsExactly("sluicemq: data directory " + data + " is in use by process " + broker.pid()
                             + ": stop the broker first");
             broker.toHandle().destroy();
             assertThat(broker.waitFor(20, TimeUnit.SECONDS)).isTrue();
@@ -92,12 +92,12 @@ class LogIT {
     }
 
     @Test
-    void shouldEndWithCodeTwoForAFolderWithoutALog() throws Exception {
+    void shouldExitWithTwoForMissingJournal() throws Exception {
         Script.Result result = run("log", "verify", data.toString());
 
         assertThat(result.exitCode()).isEqualTo(2);
         assertThat(result.err())
-                .containsExactly("sluicemq: no log in " + data + ": it holds no folder 'log' and no .log file");
+                .containsExactly("sluicemq: no journal in " + data + ": found no directory 'log' and no .log file");
     }
 
     private Path unpackGolden() throws IOException {

@@ -11,7 +11,7 @@ class MainTest {
     private final StringWriter err = new StringWriter();
 
     @Test
-    void shouldTellItsVersion() {
+    void shouldPrintVersion() {
         assertThat(run("--version")).isZero();
         assertThat(out.toString())
                 .matches("SluiceMQ \\d+\\.\\d+\\.\\d+\\S* \\(Java " + Runtime.version().feature() + ".*\\)\\R");
@@ -24,10 +24,10 @@ class MainTest {
     }
 
     @Test
-    void shouldAnswerAWrongCommandLineInTwoLines() {
+    void shouldReportUsageErrorInTwoLines() {
         assertThat(run("--nonsense")).isEqualTo(2);
         assertThat(err.toString().lines())
-                .containsExactly("sluicemq: there is no option --nonsense", "Run 'sluicemq --help' for the commands.");
+                .containsExactly("sluicemq: unknown option --nonsense", "Run 'sluicemq --help' for the commands.");
     }
 
     @Test
@@ -41,40 +41,40 @@ class MainTest {
         assertThat(run("help", "declare", "queue")).isZero();
         assertThat(out.toString()).startsWith("Usage: sluicemq declare queue ");
         assertThat(run("help", "declare", "qeue")).isEqualTo(2);
-        assertThat(err.toString()).startsWith("sluicemq declare: no command 'qeue', did you mean queue?");
+        assertThat(err.toString()).startsWith("sluicemq declare: unknown command 'qeue', did you mean queue?");
     }
 
     @Test
-    void shouldSayWhichCommandWasProbablyMeant() {
+    void shouldSuggestClosestCommand() {
         assertThat(run("stauts")).isEqualTo(2);
         assertThat(run("teapot", "--password", "x")).isEqualTo(2);
         assertThat(err.toString().lines().toList().getFirst())
-                .isEqualTo("sluicemq: no command 'stauts', did you mean status?");
+                .isEqualTo("sluicemq: unknown command 'stauts', did you mean status?");
     }
 
     @Test
-    void shouldHelpFirstWithWhatIsACommandsOwn() {
+    void shouldListCommandSpecificOptionsFirst() {
         assertThat(run("get", "--help")).isZero();
         assertThat(out.toString().lines().toList()).startsWith("Usage: sluicemq get [OPTIONS] KIND [NAME]")
                 .containsSubsequence(
-                        "  -A, --all-vhosts           Those of all virtual hosts.",
-                        "  -h, --help                 Show this help message and exit.", "Which broker, and who asks:",
+                        "  -A, --all-vhosts           Include all virtual hosts.",
+                        "  -h, --help                 Show this help message and exit.", "Connection options:",
                         "                             ~/.config/sluicemq/cli.yaml).", "",
                         "  sluicemq get queues --sort depth --reverse --limit 10")
                 .allMatch(line -> line.length() <= 80);
         out.getBuffer().setLength(0);
         assertThat(run("receive", "--help")).isZero();
-        assertThat(out.toString()).contains("prints\nan object a line. A message is").doesNotContain("\n\n\n");
+        assertThat(out.toString()).contains("then\nacknowledges the message. Stops when").doesNotContain("\n\n\n");
     }
 
     @Test
-    void shouldMissACommand() {
+    void shouldRequireCommand() {
         assertThat(run()).isEqualTo(2);
-        assertThat(err.toString()).startsWith("sluicemq: a command is missing");
+        assertThat(err.toString()).startsWith("sluicemq: missing command");
     }
 
     @Test
-    void shouldHelpWithTheLog() {
+    void shouldShowJournalHelp() {
         assertThat(run("log", "--help")).isZero();
         assertThat(out.toString()).contains("verify", "dump");
         assertThat(run("log", "verify", "--help")).isZero();
@@ -84,24 +84,24 @@ class MainTest {
     }
 
     @Test
-    void shouldMissACommandOfTheLogAndAFolder() {
+    void shouldRequireJournalSubcommandAndDirectory() {
         assertThat(run("log")).isEqualTo(2);
         assertThat(run("log", "verify")).isEqualTo(2);
         assertThat(err.toString().lines())
                 .containsExactly(
-                        "sluicemq log: a command is missing: verify or dump",
+                        "sluicemq log: missing command: verify or dump",
                         "Run 'sluicemq log --help' for the commands.",
                         "sluicemq log verify: DIR is missing",
                         "Run 'sluicemq log verify --help' for the options.");
     }
 
     @Test
-    void shouldTakePositionsWithoutOctalOnes() {
+    void shouldParsePositionsWithoutOctal() {
         assertThat(new LogCommand.Position().convert("0x4000000")).isEqualTo(0x4000000);
         assertThat(new LogCommand.Position().convert("0000010")).isEqualTo(10);
         for (String wrong : new String[] {"-1", "0x", "4g", ""}) {
             assertThat(run("log", "dump", "none", "--from", wrong)).as(wrong).isEqualTo(2);
-            assertThat(err.toString()).contains("'" + wrong + "' is no position: expected a decimal number");
+            assertThat(err.toString()).contains("invalid position '" + wrong + "': expected a decimal number");
         }
     }
 

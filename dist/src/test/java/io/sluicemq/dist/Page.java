@@ -11,34 +11,33 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * A page of the documentation as tests see it: its blocks, and its text without them. What a page needs for its test alone stands in
- * comments that no reader sees: a mark before a block, or a whole block.
+ * A documentation page, split into code blocks and prose. HTML comments hold test markers and hidden blocks.
  *
- * @param name its path below the root, with slashes
- * @param prose what stands outside of blocks and comments, line by line, so that the first is line 1 of the page; others are empty
+ * @param name the path from the repository root, with slashes
+ * @param prose one element per line of the page; empty for lines in blocks and comments
  */
 record Page(String name, List<Block> blocks, List<String> prose) {
 
-    /** The root of the repository, as the modules one level below it see it. */
+    /** The repository root, relative to this module. */
     static final Path ROOT = Path.of("..");
 
     private static final Pattern FENCE = Pattern.compile("( *)```(.*)");
     private static final Pattern COMMENT = Pattern.compile("<!-- (.*?)( -->)?");
 
-    /** Pages below the root that are no page of {@code docs}. */
+    /** Pages outside {@code docs}. */
     private static final List<String> OUTSIDE = List.of("README.md", "CONTRIBUTING.md", "CHANGELOG.md");
 
-    /** What a comment says of the block behind it. */
+    /** A marker comment that applies to the next block. */
     enum Mark {
-        /** The block is run, or saved, or held against its language, as all are. */
+        /** The block is run, saved or validated according to its language. */
         NONE(""),
-        /** It can't be: the reason follows. */
+        /** The block cannot be run; the reason follows. */
         NOT_RUN("not run: "),
-        /** Its one command goes on while the blocks behind it are run, as if in a terminal of its own. */
+        /** The block's single command runs in the background. */
         GOES_ON("goes on"),
-        /** It is a file of the name that follows, in the working folder. */
+        /** The block is saved in the working directory under the name that follows. */
         SAVED_AS("saved as "),
-        /** It is what the block before it prints, among other lines: digits stand for any, and … for anything. */
+        /** Lines expected in the previous block's output. A number matches any number and … any text. */
         PRINTS("prints");
 
         private final String words;
@@ -59,20 +58,13 @@ record Page(String name, List<Block> blocks, List<String> prose) {
         }
     }
 
-    /**
-     * A block.
-     *
-     * @param line where it begins, for messages
-     * @param detail what the mark says beside what it is
-     */
+    /** A code block, with its first line number and the argument ({@code detail}) of its marker. */
     record Block(int line, String language, Mark mark, String detail, String text) {}
 
-    /** All pages. */
     static List<Page> all() {
         return Stream.concat(OUTSIDE.stream().map(Page::read), in("docs")).toList();
     }
 
-    /** Those in a folder below the root. */
     static Stream<Page> in(String folder) {
         try (Stream<Path> files = Files.list(ROOT.resolve(folder))) {
             return files.map(file -> folder + "/" + file.getFileName())
@@ -86,7 +78,6 @@ record Page(String name, List<Block> blocks, List<String> prose) {
         }
     }
 
-    /** The page of that path below the root. */
     static Page read(String name) {
         try {
             return of(name, Files.readAllLines(ROOT.resolve(name)));
@@ -95,17 +86,15 @@ record Page(String name, List<Block> blocks, List<String> prose) {
         }
     }
 
-    /** A page of these lines. */
     static Page of(String name, List<String> lines) {
         return new Reader(lines).page(name);
     }
 
-    /** The blocks in a language. */
     List<Block> blocks(String language) {
         return blocks.stream().filter(block -> block.language().equals(language)).toList();
     }
 
-    /** For messages. */
+    /** The block's location, for failure messages. */
     String at(Block block) {
         return name + ":" + block.line();
     }
@@ -115,7 +104,6 @@ record Page(String name, List<Block> blocks, List<String> prose) {
         return name;
     }
 
-    /** Reads one page from its first line to its last. */
     private static final class Reader {
         private final List<String> lines;
         private final List<Block> blocks = new ArrayList<>();

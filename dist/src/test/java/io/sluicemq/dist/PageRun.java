@@ -21,31 +21,26 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Does all that a page tells people to do, in its order and in a folder of its own: one shell runs its commands and programs, with an unpacked
- * archive as their {@code bin/sluicemq}. Used by one thread.
+ * Runs a page's commands and programs in order, in one shell and a private directory, against an unpacked archive.
  *
- * <p>What is not as on a reader's machine: the ports are free ones, the system's folders for data and configuration are below the folder, a load is
- * put on for one second. The broker's processes, and all else that the page has left running, end with the shell.
+ * <p>Ports are replaced by free ones, system directories are redirected into the private directory, and benchmarks run
+ * for one second. All processes end with the shell.
  */
 final class PageRun {
 
     private static final long LIMIT_SECONDS = 110;
     private static final String NUMBER = "\\d[\\d.]*(?: (?:B|KiB|MiB|GiB|ms|s)\\b)?";
 
-    /** Ports that pages have, which may run at the same time. */
+    /** Shared, because pages run concurrently. */
     private static final Set<Integer> GIVEN = ConcurrentHashMap.newKeySet();
 
-    /** What is put in place of what a page says. */
     private final Map<Pattern, String> stands;
 
     private final Page page;
     private final Path folder;
     private final Path installation;
 
-    /**
-     * @param folder an empty one
-     * @param installation an unpacked archive
-     */
+    /** Requires an empty directory and an unpacked archive. */
     PageRun(Page page, Path folder, Path installation) {
         this.page = page;
         this.folder = folder;
@@ -63,7 +58,7 @@ final class PageRun {
                 Pattern.compile("--seconds \\d+"), "--seconds 1 --warmup 0 --rate 1000");
     }
 
-    /** What must be on a machine for this page, and isn't everywhere; each with a command that fails without it. */
+    /** Optional tools that pages require, each with a command that fails if the tool is missing. */
     static Map<String, List<String>> needs() {
         return Map.of(
                 "import pika", List.of("/usr/bin/python3", "-c", "import pika"),
@@ -73,7 +68,6 @@ final class PageRun {
                 "openssl ", List.of("openssl", "version"));
     }
 
-    /** Whether there is anything to run. */
     static boolean isFor(Page page) {
         return page.blocks().stream().anyMatch(PageRun::runs);
     }
@@ -84,7 +78,7 @@ final class PageRun {
                 && block.mark() != Mark.SAVED_AS;
     }
 
-    /** Whether a block is a Java program, which is saved under the name of its class. */
+    /** The class name under which the block is saved if it is a Java program. */
     static String program(Block block) {
         Matcher name = Pattern.compile("(?m)^public class (\\w+) ").matcher(block.text());
         return block.language().equals("java") && block.mark() != Mark.NOT_RUN && name.find()
@@ -92,7 +86,7 @@ final class PageRun {
                 : null;
     }
 
-    /** Returns what does not hold, each with the line where it stands. */
+    /** Returns the failures, each with its line on the page. */
     List<String> run() throws IOException, InterruptedException {
         prepare();
         Path script = Files.writeString(folder.resolve("run/script.sh"), script());
@@ -130,7 +124,7 @@ final class PageRun {
                 "SLUICEMQ_URL", stand("http://127.0.0.1:15672"),
                 "SLUICEMQ__LISTENERS__AMQP__PORT", stand("5672"),
                 "SLUICEMQ__HTTP__PORT", stand("15672"),
-                // The machine may have much else to do while a password is looked at for the first time.
+                // The first password check can be slow on a loaded machine.
                 "SLUICEMQ__LIMITS__HANDSHAKE_TIME_LIMIT", "60s");
     }
 
@@ -239,7 +233,7 @@ final class PageRun {
         }
     }
 
-    /** Numbers, and the units that they come in, are those of another run. */
+    /** Numbers and their units vary between runs. */
     private static Pattern wanted(String line) {
         StringBuilder pattern = new StringBuilder();
         Matcher parts = Pattern.compile(NUMBER + "|…|[^\\d…]+").matcher(line);
@@ -253,13 +247,13 @@ final class PageRun {
         return Pattern.compile(pattern.toString());
     }
 
-    /** What is YAML and nothing else is a configuration, or a part of one. */
+    /** Validates unmarked YAML blocks as broker configuration. */
     private void checkConfigurations(List<String> problems) throws IOException {
         for (Block block : page.blocks("yaml")) {
             if (block.mark() == Mark.NOT_RUN) {
                 continue;
             }
-            // This process is in another folder than the page.
+            // This JVM's working directory is not the page's.
             String text = stand(block.text()).replaceAll(": ([\\w-]+\\.(pem|key))\\b", ": " + folder + "/$1");
             Path file = Files.writeString(folder.resolve("run/" + block.line() + ".yaml"), text);
             StringWriter said = new StringWriter();
@@ -278,7 +272,7 @@ final class PageRun {
         return result;
     }
 
-    /** Three that are free, and below those that the system gives to clients: until the page's broker listens no one else is given them. */
+    /** Returns three free ports below the ephemeral range, so that no client socket takes them meanwhile. */
     private static int[] freePorts() {
         Random random = new Random();
         return random.ints(20_000, 32_000).filter(PageRun::isFree).filter(GIVEN::add).limit(3).toArray();

@@ -9,7 +9,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** That a page which tells no truth is found out. */
+/** Checks that incorrect documentation is detected. */
 class PageRunTest {
 
     @TempDir
@@ -47,7 +47,7 @@ class PageRunTest {
     }
 
     @Test
-    void shouldHaveNothingToSayOfAPageThatHolds() throws Exception {
+    void shouldAcceptCorrectPage() throws Exception {
         assertThat(problems("""
                 <!-- saved as broker.yaml -->
                 ```yaml
@@ -66,7 +66,7 @@ class PageRunTest {
     }
 
     @Test
-    void shouldTellACommandThatFails() throws Exception {
+    void shouldReportFailingCommand() throws Exception {
         assertThat(problems("""
                 ```sh
                 true
@@ -79,7 +79,7 @@ class PageRunTest {
     }
 
     @Test
-    void shouldTellOutputThatIsAnother() throws Exception {
+    void shouldReportOutputMismatch() throws Exception {
         assertThat(problems("""
                 ```sh
                 echo one; echo two
@@ -93,7 +93,7 @@ class PageRunTest {
     }
 
     @Test
-    void shouldTellAConfigurationThatIsNotValid() throws Exception {
+    void shouldReportInvalidConfiguration() throws Exception {
         assertThat(problems("""
                 ```yaml
                 lops: 4

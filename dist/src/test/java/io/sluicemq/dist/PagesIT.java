@@ -19,14 +19,14 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Does what each page of the documentation says, with the archive that was just built. {@link PagesTest} sees to it that a block is run here, or says
- * why it can't be.
+ * Runs the documentation's examples with the built archive. {@link PagesTest} ensures that every block is run here or
+ * states why not.
  */
 class PagesIT {
 
     private static final int AT_A_TIME = 2;
 
-    /** All that this page tells is done by {@link CliDocsTest}. */
+    /** Covered by {@link CliDocsTest}. */
     private static final String COMMAND_LINE = "docs/cli.md";
 
     @TempDir
@@ -62,7 +62,7 @@ class PagesIT {
 
     @ParameterizedTest
     @MethodSource("pages")
-    void shouldDoWhatThePageSays(Page page) throws Exception {
+    void shouldRunPageExamples(Page page) throws Exception {
         String missing = missing(page);
         assumeTrue(missing == null, () -> page + " needs what this machine lacks: " + missing);
 

@@ -25,17 +25,17 @@ import org.xml.sax.InputSource;
 import picocli.CommandLine;
 import tools.jackson.databind.json.JsonMapper;
 
-/** What can be said of the documentation without running anything. {@link PagesIT} runs its commands and programs. */
+/** Static checks of the documentation. {@link PagesIT} runs its examples. */
 class PagesTest {
 
     private static final List<Page> PAGES = Page.all();
     private static final Set<String> LANGUAGES = Set.of("sh", "text", "yaml", "java", "python", "json", "xml");
 
-    /** Pages whose Java is held by a test against code that is compiled and run. */
+    /** Pages whose Java blocks another test compares with compiled code. */
     private static final Map<String, String> COMPILED = Map.of(
             "docs/embedding.md", "test/embedding/src/test/java/io/sluicemq/embedding/EmbeddingDocsTest.java");
 
-    /** Each has the reason in its mark. */
+    /** Each marker states the reason. */
     private static final int NOT_RUN = 9;
 
     private static final Pattern CODE = Pattern.compile("`([^`]+)`");
@@ -46,7 +46,7 @@ class PagesTest {
     private final List<String> problems = new ArrayList<>();
 
     @Test
-    void shouldSayOfEveryBlockWhatItIs() {
+    void shouldDeclareLanguageOfEveryBlock() {
         PAGES.forEach(page -> page.blocks().forEach(block -> check(
                 LANGUAGES.contains(block.language()), page, block.line(),
                 "a block has the language '" + block.language() + "', which is none of " + LANGUAGES)));
@@ -54,7 +54,7 @@ class PagesTest {
         assertThat(problems).isEmpty();
     }
 
-    /** What can't be run is little, so a mark is looked at twice. */
+    /** The number of skipped blocks is fixed so that each new one is reviewed. */
     @Test
     void shouldRunEveryBlockOrSayWhyNot() {
         int left = 0;
@@ -92,7 +92,7 @@ class PagesTest {
     }
 
     @Test
-    void shouldHaveJsonAndXmlThatCanBeRead() {
+    void shouldContainWellFormedJsonAndXml() {
         for (Page page : PAGES) {
             page.blocks("json").forEach(block -> JsonMapper.shared().readTree(block.text()));
             for (Block block : page.blocks("xml")) {
@@ -108,9 +108,9 @@ class PagesTest {
         assertThat(problems).isEmpty();
     }
 
-    /** In the text, and where a block is not run. */
+    /** Covers prose and blocks that are not run. */
     @Test
-    void shouldNameCommandsAndOptionsThatThereAre() {
+    void shouldMentionOnlyExistingCommandsAndOptions() {
         int found = 0;
         for (Page page : PAGES) {
             for (Block block : page.blocks("sh")) {
@@ -130,7 +130,7 @@ class PagesTest {
         assertThat(found).isGreaterThan(150);
     }
 
-    /** @return 1 if it was one */
+    /** @return 1 if the text is a command, otherwise 0 */
     private int checkCommand(Page page, int line, String command) {
         String[] words = command.replaceAll("\\s#\\s.*|^(\\w+=\\S* )+|\\$\\([^)]*\\)", "").strip().split("[\\s|]+");
         if (words.length == 0) {
@@ -141,7 +141,7 @@ class PagesTest {
             return 1;
         }
         boolean named = words[0].matches("(\\S*bin/)?sluicemq") && words.length > 1
-                && !words[1].endsWith(","); // as who has done something begins in the log
+                && !words[1].endsWith(","); // an audit log actor, not a command
         boolean withoutName = words.length > 1 && Main.commands().contains(words[0]) && command.contains(" --");
         if (!named && !withoutName) {
             return 0;
@@ -164,7 +164,7 @@ class PagesTest {
         return 1;
     }
 
-    /** An option of a script is one of the program that it starts. */
+    /** A script accepts the options of the program it starts. */
     private void checkScript(Page page, int line, String[] words) {
         Path script = Page.ROOT.resolve(words[0].substring(words[0].indexOf("bin/")));
         if (!Files.isExecutable(script)) {
@@ -181,7 +181,7 @@ class PagesTest {
 
     private static final Map<Path, String> SOURCES = new HashMap<>();
 
-    /** The text of a script, and of the classes beside the one that it starts. */
+    /** The source of a script and of the package of its main class. */
     private static String sources(Path script) {
         try {
             String text = Files.readString(script);
@@ -215,7 +215,7 @@ class PagesTest {
     }
 
     @Test
-    void shouldNameFilesThatThereAre() {
+    void shouldMentionOnlyExistingFiles() {
         for (Page page : PAGES) {
             for (int i = 0; i < page.prose().size(); i++) {
                 Matcher code = CODE.matcher(page.prose().get(i));
@@ -233,7 +233,7 @@ class PagesTest {
     }
 
     @Test
-    void shouldLinkToWhatThereIs() {
+    void shouldHaveNoBrokenLinks() {
         Map<Path, Set<String>> anchors = new HashMap<>();
         for (Page page : Stream.concat(PAGES.stream(), Page.in("docs/decisions")).toList()) {
             Path file = Page.ROOT.resolve(page.name()).normalize();
@@ -263,7 +263,7 @@ class PagesTest {
         }
     }
 
-    /** As GitHub makes them: lower case, without punctuation, a hyphen for each blank, a number behind one that was there. */
+    /** GitHub's rules: lower case, no punctuation, hyphens for spaces, a numeric suffix for duplicates. */
     private static Set<String> anchors(Path file) {
         Set<String> anchors = new HashSet<>();
         Page page = Page.read(Page.ROOT.relativize(file).toString());
@@ -284,7 +284,7 @@ class PagesTest {
     }
 
     @Test
-    void shouldLeaveJavaToTestsThatThereAre() {
+    void shouldDelegateJavaBlocksToExistingTests() {
         COMPILED.forEach((page, test) -> assertThat(Page.ROOT.resolve(test)).content().contains(page));
     }
 

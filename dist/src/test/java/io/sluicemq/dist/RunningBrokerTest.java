@@ -12,7 +12,6 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The commands that ask a running broker, as people give them. */
 class RunningBrokerTest {
 
     @TempDir
@@ -35,13 +34,13 @@ class RunningBrokerTest {
     }
 
     @Test
-    void shouldSayWhoWaits() {
+    void shouldReportBlockedProducers() {
         assertThat(run("why")).isZero();
         assertThat(run("why", "orders")).isZero();
 
         assertThat(out.toString().lines()).containsExactly(
-                "Nobody waits, and no address is full.",
-                "There is no address 'orders', and no connection with that in its name waits.");
+                "No producer is blocked and no address is full.",
+                "No address or blocked connection matches 'orders'.");
     }
 
     @Test
@@ -64,30 +63,30 @@ class RunningBrokerTest {
         assertThat(run("reload")).isZero();
 
         assertThat(out.toString().lines())
-                .containsExactly("Read " + file + " again: changed address-settings.", "Needs a restart: loops.");
+                .containsExactly("Reloaded " + file + ": changed address-settings.", "Restart required for: loops.");
     }
 
     @Test
-    void shouldRefuseToReloadAFileThatIsNotValid() throws Exception {
+    void shouldRejectReloadOfInvalidFile() throws Exception {
         Files.writeString(file, "address-settings: [{match: 'a..b'}]");
 
         assertThat(run("reload")).isEqualTo(2);
 
         assertThat(out.toString()).isEmpty();
         assertThat(err.toString().lines()).containsExactly(
-                file + ":1:28: address-settings[0].match 'a..b' has an empty word: expected words with a dot between them,"
+                file + ":1:28: address-settings[0].match 'a..b' has an empty word: expected dot-separated words,"
                         + " such as orders.*",
-                "sluicemq reload: the file is not valid, so nothing has changed");
+                "sluicemq reload: invalid configuration; no changes were applied");
     }
 
     @Test
-    void shouldSayThatThereIsNoBroker() {
+    void shouldReportMissingBroker() {
         broker.stop();
 
         assertThat(run("why")).isEqualTo(1);
 
         assertThat(err.toString())
-                .startsWith("sluicemq why: no broker runs on " + folder.resolve("d") + ": there is no ");
+                .startsWith("sluicemq why: no broker is running: " + folder.resolve("d/admin.sock") + " not found");
     }
 
     private int run(String... arguments) {

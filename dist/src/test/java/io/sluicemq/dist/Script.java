@@ -10,16 +10,15 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
-/** Starts the script of an unpacked archive in an environment that has nothing but what a test gives it. */
+/** Runs the launcher script of an unpacked archive in a clean environment. */
 final class Script {
     private static final long LIMIT_SECONDS = 60;
 
-    /** What a run that has ended said. */
     record Result(int exitCode, List<String> out, List<String> err) {}
 
     private Script() {}
 
-    /** The builder of a process in {@code folder}; {@code HOME} is that folder too, the {@code PATH} has the system's tools. */
+    /** The directory is both the working directory and {@code HOME}; {@code PATH} has only system tools. */
     static ProcessBuilder builder(Path folder, Map<String, String> environment, String... command) {
         ProcessBuilder builder = new ProcessBuilder(command).directory(folder.toFile());
         builder.environment().clear();
@@ -29,7 +28,7 @@ final class Script {
         return builder;
     }
 
-    /** Runs a command to its end. */
+    /** Runs a command to completion. */
     static Result run(Path folder, Map<String, String> environment, String... command)
             throws IOException, InterruptedException {
         Path out = Files.createTempFile(folder, "out", ".txt");

@@ -29,7 +29,7 @@ class ServeIT {
     }
 
     @Test
-    void shouldServeUntilItIsToldToEnd() throws Exception {
+    void shouldServeUntilTerminated() throws Exception {
         Process process = start(
                 "serve", "--port", "0", "--set", "http.port=0", "--config",
                 home.resolve("conf/sluicemq.yaml").toString());
@@ -46,17 +46,17 @@ class ServeIT {
             List<String> log = err.lines().toList();
             assertThat(log).hasSize(4);
             assertThat(log.getFirst())
-                    .contains(" INFO  SMQ5001 DurableStore: the log in data/log has 0 queues with 0 messages");
-            assertThat(log.get(1)).matches("\\d{4}-\\d\\d-\\d\\dT\\S+ INFO  SMQ1001 Serve: SluiceMQ \\S+ on Java .*");
-            assertThat(log.get(2)).matches("\\d{4}-\\d\\d-\\d\\dT\\S+ INFO  SMQ1002 Serve: stopping");
-            assertThat(log.getLast()).matches("\\d{4}-\\d\\d-\\d\\dT\\S+ INFO  SMQ1003 Serve: stopped");
+                    .contains(" INFO  SMQ5001 JournalLoader: Recovered journal data/log: 0 queues, 0 messages");
+            assertThat(log.get(1)).matches("\\d{4}-\\d\\d-\\d\\dT\\S+ INFO  SMQ1001 StandaloneServer: SluiceMQ \\S+ on Java .*");
+            assertThat(log.get(2)).matches("\\d{4}-\\d\\d-\\d\\dT\\S+ INFO  SMQ1002 StandaloneServer: Broker stopping");
+            assertThat(log.getLast()).matches("\\d{4}-\\d\\d-\\d\\dT\\S+ INFO  SMQ1003 StandaloneServer: Broker stopped");
         } finally {
             process.toHandle().destroyForcibly();
         }
     }
 
     @Test
-    void shouldLogJsonIfTold() throws Exception {
+    void shouldLogJsonIfConfigured() throws Exception {
         Process process = Script.builder(temp, Map.of("SLUICEMQ_LOG_FORMAT", "json"),
                 home.resolve("bin/sluicemq").toString(), "serve", "--port", "0", "--set", "http.port=0", "--data",
                 "json").start();
@@ -77,16 +77,16 @@ class ServeIT {
     }
 
     @Test
-    void shouldStartFromWhatPrepareHasMade() throws Exception {
+    void shouldStartFromAotCache() throws Exception {
         Script.Result prepared = Installation.get().prepared();
         assertThat(prepared.err()).isEmpty();
-        assertThat(prepared.out()).singleElement().asString().startsWith("Made " + home.resolve("lib/sluicemq.aot"));
+        assertThat(prepared.out()).singleElement().asString().startsWith("Created " + home.resolve("lib/sluicemq.aot"));
 
         Script.Result traced = Script.run(temp, Map.of("SLUICEMQ_JAVA_OPTS", "-Xlog:class+load"),
                 home.resolve("bin/sluicemq").toString(), "--version");
         assertThat(traced.out()).anySatisfy(line -> assertThat(line)
                 .contains("io.sluicemq.dist.Main source: shared objects file"));
-        // One that doesn't fit is no reason to say anything.
+        // A stale cache is ignored silently.
         Script.Result other = Script.run(temp, Map.of("SLUICEMQ_JAVA_OPTS", "-XX:-UseCompactObjectHeaders"),
                 home.resolve("bin/sluicemq").toString(), "--version");
         assertThat(other.exitCode()).isZero();
@@ -95,7 +95,7 @@ class ServeIT {
     }
 
     @Test
-    void shouldEndWithCodeTwoForAWrongConfiguration() throws Exception {
+    void shouldExitWithTwoForInvalidConfiguration() throws Exception {
         Path file = Files.writeString(temp.resolve("wrong.yaml"), "lops: 4\n");
 
         Script.Result result = run("serve", "--config", file.toString());
@@ -106,7 +106,7 @@ class ServeIT {
     }
 
     @Test
-    void shouldTakeSingleKeysFromTheEnvironmentAndTheCommandLine() throws Exception {
+    void shouldApplyEnvironmentAndCommandLineOverrides() throws Exception {
         Script.Result result = Script.run(temp, Map.of("SLUICEMQ__LIMITS__HEARTBEAT", "7s", "SLUICEMQ_PORT", "tcp://x"),
                 home.resolve("bin/sluicemq").toString(), "config", "show-effective", "--set", "loops=3");
 
@@ -131,20 +131,20 @@ class ServeIT {
     }
 
     @Test
-    void shouldEndWithCodeTwoForAWrongOption() throws Exception {
+    void shouldExitWithTwoForInvalidOption() throws Exception {
         assertThat(run("serve", "--port", "66000").exitCode()).isEqualTo(2);
         assertThat(run("serve", "--port", "amqp").exitCode()).isEqualTo(2);
     }
 
     @Test
-    void shouldEndWithCodeOneForAFolderThatIsNotItsOwn() throws Exception {
+    void shouldExitWithOneForForeignDirectory() throws Exception {
         Script.Result result = run("serve", "--port", "0", "--set", "http.port=0", "--data", home.toString());
 
         assertThat(result.exitCode()).isEqualTo(1);
         assertThat(result.err())
                 .singleElement()
                 .asString()
-                .startsWith("sluicemq: data folder " + home + " is not SluiceMQ's: it holds ");
+                .startsWith("sluicemq: " + home + " is not a SluiceMQ data directory: it contains ");
     }
 
     private static Script.Result run(String... arguments) throws IOException, InterruptedException {

@@ -16,14 +16,13 @@ import org.awaitility.Awaitility;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
-/** Runs commands as people give them, against one broker. */
+/** Runs {@code sluicemq} commands in this JVM against one broker. */
 final class Shell {
 
     private static final JsonMapper JSON = JsonMapper.builder().build();
 
     private final List<String> access;
 
-    /** @param url where commands find the broker */
     Shell(String url) {
         this.access = List.of("--url", url);
     }
@@ -32,7 +31,6 @@ final class Shell {
         return new Shell(broker.httpUri().orElseThrow());
     }
 
-    /** What a command has come to. */
     record Result(int code, String out, String err) {
 
         List<String> lines() {
@@ -44,14 +42,14 @@ final class Shell {
         }
     }
 
-    /** Runs a command that asks the broker. */
+    /** Runs a command with the broker's connection options. */
     Result run(String... arguments) {
         List<String> all = new ArrayList<>(List.of(arguments));
         all.addAll(access);
         return plain(all.toArray(String[]::new));
     }
 
-    /** Runs one that is expected to do it. */
+    /** Runs a command and asserts that it succeeds. */
     Result done(String... arguments) {
         Result result = run(arguments);
         if (result.code() != 0) {
@@ -60,7 +58,7 @@ final class Shell {
         return result;
     }
 
-    /** Runs one that goes on until it is told to end, which it is when it has printed something. */
+    /** Runs a long-running command and interrupts it after its first output. */
     Result untilItPrints(String... arguments) throws InterruptedException {
         List<String> all = new ArrayList<>(List.of(arguments));
         all.addAll(access);
@@ -78,7 +76,7 @@ final class Shell {
         return new Result(code.get(), out.toString(), err.toString());
     }
 
-    /** Runs a command with these arguments and no others. What it writes past its writer, as bodies, counts as its output. */
+    /** Runs a command with exactly these arguments, also capturing message bodies written to System.out. */
     static Result plain(String... arguments) {
         StringWriter out = new StringWriter();
         StringWriter err = new StringWriter();

@@ -51,12 +51,12 @@ class UserCommandTest {
     }
 
     @Test
-    void shouldMakeUsersForABrokerThatIsYetToStart() {
+    void shouldCreateUsersBeforeFirstStart() {
         assertThat(user("add", "ann", "--role", "administrator", "--all", "--password-file", secret.toString()))
                 .as(err.toString()).isZero();
-        assertThat(out.toString()).isEqualTo("User 'ann' is added in " + data.resolve("users.yaml") + ".\n"
-                + "No broker runs on " + data + ": one that is started with it will know. --data names another"
-                + " folder.\n");
+        assertThat(out.toString()).isEqualTo("User 'ann' added in " + data.resolve("users.yaml") + ".\n"
+                + "No broker is running on " + data + "; the change applies at the next start. Use --data for"
+                + " another directory.\n");
         assertThat(user("add", "app", "--no-password", "--loopback-only")).isZero();
         assertThat(user("grant", "app", "--write", "orders.#", "--read", "regex:^orders", "--read", "news.*")).isZero();
         assertThat(user("list")).isZero();
@@ -74,10 +74,10 @@ class UserCommandTest {
     }
 
     @Test
-    void shouldTellABrokerThatRuns() {
+    void shouldNotifyRunningBroker() {
         try (SluiceMQ broker = SluiceMQ.builder().port(0).data(data).start()) {
             assertThat(user("add", "app", "--no-password")).isZero();
-            assertThat(out.toString()).contains("User 'app' is added", "The broker on " + data + " knows.");
+            assertThat(out.toString()).contains("User 'app' added", "The broker on " + data + " reloaded its users.");
             assertThat(broker.users().list()).extracting(UserView::name).containsExactly("app");
             assertThat(user("alter", "app", "--role", "monitor")).isZero();
             assertThat(broker.users().find("app").orElseThrow().role()).isPresent();
@@ -92,7 +92,7 @@ class UserCommandTest {
             assertThat(user("alter", "app", "--max-queues", "many")).isEqualTo(2);
             assertThat(err.toString())
                     .isEqualTo(
-                            "sluicemq user: max-queues can't be 'many': expected a whole number, or none, at least 0\n");
+                            "sluicemq user: max-queues cannot be 'many': expected a whole number, or none, at least 0\n");
             assertThat(user("grant", "app", "--virtual-host", "shop", "--read", "#")).isZero();
             assertThat(broker.users().find("app").orElseThrow().permissions().orElseThrow()).containsKey("shop");
             assertThat(user("revoke", "app", "--virtual-host", "shop")).isZero();
@@ -103,15 +103,15 @@ class UserCommandTest {
     }
 
     @Test
-    void shouldSayWhatIsWrong() throws Exception {
+    void shouldReportErrors() throws Exception {
         assertThat(user("list")).isEqualTo(1);
-        assertThat(err.toString()).isEqualTo("sluicemq user: there is no file " + data.resolve("users.yaml")
-                + ": 'sluicemq user add' makes it, and --data names another folder\n");
+        assertThat(err.toString()).isEqualTo("sluicemq user: users file " + data.resolve("users.yaml")
+                + " not found: run 'sluicemq user add', or check --data\n");
         assertThat(user("remove", "nobody")).isEqualTo(1);
-        assertThat(err.toString()).isEqualTo("sluicemq user: there is no user 'nobody'\n");
+        assertThat(err.toString()).isEqualTo("sluicemq user: user 'nobody' not found\n");
         assertThat(user("add", "app", "--no-password")).isZero();
         assertThat(user("add", "app", "--no-password")).isEqualTo(1);
-        assertThat(err.toString()).startsWith("sluicemq user: there is a user 'app'");
+        assertThat(err.toString()).startsWith("sluicemq user: user 'app' already exists");
         assertThat(user("grant", "app", "--write", "a..b")).isEqualTo(2);
         assertThat(err.toString()).contains("'a..b' has an empty word");
         assertThat(user("passwd", "app", "--password-file", folder.resolve("none").toString())).isEqualTo(2);
@@ -123,7 +123,7 @@ class UserCommandTest {
     }
 
     @Test
-    void shouldFindTheFileThatTheConfigurationNames() throws Exception {
+    void shouldUseConfiguredUsersFile() throws Exception {
         Path config = Files.writeString(
                 folder.resolve("sluicemq.yaml"), "users-file: '" + folder.resolve("elsewhere.yaml") + "'\n");
         assertThat(run("user", "add", "app", "--no-password", "--config", config.toString())).isZero();

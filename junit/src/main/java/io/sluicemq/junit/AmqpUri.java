@@ -7,8 +7,8 @@ import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 
 /**
- * Marks a parameter of a test that gets the address of its broker, such as {@code amqp://127.0.0.1:40123}: a {@link String} or
- * a {@link java.net.URI}. Needs {@link SluiceMQExtension}.
+ * Injects the test broker's URI, such as {@code amqp://127.0.0.1:40123}, into a {@link String} or {@link java.net.URI}
+ * parameter. Requires {@link SluiceMQExtension}.
  */
 @Documented
 @Retention(RetentionPolicy.RUNTIME)

@@ -17,8 +17,8 @@ import org.junit.jupiter.api.extension.ParameterResolutionException;
 import org.junit.jupiter.api.extension.ParameterResolver;
 
 /**
- * Runs a broker for tests, on a free port and in memory unless told otherwise. It starts before the first test of a class and
- * stops after the last (with its nested classes), or, as an instance field, around each test.
+ * Runs a broker for JUnit tests, by default in memory on a free port. One broker serves a test class and its nested
+ * classes; if the extension is an instance field, each test gets its own.
  *
  * <pre>{@code
  * @ExtendWith(SluiceMQExtension.class)
@@ -36,10 +36,8 @@ import org.junit.jupiter.api.extension.ParameterResolver;
  * }
  * }</pre>
  *
- * <p>Tests may have a parameter of type {@link SluiceMQ}, or one marked with {@link AmqpUri}. When a test fails, the broker's
- * counters go to standard error: they often tell what it waited for.
- *
- * <p>Safe from any thread. Invariant: the broker runs while somebody has entered and not left.
+ * <p>Resolves parameters of type {@link SluiceMQ} or annotated with {@link AmqpUri}. Prints the broker's counters to
+ * standard error when a test fails. Thread-safe: the broker runs while any test context is active.
  */
 public final class SluiceMQExtension
         implements BeforeAllCallback,
@@ -53,7 +51,7 @@ public final class SluiceMQExtension
     private final Set<String> inside = new HashSet<>();
     private SluiceMQ broker;
 
-    /** A broker with the defaults; for {@code @ExtendWith}. */
+    /** Uses the default options; for {@code @ExtendWith}. */
     public SluiceMQExtension() {
         this(builder -> {});
     }
@@ -63,19 +61,15 @@ public final class SluiceMQExtension
     }
 
     /**
-     * A broker with other options; for {@code @RegisterExtension}.
+     * Uses custom options; for {@code @RegisterExtension}.
      *
-     * @param options called before each start with a builder that has port 0
+     * @param options called before each start with a builder whose port is 0
      */
     public static SluiceMQExtension with(Consumer<SluiceMQBuilder> options) {
         return new SluiceMQExtension(options);
     }
 
-    /**
-     * The broker.
-     *
-     * @throws IllegalStateException if it does not run now
-     */
+    /** Returns the broker; throws {@link IllegalStateException} if it is not running. */
     public synchronized SluiceMQ broker() {
         if (broker == null) {
             throw new IllegalStateException(

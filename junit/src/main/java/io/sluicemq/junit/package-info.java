@@ -1,2 +1,2 @@
-/** A broker for the tests of an application: {@link io.sluicemq.junit.SluiceMQExtension}. */
+/** JUnit support for application tests: {@link io.sluicemq.junit.SluiceMQExtension}. */
 package io.sluicemq.junit;

@@ -24,7 +24,7 @@ import org.junit.platform.testkit.engine.EngineExecutionResults;
 import org.junit.platform.testkit.engine.EngineTestKit;
 import org.junit.platform.testkit.engine.Events;
 
-/** Runs the classes at its end as tests of their own, and looks at what they have seen. */
+/** Runs the nested classes as separate JUnit executions and checks their observations. */
 class SluiceMQExtensionTest {
 
     private static final List<String> SEEN = new ArrayList<>();
@@ -52,12 +52,12 @@ class SluiceMQExtensionTest {
     }
 
     @Test
-    void shouldStartTheBrokerThatWasAskedFor() {
+    void shouldApplyCustomOptions() {
         run(WithOptions.class).assertStatistics(events -> events.started(1).succeeded(1));
     }
 
     @Test
-    void shouldTellTheCountersWhenATestFails() {
+    void shouldPrintCountersWhenTestFails() {
         PrintStream usual = System.err;
         ByteArrayOutputStream err = new ByteArrayOutputStream();
         System.setErr(new PrintStream(err, true, StandardCharsets.UTF_8));

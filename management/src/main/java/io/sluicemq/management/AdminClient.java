@@ -20,7 +20,7 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
-/** Asks the broker that runs on a data folder, by its {@link AdminSocket}. Stateless; the caller's thread waits. */
+/** A blocking client for the {@link AdminSocket} of a local broker. */
 public final class AdminClient {
 
     private static final JsonMapper JSON = JsonMapper.builder().build();
@@ -28,11 +28,10 @@ public final class AdminClient {
     private AdminClient() {}
 
     /**
-     * Sends a request and returns its answer.
+     * Sends one request and returns the response.
      *
-     * @param folder the broker's data folder; a relative path is used as it is, since the system limits the length of a socket's
-     *     path
-     * @param limit for all of it
+     * @param folder the data directory; a relative path stays relative because socket path length is limited
+     * @param limit the timeout for the whole exchange
      */
     public static JsonNode ask(Path folder, ObjectNode request, Duration limit) throws AdminUnreachable, AdminRefused {
         Path file = folder.resolve(AdminSocket.FILE);
@@ -41,28 +40,27 @@ public final class AdminClient {
         try {
             answer = JSON.readTree(line);
         } catch (JacksonException e) {
-            throw new AdminUnreachable(file + " has not answered in full", e);
+            throw new AdminUnreachable("incomplete response from " + file, e);
         }
         if (answer.hasNonNull("error")) {
             throw new AdminRefused(answer.get("error").asString());
         }
         if (!answer.hasNonNull("answer")) {
-            throw new AdminUnreachable(file + " has not answered in full", null);
+            throw new AdminUnreachable("incomplete response from " + file, null);
         }
         return answer.get("answer");
     }
 
     private static String talk(Path folder, Path file, String request, Duration limit) throws AdminUnreachable {
         if (!Files.isDirectory(folder)) {
-            throw new AdminUnreachable("there is no folder " + folder + ": name the broker's data folder by --data",
-                    null);
+            throw new AdminUnreachable("data directory " + folder + " not found; set it with --data", null);
         }
         if (Files.notExists(file)) {
-            throw new AdminUnreachable("no broker runs on " + folder + ": there is no " + file, null);
+            throw new AdminUnreachable("no broker is running: " + file + " not found", null);
         }
         try (SocketChannel channel = SocketChannel.open(StandardProtocolFamily.UNIX)) {
             CompletableFuture<String> answer = new CompletableFuture<>();
-            // Reads of such a channel have no time limit of their own: closing it ends them.
+            // Channel reads have no timeout; closing the channel aborts them.
             Thread.ofVirtual().start(() -> {
                 try {
                     answer.complete(exchange(channel, file, request));
@@ -72,11 +70,10 @@ public final class AdminClient {
             });
             return answer.get(limit.toMillis(), TimeUnit.MILLISECONDS);
         } catch (TimeoutException e) {
-            throw new AdminUnreachable("the broker on " + folder + " has not answered in " + limit.toSeconds() + " s",
-                    e);
+            throw new AdminUnreachable("response timeout after " + limit.toSeconds() + " s on " + file, e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new AdminUnreachable("interrupted while waiting for an answer", e);
+            throw new AdminUnreachable("interrupted while waiting for the broker's response", e);
         } catch (ExecutionException e) {
             throw unreachable(folder, file, e.getCause());
         } catch (IOException e) {
@@ -86,17 +83,17 @@ public final class AdminClient {
 
     private static AdminUnreachable unreachable(Path folder, Path file, Throwable failure) {
         if (failure instanceof ConnectException) {
-            return new AdminUnreachable("no broker runs on " + folder + ": nobody listens at " + file, failure);
+            return new AdminUnreachable("no broker is running on " + folder + ": connection refused at " + file, failure);
         }
         String reason = failure.getMessage() == null ? failure.toString() : failure.getMessage();
-        return new AdminUnreachable(file + " can't be used: " + reason + hint(reason), failure);
+        return new AdminUnreachable("cannot use admin socket " + file + ": " + reason + hint(reason), failure);
     }
 
     private static String hint(String reason) {
         if (reason.contains("too long")) {
-            return "; go to a folder near it, and name it by a relative path";
+            return "; change to a nearby directory and use a relative path";
         }
-        return reason.contains("ermission") ? "; it is for the user who runs the broker" : "";
+        return reason.contains("ermission") ? "; run this command as the user that runs the broker" : "";
     }
 
     private static String exchange(SocketChannel channel, Path file, String request) throws IOException {
@@ -108,7 +105,7 @@ public final class AdminClient {
                 channel.write(out);
             }
         } catch (IOException e) {
-            refused = e; // it has answered before it was asked, and why is what counts
+            refused = e; // the broker may have sent an error and closed; prefer that error
         }
         ByteArrayOutputStream answer = new ByteArrayOutputStream();
         ByteBuffer in = ByteBuffer.allocate(16 << 10);

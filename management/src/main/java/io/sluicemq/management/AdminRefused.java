@@ -1,6 +1,6 @@
 package io.sluicemq.management;
 
-/** That a broker has answered with an error. Its message is the broker's. */
+/** Thrown when the admin socket returns an error. The message comes from the broker. */
 public final class AdminRefused extends Exception {
 
     private static final long serialVersionUID = 1L;

@@ -34,25 +34,22 @@ import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * A Unix domain socket in the data folder, {@value #FILE}, for the user who runs the broker and nobody else. A peer sends one line
- * of JSON, an object that says what it wants, gets one line of JSON, and the connection ends:
- *
+ * The Unix domain socket {@value #FILE} in the data directory, accessible only to the user that runs the broker. Each
+ * connection carries one JSON request line and one JSON response line:
  * <pre>
- * {"command": "why", …}      {"answer": {…}}   or   {"error": "what is wrong"}
+ * {"command": "why", …}      {"answer": {…}}   or   {"error": "reason"}
  * </pre>
  *
- * <p>All of it runs on one thread of its own, so whatever peers do, nothing of the broker waits for them. Answers may come from other
- * threads, later. A peer that takes longer than it may, or sends more than it may, is closed.
+ * <p>A dedicated thread serves all peers, so they cannot block the broker. Slow or oversized requests are rejected.
  *
- * <p>Invariant: the socket's file is never there with permissions for others, nor does it stand for a broker that does not listen,
- * unless that was killed; the next one replaces it. The folder must belong to this process alone.
+ * <p>Invariants: the file is never accessible to other users. It exists only while the broker listens, or after a crash
+ * until the next start replaces it. The process must own the directory exclusively.
  */
 public final class AdminSocket implements AutoCloseable {
 
-    /** Its name in the data folder. */
     public static final String FILE = "admin.sock";
 
-    /** Where it is made, out of reach of others until its permissions are right. Shorter than {@link #FILE}: paths have a limit. */
+    /** Private directory in which the socket is created. Shorter than {@link #FILE} because path length is limited. */
     private static final String WORKSHOP = ".admin";
 
     private static final int MAX_PEERS = 16;
@@ -62,14 +59,13 @@ public final class AdminSocket implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(AdminSocket.class);
     private static final JsonMapper JSON = JsonMapper.builder().build();
 
-    /** What can be asked for. */
     public interface Commands {
 
         /**
-         * Does what a request wants. Runs on the socket's thread, which it may use for a while: others wait for it then.
+         * Handles a request on the socket thread; blocking delays other peers.
          *
-         * @return the answer, or in its time; a failure's message is told to the peer
-         * @throws IllegalArgumentException if the request makes no sense; its message says why
+         * @return the response, completed on any thread; a failure's message is sent to the peer
+         * @throws IllegalArgumentException if the request is invalid
          */
         CompletableFuture<ObjectNode> run(ObjectNode request);
     }
@@ -77,7 +73,7 @@ public final class AdminSocket implements AutoCloseable {
     private final Path file;
     private final ServerSocketChannel server;
     private final Selector selector;
-    /** Without interest while there is a rest after a failure; of the socket's thread, as is the time when that ends. */
+    /** Has no interest set during the backoff after a failed accept. Socket thread only. */
     private final SelectionKey accepting;
     private long acceptAgainNanos;
     private final Commands commands;
@@ -101,17 +97,16 @@ public final class AdminSocket implements AutoCloseable {
         this.thread = Thread.ofPlatform().daemon().name("sluicemq-admin").unstarted(this::serve);
     }
 
-    /** As {@link #open(Path, Duration, Commands)}; a peer may take ten seconds to ask, a command thirty to answer. */
+    /** Opens the socket with a 30-second timeout. */
     public static AdminSocket open(Path folder, Commands commands) throws IOException {
         return open(folder, Duration.ofSeconds(30), commands);
     }
 
     /**
-     * Listens in a folder. A file that another process has left there is replaced.
+     * Starts listening, replacing a stale socket file.
      *
-     * @param limit how long a peer may take to ask, the answer to come, and the peer to read a part of it; each
-     * @throws IOException if that is not possible, for example since the path is longer than the system allows (107 bytes on
-     *     Linux)
+     * @param limit applies separately to reading the request, handling it, and each write
+     * @throws IOException if binding fails, for example because the path is too long (107 bytes on Linux)
      */
     static AdminSocket open(Path folder, Duration limit, Commands commands) throws IOException {
         Path file = folder.resolve(FILE);
@@ -142,11 +137,10 @@ public final class AdminSocket implements AutoCloseable {
         FileStore store = Files.getFileStore(folder);
         if (!store.supportsFileAttributeView(PosixFileAttributeView.class)) {
             Files.deleteIfExists(file);
-            server.bind(UnixDomainSocketAddress.of(file)); // as private as the folder
+            server.bind(UnixDomainSocketAddress.of(file)); // protected only by the directory's permissions
             return;
         }
-        // Whoever can write to a socket's file can connect. The system makes it by the process' umask, so it is made where nobody
-        // else can get.
+        // Write permission allows connecting, and the initial mode depends on the umask: bind in a private directory.
         Path workshop = folder.resolve(WORKSHOP);
         Path fresh = workshop.resolve("s");
         Files.deleteIfExists(fresh);
@@ -155,7 +149,7 @@ public final class AdminSocket implements AutoCloseable {
                 workshop, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
         try {
             server.bind(UnixDomainSocketAddress.of(fresh));
-            // The longer of both paths must fit, too: else it is there and nobody can name it.
+            // The longer final path must also be a valid socket address.
             UnixDomainSocketAddress.of(file);
             Files.setPosixFilePermissions(fresh, PosixFilePermissions.fromString("rw-------"));
             Files.move(fresh, file, StandardCopyOption.ATOMIC_MOVE);
@@ -165,12 +159,11 @@ public final class AdminSocket implements AutoCloseable {
         }
     }
 
-    /** The socket's file. */
     public Path file() {
         return file;
     }
 
-    /** Ends it: peers are cut, the file is gone. */
+    /** Disconnects all peers and deletes the socket file. */
     @Override
     public void close() {
         closing = true;
@@ -193,7 +186,7 @@ public final class AdminSocket implements AutoCloseable {
                 acceptAgain();
             }
         } catch (IOException | ClosedSelectorException e) {
-            LogEvent.ADMIN_SOCKET_ENDED.log(LOG, "{} does not listen any more: {}", file, e.toString());
+            LogEvent.ADMIN_SOCKET_ENDED.log(LOG, "Admin socket {} stopped listening: {}", file, e.toString());
         } finally {
             end();
         }
@@ -206,7 +199,7 @@ public final class AdminSocket implements AutoCloseable {
             selector.close();
             Files.deleteIfExists(file);
         } catch (IOException e) {
-            LogEvent.ADMIN_SOCKET_NOT_CLOSED.log(LOG, "{} was not closed in order: {}", file, e.toString());
+            LogEvent.ADMIN_SOCKET_NOT_CLOSED.log(LOG, "Failed to close admin socket {}: {}", file, e.toString());
         }
     }
 
@@ -231,10 +224,10 @@ public final class AdminSocket implements AutoCloseable {
             long now = System.nanoTime();
             long times = acceptFailures.take(now);
             if (times > 0) {
-                LogEvent.ADMIN_ACCEPT_FAILED.log(LOG, "a connection to {} could not be accepted: {}{}", file,
+                LogEvent.ADMIN_ACCEPT_FAILED.log(LOG, "Failed to accept a connection on admin socket {}: {}{}", file,
                         e.toString(), more(times));
             }
-            // Mostly no file descriptor is left: at once it would fail again.
+            // Usually file descriptors are exhausted, so an immediate retry would fail too.
             accepting.interestOps(0);
             acceptAgainNanos = now + REST_AFTER_FAILURE_NANOS;
         }
@@ -247,10 +240,10 @@ public final class AdminSocket implements AutoCloseable {
     }
 
     private static String more(long times) {
-        return times == 1 ? "" : " (so it was " + (times - 1) + " more times since the last such line)";
+        return times == 1 ? "" : " (" + (times - 1) + " similar messages suppressed)";
     }
 
-    /** Until the first peer is late, or it is time to accept again; 0 for ever. */
+    /** Returns the time until the next peer deadline or the end of the backoff; 0 for no timeout. */
     private long pauseMillis() {
         long now = System.nanoTime();
         long first = accepting.interestOps() == 0 ? acceptAgainNanos - now : Long.MAX_VALUE;
@@ -275,7 +268,7 @@ public final class AdminSocket implements AutoCloseable {
         return (JSON.writeValueAsString(node) + "\n").getBytes(StandardCharsets.UTF_8);
     }
 
-    /** One connection: first its request comes, then its answer goes. Used by the socket's thread. */
+    /** One client connection. Socket thread only. */
     private final class Peer {
 
         private final SocketChannel channel;
@@ -298,7 +291,7 @@ public final class AdminSocket implements AutoCloseable {
             channel.configureBlocking(false);
             key = channel.register(selector, SelectionKey.OP_READ, this);
             if (peers.size() > MAX_PEERS) {
-                fail("there are " + MAX_PEERS + " other connections already: try again");
+                fail("admin socket connection limit of " + MAX_PEERS + " reached; try again");
             }
         }
 
@@ -310,7 +303,7 @@ public final class AdminSocket implements AutoCloseable {
                     read();
                 }
             } catch (IOException e) {
-                close(); // it went away
+                close(); // the peer disconnected
             }
         }
 
@@ -352,8 +345,7 @@ public final class AdminSocket implements AutoCloseable {
             } catch (RuntimeException e) {
                 long times = commandFailures.take(System.nanoTime());
                 if (times > 0) {
-                    LogEvent.COMMAND_FAILED.log(LOG, "a command failed: this is a defect of the broker{}", more(times),
-                            e);
+                    LogEvent.COMMAND_FAILED.log(LOG, "Internal error in admin command{}", more(times), e);
                 }
                 fail("the command failed: " + e);
                 return;
@@ -372,12 +364,12 @@ public final class AdminSocket implements AutoCloseable {
             } catch (JacksonException e) {
                 throw new IllegalArgumentException("the request is not JSON: " + e.getOriginalMessage(), e);
             }
-            throw new IllegalArgumentException("the request is no object: expected {\"command\": …}");
+            throw new IllegalArgumentException("the request is not a JSON object: expected {\"command\": …}");
         }
 
         private void answered(ObjectNode node, Throwable failure) {
             if (out != null || !channel.isOpen()) {
-                return; // it came too late
+                return; // already timed out
             }
             try {
                 if (failure == null) {
@@ -417,7 +409,7 @@ public final class AdminSocket implements AutoCloseable {
         void late() {
             try {
                 if (out == null) {
-                    fail(asked ? "there was no answer in time" : "no request came in time");
+                    fail(asked ? "timeout waiting for the command to complete" : "timeout waiting for the request");
                 } else {
                     close();
                 }
@@ -431,7 +423,7 @@ public final class AdminSocket implements AutoCloseable {
             try {
                 channel.close();
             } catch (IOException e) {
-                LOG.debug("a connection to {} was not closed in order", file, e);
+                LOG.debug("Failed to close a connection on admin socket {}", file, e);
             }
         }
     }

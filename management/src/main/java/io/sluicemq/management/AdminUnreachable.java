@@ -1,6 +1,6 @@
 package io.sluicemq.management;
 
-/** That a broker could not be asked, or has not answered. Its message is one line for people. */
+/** Thrown when the admin socket cannot be reached or does not respond. The message is one line for the user. */
 public final class AdminUnreachable extends Exception {
 
     private static final long serialVersionUID = 1L;

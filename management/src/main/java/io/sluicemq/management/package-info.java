@@ -1,2 +1,2 @@
-/** How a running broker is asked and told from outside: by its administrators' socket, one line of JSON for another. */
+/** The admin socket and its client: local administration without HTTP or a password. */
 package io.sluicemq.management;

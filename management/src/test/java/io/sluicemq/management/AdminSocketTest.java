@@ -30,12 +30,12 @@ class AdminSocketTest {
     private static final Duration LONG = Duration.ofSeconds(20);
     private static final Duration SHORT = Duration.ofMillis(50);
 
-    /** Below the system's folder for such, so its path is short. */
+    /** The system temporary directory keeps the socket path short. */
     @TempDir
     Path folder;
 
     @Test
-    void shouldAnswerOneRequestAConnection() throws Exception {
+    void shouldServeOneRequestPerConnection() throws Exception {
         try (AdminSocket socket = AdminSocket.open(folder, AdminSocketTest::echo)) {
             assertThat(ask("ä line")).isEqualTo("ä line");
             assertThat(ask("x".repeat(50_000))).hasSize(50_000);
@@ -46,11 +46,11 @@ class AdminSocketTest {
         assertThat(folder).isEmptyDirectory();
         assertThatThrownBy(() -> ask("x"))
                 .isInstanceOf(AdminUnreachable.class)
-                .hasMessage("no broker runs on " + folder + ": there is no " + folder.resolve("admin.sock"));
+                .hasMessage("no broker is running: " + folder.resolve("admin.sock") + " not found");
     }
 
     @Test
-    void shouldAnswerFromAnotherThreadInAnyOrder() throws Exception {
+    void shouldCompleteRequestsAsynchronouslyInAnyOrder() throws Exception {
         CompletableFuture<ObjectNode> slow = new CompletableFuture<>();
         AdminSocket.Commands commands =
                 request -> request.path("text").asString().equals("slow") ? slow : echo(request);
@@ -74,7 +74,7 @@ class AdminSocketTest {
     }
 
     @Test
-    void shouldTellWhatIsWrongAndGoOn() throws Exception {
+    void shouldReportErrorsAndKeepServing() throws Exception {
         AdminSocket.Commands commands = request -> switch (request.path("text").asString()) {
             case "late" -> CompletableFuture.failedFuture(new IllegalStateException("it broke"));
             case "wrong" -> throw new IllegalArgumentException("no such thing");
@@ -85,7 +85,7 @@ class AdminSocketTest {
             assertThatThrownBy(() -> ask("wrong")).isInstanceOf(AdminRefused.class).hasMessage("no such thing");
             assertThat(raw(socket, "nonsense\n")).startsWith("{\"error\":\"the request is not JSON: ");
             assertThat(raw(socket, "[1]\n"))
-                    .isEqualTo("{\"error\":\"the request is no object: expected {\\\"command\\\": …}\"}\n");
+                    .isEqualTo("{\"error\":\"the request is not a JSON object: expected {\\\"command\\\": …}\"}\n");
             assertThat(raw(socket, "x".repeat(AdminSocket.MAX_REQUEST_BYTES)))
                     .isEqualTo("{\"error\":\"the request is longer than 65536 bytes\"}\n");
             assertThat(ask("fine")).isEqualTo("fine");
@@ -93,7 +93,7 @@ class AdminSocketTest {
     }
 
     @Test
-    void shouldReplaceWhatAKilledBrokerHasLeft() throws Exception {
+    void shouldReplaceStaleSocket() throws Exception {
         Path file = folder.resolve(AdminSocket.FILE);
         try (ServerSocketChannel dead = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
             dead.bind(UnixDomainSocketAddress.of(file));
@@ -103,7 +103,7 @@ class AdminSocketTest {
         assertThat(file).exists();
         assertThatThrownBy(() -> ask("x"))
                 .isInstanceOf(AdminUnreachable.class)
-                .hasMessage("no broker runs on " + folder + ": nobody listens at " + file);
+                .hasMessage("no broker is running on " + folder + ": connection refused at " + file);
 
         try (AdminSocket socket = AdminSocket.open(folder, AdminSocketTest::echo)) {
             assertThat(ask("here")).isEqualTo("here");
@@ -113,38 +113,38 @@ class AdminSocketTest {
     }
 
     @Test
-    void shouldCutPeersThatTakeTooLong() throws Exception {
+    void shouldTimeOutRequestsAndResponses() throws Exception {
         AdminSocket.Commands never = request -> new CompletableFuture<>();
         try (AdminSocket socket = AdminSocket.open(folder, SHORT, never)) {
-            assertThat(raw(socket, "{\"command\"")).isEqualTo("{\"error\":\"no request came in time\"}\n");
+            assertThat(raw(socket, "{\"command\"")).isEqualTo("{\"error\":\"timeout waiting for the request\"}\n");
             assertThatThrownBy(() -> ask("x")).isInstanceOf(AdminRefused.class)
-                    .hasMessage("there was no answer in time");
+                    .hasMessage("timeout waiting for the command to complete");
         }
     }
 
     @Test
-    void shouldCutAPeerThatDoesNotReadItsAnswer() throws Exception {
+    void shouldDisconnectPeerThatDoesNotRead() throws Exception {
         AdminSocket.Commands large = request -> CompletableFuture.completedFuture(
                 JSON.createObjectNode().put("text", "x".repeat(8 << 20)));
         try (AdminSocket socket = AdminSocket.open(folder, SHORT, large);
                 SocketChannel deaf = connect(socket)) {
             deaf.write(ByteBuffer.wrap("{}\n".getBytes(StandardCharsets.UTF_8)));
 
-            // It is closed with most of the answer unsent.
+            // The server closes the connection with most of the response unsent.
             assertThatThrownBy(() -> await().atMost(LONG).until(() -> deaf.write(ByteBuffer.allocate(1)) < 0))
                     .hasStackTraceContaining("Broken pipe");
         }
     }
 
     @Test
-    void shouldServeOnlySoManyAtATime() throws Exception {
+    void shouldLimitConnections() throws Exception {
         List<SocketChannel> idle = new ArrayList<>();
         try (AdminSocket socket = AdminSocket.open(folder, AdminSocketTest::echo)) {
             for (int i = 0; i < 16; i++) {
                 idle.add(connect(socket));
             }
             assertThatThrownBy(() -> ask("one more"))
-                    .hasMessage("there are 16 other connections already: try again");
+                    .hasMessage("admin socket connection limit of 16 reached; try again");
 
             idle.removeFirst().close();
 
@@ -157,7 +157,7 @@ class AdminSocketTest {
     }
 
     @Test
-    void shouldRefuseAFolderWhoseNameIsTooLongAndTakeARelativeOne() throws Exception {
+    void shouldRejectOverlongSocketPath() throws Exception {
         Path deep = folder;
         while (deep.toString().length() < 120) {
             deep = deep.resolve("a-rather-long-name");
@@ -172,15 +172,15 @@ class AdminSocketTest {
         assertThatThrownBy(() -> AdminClient.ask(tooDeep, JSON.createObjectNode(), LONG))
                 .isInstanceOf(AdminUnreachable.class)
                 .hasMessageContaining("too long")
-                .hasMessageEndingWith("; go to a folder near it, and name it by a relative path");
+                .hasMessageEndingWith("; change to a nearby directory and use a relative path");
     }
 
     @Test
-    void shouldSayThatThereIsNoSuchFolder() {
+    void shouldReportMissingDataDirectory() {
         Path missing = folder.resolve("missing");
         assertThatThrownBy(() -> AdminClient.ask(missing, JSON.createObjectNode(), LONG))
                 .isInstanceOf(AdminUnreachable.class)
-                .hasMessage("there is no folder " + missing + ": name the broker's data folder by --data");
+                .hasMessage("data directory " + missing + " not found; set it with --data");
     }
 
     private static CompletableFuture<ObjectNode> echo(ObjectNode request) {
@@ -196,7 +196,7 @@ class AdminSocketTest {
         return SocketChannel.open(UnixDomainSocketAddress.of(socket.file()));
     }
 
-    /** Sends bytes as they are, and returns all that comes back. */
+    /** Sends raw bytes and reads until the connection closes. */
     private static String raw(AdminSocket socket, String bytes) throws IOException {
         try (SocketChannel channel = connect(socket)) {
             ByteBuffer out = ByteBuffer.wrap(bytes.getBytes(StandardCharsets.UTF_8));

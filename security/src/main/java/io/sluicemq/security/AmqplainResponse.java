@@ -1,8 +1,8 @@
 package io.sluicemq.security;
 
 /**
- * Reads the response of AMQPLAIN: the entries of an AMQP 0-x field table (0-9-1 §4.2.5.5) without the length in front, among
- * them the long strings {@code LOGIN} and {@code PASSWORD}. Used once, by one thread.
+ * Parses a SASL AMQPLAIN response: a field table (AMQP 0-9-1 §4.2.5.5) without its length prefix that contains the long
+ * strings {@code LOGIN} and {@code PASSWORD}.
  */
 final class AmqplainResponse {
 
@@ -13,7 +13,7 @@ final class AmqplainResponse {
         this.response = response;
     }
 
-    /** @throws Refusal if it is anything else */
+    /** Parses a response, or throws {@link Refusal} if it is malformed. */
     static Credentials read(byte[] response) {
         return new AmqplainResponse(response).credentials();
     }
@@ -33,7 +33,7 @@ final class AmqplainResponse {
                 continue;
             }
             if (type != 'S' || (login ? name != null : passwordAt >= 0)) {
-                throw Refusal.malformed("LOGIN and PASSWORD must be one long string each");
+                throw Refusal.malformed("AMQPLAIN LOGIN and PASSWORD must each be a single long string");
             }
             int length = lengthOf(type);
             if (login) {
@@ -44,12 +44,12 @@ final class AmqplainResponse {
             }
         }
         if (name == null || passwordAt < 0) {
-            throw Refusal.malformed("the response has no LOGIN or no PASSWORD");
+            throw Refusal.malformed("AMQPLAIN response is missing LOGIN or PASSWORD");
         }
         return new Credentials(name, response, passwordAt, passwordLength);
     }
 
-    /** How many bytes a value of that type takes from here on, its own length read where it has one. */
+    /** Returns the size of the next value in bytes, consuming its length prefix if it has one. */
     private int lengthOf(int type) {
         return switch (type) {
             case 'V' -> 0;
@@ -59,11 +59,11 @@ final class AmqplainResponse {
             case 'D' -> 5;
             case 'l', 'L', 'd', 'T' -> 8;
             case 'S', 'x', 'A', 'F' -> take(4);
-            default -> throw Refusal.malformed("the response has a field of an unknown type");
+            default -> throw Refusal.malformed("AMQPLAIN response has an unknown field type");
         };
     }
 
-    /** An unsigned number of that many bytes; one above what an int can hold comes out negative and fails as a length. */
+    /** A value that overflows an int becomes negative, which {@link #skip} rejects as a length. */
     private int take(int bytes) {
         int from = at;
         skip(bytes);
@@ -74,10 +74,10 @@ final class AmqplainResponse {
         return value;
     }
 
-    /** Moves on by {@code length} bytes, and returns that. */
+    /** Advances by {@code length} bytes and returns {@code length}. */
     private int skip(int length) {
         if (length < 0 || length > response.length - at) {
-            throw Refusal.malformed("the response ends within a field");
+            throw Refusal.malformed("AMQPLAIN response is truncated");
         }
         at += length;
         return length;

@@ -4,23 +4,16 @@ import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 
-/**
- * A name and a password as a response holds them. The password is not copied out of the response.
- *
- * @param name who the peer says it is
- * @param response the bytes of the response
- * @param passwordAt where in it the password begins
- * @param passwordLength the password's length in bytes
- */
+/** A user name and password from a SASL response. The password is a range of the response and is not copied. */
 record Credentials(String name, byte[] response, int passwordAt, int passwordLength) {
 
     Credentials {
         if (name.isEmpty() || passwordLength == 0) {
-            throw Refusal.malformed("the name or the password is empty");
+            throw Refusal.malformed("empty user name or password");
         }
     }
 
-    /** Some bytes of a response as text. */
+    /** Decodes a range of a response as strict UTF-8. */
     static String text(byte[] response, int from, int length) {
         try {
             return StandardCharsets.UTF_8
@@ -28,7 +21,7 @@ record Credentials(String name, byte[] response, int passwordAt, int passwordLen
                     .decode(ByteBuffer.wrap(response, from, length))
                     .toString();
         } catch (CharacterCodingException e) {
-            throw Refusal.malformed("the name is not UTF-8");
+            throw Refusal.malformed("user name is not valid UTF-8");
         }
     }
 

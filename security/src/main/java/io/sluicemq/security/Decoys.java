@@ -5,10 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.security.SecureRandom;
 import java.util.Arrays;
 
-/**
- * What peers get that log in with a name that nobody has, so that they can't tell: keys as a user's, with the same salt whenever they
- * ask. Immutable.
- */
+/** Generates fake SCRAM keys with a stable salt for unknown user names, to prevent user enumeration. Immutable. */
 final class Decoys {
 
     private static final int SALT_BYTES = 16;
@@ -17,27 +14,27 @@ final class Decoys {
     private final boolean slow;
 
     /**
-     * @param secret that nobody else knows, the same as long as the users' file; null for one of this process
-     * @param slow whether users' passwords are hashed slowly
+     * Creates a generator.
+     *
+     * @param secret the secret stored in the users file; null for a random one
+     * @param slow whether real passwords use the full iteration count
      */
     Decoys(byte[] secret, boolean slow) {
         this.secret = secret == null ? random() : secret.clone();
         this.slow = slow;
     }
 
-    /** A new secret. */
     static byte[] random() {
         byte[] bytes = new byte[32];
         new SecureRandom().nextBytes(bytes);
         return bytes;
     }
 
-    /** Whether a wrong password takes long. */
     boolean areSlow() {
         return slow;
     }
 
-    /** Keys that no password has. */
+    /** Returns keys that match no password. */
     ScramKeys keys(ScramHash hash, String preparedName) {
         byte[] name = (hash.mechanism() + '\0' + preparedName).getBytes(UTF_8);
         byte[] all = hash.hmac(secret, name);

@@ -10,15 +10,15 @@ import javax.naming.ldap.Rdn;
 import javax.security.auth.x500.X500Principal;
 
 /**
- * EXTERNAL (RFC 4422 appendix A): the peer is whom its certificate, which TLS has verified, is for. Its user is the one that is
- * named like the common name (CN) of the certificate's subject, of which there must be one and no more.
+ * SASL EXTERNAL (RFC 4422 appendix A). The user name is the common name (CN) of the verified TLS client certificate,
+ * whose subject must have exactly one.
  */
 final class ExternalMechanism implements Mechanism {
 
     private final Published<Users> users;
     private final Peer peer;
 
-    /** @param peer one with a certificate */
+    /** The peer must have a certificate. */
     ExternalMechanism(Published<Users> users, Peer peer) {
         this.users = users;
         this.peer = peer;
@@ -32,11 +32,11 @@ final class ExternalMechanism implements Mechanism {
         String name = commonName(peer.certificate());
         String actsAs = Credentials.text(response, 0, response.length);
         if (!actsAs.isEmpty() && !actsAs.equals(name)) {
-            throw new Refusal(name, "it asks to act as another user");
+            throw new Refusal(name, "authorization identity differs from the user name");
         }
         User user = users.get().find(name);
         if (user == null) {
-            throw new Refusal(name, "there is no such user");
+            throw new Refusal(name, "unknown user");
         }
         return Judgement.success(user.admit(peer));
     }
@@ -51,10 +51,10 @@ final class ExternalMechanism implements Mechanism {
                 }
             }
         } catch (InvalidNameException e) {
-            throw new Refusal(null, "the certificate's subject can't be read");
+            throw new Refusal(null, "cannot parse the client certificate subject");
         }
         if (names.size() != 1) {
-            throw new Refusal(null, "the certificate's subject does not have one common name, but " + names.size());
+            throw new Refusal(null, "client certificate must have one common name, but has " + names.size());
         }
         return names.getFirst();
     }

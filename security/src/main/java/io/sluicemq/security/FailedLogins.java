@@ -10,22 +10,20 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLongArray;
 
 /**
- * How many logins have failed lately, by where they came from and by whom they claimed to be; and what that means for the next one:
- *
+ * Slows down password guessing by tracking recent login failures. Lock-free.
  * <ul>
- * <li>From an address (IPv6: its first 64 bits) from which too many have failed, nobody is let in: not even with the right password, so that
- *     a guesser doesn't learn which that is. Loopback is an address like others.
- * <li>A name with which too many have failed, wherever from, has to wait before it is judged: it takes guessers long, and locks nobody out.
- * <li>Neither is so for who has logged in with that name from that address before, unless too many of just those have failed: one guesser
- *     behind a gateway, or one program with a wrong password, keeps nobody else out who was there before.
+ * <li>After too many failures from an address (for IPv6, a /64 prefix; loopback included), its logins are rejected even
+ * with the correct password, so that an attacker cannot recognise it.
+ * <li>After too many failures for a user name, its logins are delayed, which locks no one out.
+ * <li>An address and name pair that has logged in before is limited only by its own failures, so one bad client behind
+ * a gateway does not lock out the others.
  * </ul>
  *
- * <p>Each is a leaky bucket: it takes so many failures at once, and gives a minute's part back in a minute. Buckets are slots of tables of a
- * fixed size, found by a hash with a key that this process alone has, so no peer can choose whose slot it shares. Any thread, no lock.
+ * <p>Each limit is a leaky bucket in a fixed-size table. Slots are chosen by a hash with a per-process key, so a peer
+ * cannot provoke collisions.
  */
 final class FailedLogins {
 
-    /** What is to be done about a login. */
     enum Verdict {
         JUDGED, WAITS, REFUSED
     }
@@ -35,24 +33,23 @@ final class FailedLogins {
     private static final String PAIR = "pair\0";
     private static final int IPV6_PREFIX_BYTES = 8;
 
-    /** Until when a bucket leaks, in nanoseconds; 0 for one that is empty. */
+    /** The time at which each bucket will be empty, in nanoseconds; 0 if unused. */
     private final AtomicLongArray sources = new AtomicLongArray(SLOTS);
 
     private final AtomicLongArray names = new AtomicLongArray(SLOTS);
     private final AtomicLongArray pairs = new AtomicLongArray(SLOTS);
-    /** Hashes of addresses with names that have logged in. */
+    /** Hashes of the address and name pairs that have logged in. */
     private final AtomicLongArray known = new AtomicLongArray(SLOTS);
 
     private final long leakNanos;
     private final long fullNanos;
 
-    /** @param aMinute how many may fail at once, and how many a minute after that; for a name ten times as many */
+    /** {@code perMinute} is both the burst size and the rate for an address. A user name is allowed ten times that. */
     FailedLogins(int aMinute) {
         this.leakNanos = TimeUnit.MINUTES.toNanos(1) / aMinute;
         this.fullNanos = TimeUnit.MINUTES.toNanos(1);
     }
 
-    /** @param user who the peer claims to be */
     Verdict verdict(Peer peer, String user, long nowNanos) {
         long source = hash("source\0" + source(peer));
         long pair = hash(PAIR + source(peer) + '\0' + user);
@@ -65,7 +62,7 @@ final class FailedLogins {
         return isFull(names, hash("name\0" + user), leakNanos / 10, nowNanos) ? Verdict.WAITS : Verdict.JUDGED;
     }
 
-    /** @param user null if the peer has not said who it is */
+    /** Records a failure. {@code user} is null if the peer sent no name. */
     void failed(Peer peer, String user, long nowNanos) {
         add(sources, hash("source\0" + source(peer)), leakNanos, nowNanos);
         if (user != null) {
@@ -79,7 +76,7 @@ final class FailedLogins {
         known.set(slot(pair), pair);
     }
 
-    /** Whether it takes no other failure that leaks in that time. */
+    /** Returns whether one more failure, which takes {@code leak} nanoseconds to drain, would overflow the bucket. */
     private boolean isFull(AtomicLongArray buckets, long hash, long leak, long nowNanos) {
         long until = buckets.get(slot(hash));
         return until != 0 && until - nowNanos > fullNanos - leak;
@@ -101,7 +98,7 @@ final class FailedLogins {
         return ByteBuffer.wrap(ScramHash.SHA_256.hmac(KEY, text.getBytes(UTF_8))).getLong();
     }
 
-    /** Where a peer comes from, without its port. */
+    /** Returns the peer's IPv4 address or IPv6 prefix, without the port. */
     private static String source(Peer peer) {
         String address = peer.address();
         int port = address.lastIndexOf(':');
@@ -113,7 +110,7 @@ final class FailedLogins {
             byte[] bytes = InetAddress.ofLiteral(host.substring(1, host.length() - 1)).getAddress();
             return bytes.length == 4 ? host : new String(bytes, 0, IPV6_PREFIX_BYTES, ISO_8859_1);
         } catch (IllegalArgumentException e) {
-            return host; // it is what a test says
+            return host; // tests use addresses that are not IP literals
         }
     }
 }

@@ -4,9 +4,7 @@ import io.sluicemq.api.Permission;
 import io.sluicemq.api.Permissions;
 import java.util.List;
 
-/**
- * What a user may do in a virtual host: for each permission, with names of which at least one pattern is about. Immutable.
- */
+/** A user's permissions in a virtual host. A permission applies to names that match any of its patterns. */
 public record Grant(List<NamePattern> configure, List<NamePattern> write, List<NamePattern> read)
         implements Permissions {
 
@@ -16,7 +14,7 @@ public record Grant(List<NamePattern> configure, List<NamePattern> write, List<N
         read = List.copyOf(read);
     }
 
-    /** @throws IllegalArgumentException if one is no pattern; the message says which, and why */
+    /** Compiles the patterns, or throws {@link IllegalArgumentException} describing the invalid one. */
     public static Grant of(List<String> configure, List<String> write, List<String> read) {
         return new Grant(patterns(configure), patterns(write), patterns(read));
     }

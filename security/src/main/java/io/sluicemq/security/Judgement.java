@@ -4,17 +4,16 @@ import io.sluicemq.api.Principal;
 import io.sluicemq.api.SaslStep;
 import java.util.function.Supplier;
 
-/** What comes of a peer's response that is not refused at once. */
+/** The result of evaluating a SASL response that was not rejected immediately. */
 sealed interface Judgement {
 
-    /** This does. */
     record Now(SaslStep step) implements Judgement {}
 
     /**
-     * It takes a slow hash to tell, on a thread that may be slow.
+     * A result that requires password hashing, which must not run on an event loop.
      *
-     * @param user who the peer claims to be
-     * @param finding returns what comes of it, or throws a {@link Refusal}
+     * @param user the claimed user name
+     * @param finding returns the next step or throws {@link Refusal}
      */
     record Slowly(String user, Supplier<SaslStep> finding) implements Judgement {}
 
@@ -22,7 +21,6 @@ sealed interface Judgement {
         return new Now(step);
     }
 
-    /** A user is let in. */
     static Judgement success(Principal principal) {
         return new Now(new SaslStep.Success(principal, null));
     }

@@ -2,18 +2,18 @@ package io.sluicemq.security;
 
 import io.sluicemq.api.SaslStep;
 
-/** The server's part of a SASL mechanism in one exchange. Run by the exchange's loop; it never blocks. */
+/** The server side of a SASL mechanism for one exchange. Runs on an event loop and never blocks. */
 interface Mechanism {
 
     /**
-     * Judges the next response.
+     * Evaluates the next response.
      *
-     * @param response null if the peer has sent no initial response
-     * @throws Refusal if the peer is not let in; the exchange is over then
+     * @param response null if the peer sent no initial response
+     * @throws Refusal if authentication fails, which ends the exchange
      */
     Judgement next(byte[] response);
 
-    /** What a peer gets that begins without an initial response, in a mechanism in which it has the first word (RFC 4422 §5). */
+    /** Prompts a peer that sent no initial response in a client-first mechanism (RFC 4422 §5). */
     static Judgement yourTurn() {
         return Judgement.now(new SaslStep.Challenge(new byte[0]));
     }

@@ -7,23 +7,20 @@ import java.util.List;
 import java.util.stream.Collectors;
 
 /**
- * Which names a permission is about. Immutable. Written in one of two ways:
- *
+ * An immutable pattern for the queue and exchange names that a permission covers. It has one of two forms:
  * <ul>
- * <li>words between dots, where {@code *} stands for one word and {@code #} for any number of words, none included: it matches a name
- *     as a whole, as the patterns of address settings do;
- * <li>{@value #REGEX} and a regular expression (RE2), which matches a name if it is found somewhere in it, unless it says {@code ^}
- *     and {@code $}: as RabbitMQ's do.
+ * <li>dot-separated words that match the entire name, where {@code *} is one word and {@code #} is zero or more;
+ * <li>{@value #REGEX} followed by an RE2 expression, which is unanchored by default as in RabbitMQ.
  * </ul>
  *
- * <p>Either takes a time that is bounded by the length of the pattern times that of the name: there is no backtracking without end.
+ * <p>Matching time is bounded by the pattern length times the name length.
  */
 public final class NamePattern {
 
-    /** What a regular expression is told by. */
+    /** The prefix that marks a regular expression. */
     public static final String REGEX = "regex:";
 
-    /** As long a pattern may be, in characters. */
+    /** The maximum pattern length in characters. */
     public static final int MAX_LENGTH = 1_000;
 
     private static final String ANY_WORD = "*";
@@ -32,7 +29,7 @@ public final class NamePattern {
     private final String text;
     /** Null for a regular expression. */
     private final String[] words;
-    /** Null for words. */
+    /** Null for a wildcard pattern. */
     private final Pattern regex;
     private final boolean everything;
 
@@ -48,7 +45,7 @@ public final class NamePattern {
         return regex.equals(".*") || regex.equals("^.*$") || regex.equals("^.*");
     }
 
-    /** @throws IllegalArgumentException if it is no pattern; the message says why, and begins with the pattern */
+    /** Compiles a pattern, or throws {@link IllegalArgumentException} with a message that starts with the pattern. */
     public static NamePattern of(String text) {
         if (text.isEmpty() || text.length() > MAX_LENGTH) {
             throw new IllegalArgumentException(
@@ -58,8 +55,8 @@ public final class NamePattern {
             try {
                 return new NamePattern(text, null, Pattern.compile(text.substring(REGEX.length()), Pattern.DOTALL));
             } catch (PatternSyntaxException e) {
-                throw new IllegalArgumentException("'" + text + "' is no regular expression as RE2 knows them (without"
-                        + " look-around and back references): " + e.getDescription(), e);
+                throw new IllegalArgumentException("'" + text + "' is not a valid RE2 regular expression (lookaround"
+                        + " and backreferences are unsupported): " + e.getDescription(), e);
             }
         }
         String[] words = text.split("\\.", -1);
@@ -74,7 +71,7 @@ public final class NamePattern {
 
     private static String mistake(String word, String before) {
         if (word.isEmpty()) {
-            return "has an empty word: expected words with a dot between them, such as orders.*";
+            return "has an empty word: expected dot-separated words, such as orders.*";
         }
         if (word.length() > 1 && (word.contains(ANY_WORD) || word.contains(ANY_WORDS))) {
             return "has a wildcard inside the word '" + word
@@ -82,12 +79,11 @@ public final class NamePattern {
                     + REGEX + "'";
         }
         if (word.equals(ANY_WORDS) && before.equals(ANY_WORDS)) {
-            return "has '#' twice in a row: expected one, which means the same";
+            return "has '#' twice in a row: use a single '#' wildcard";
         }
         return null;
     }
 
-    /** Whether a name is one of those that this is about. */
     public boolean matches(String name) {
         if (everything) {
             return true;
@@ -95,12 +91,12 @@ public final class NamePattern {
         return regex == null ? match(name, false) : regex.matcher(name).find();
     }
 
-    /** Whether all names are that a topic's binding key matches. A regular expression is not asked that: false if in doubt. */
+    /** Returns whether this covers every name that a binding key matches. False for any regex but match-all. */
     boolean matchesAllOf(String bindingKey) {
         return everything || regex == null && match(bindingKey, true);
     }
 
-    /** @param asKey whether wildcards of what is matched stand for many names, all of which must match */
+    /** With {@code asKey}, {@code other} is a binding key and every expansion of its wildcards must match. */
     private boolean match(String other, boolean asKey) {
         String[] others = other.split("\\.", -1);
         int word = 0;
@@ -134,7 +130,7 @@ public final class NamePattern {
         return word.equals(ANY_WORD) || word.equals(other) && !(asKey && other.equals(ANY_WORD));
     }
 
-    /** The same as a regular expression that is found in just the names that match, as RabbitMQ's HTTP API has them. */
+    /** Returns an equivalent regular expression, for the RabbitMQ-compatible HTTP API. */
     String regex() {
         if (regex != null) {
             return regex.pattern();
@@ -146,7 +142,7 @@ public final class NamePattern {
         boolean dotDue = false;
         for (int i = 0; i < words.length; i++) {
             if (words[i].equals(ANY_WORDS)) {
-                // What precedes it has no dot yet; what follows brings none of its own if this is the first.
+                // A leading '#' includes the dot after each word; any other '#' includes the dot before it.
                 all.append(dotDue ? "(\\.[^.]*)*" : "([^.]*\\.)*");
             } else {
                 all.append(dotDue ? "\\." : "").append(words[i].equals(ANY_WORD) ? "[^.]*" : quoted(words[i]));
@@ -157,9 +153,9 @@ public final class NamePattern {
     }
 
     /**
-     * Patterns as one regular expression, which is found in just the names that one of them matches; without any, in none.
+     * Combines patterns into one regular expression, which matches no name if the list is empty.
      *
-     * @throws IllegalArgumentException if one is no pattern
+     * @throws IllegalArgumentException if a pattern is invalid
      */
     public static String regexOf(List<String> patterns) {
         List<String> each = patterns.stream().map(text -> of(text).regex()).toList();
@@ -191,7 +187,6 @@ public final class NamePattern {
         return text.hashCode();
     }
 
-    /** As it is written. */
     @Override
     public String toString() {
         return text;

@@ -8,28 +8,24 @@ import java.util.EnumMap;
 import java.util.Map;
 
 /**
- * A password that stands in the configuration as it is: here it can be compared and not read, by a salted digest, so that it is in no
- * dump of the memory. To check it takes no time, as whoever could steal the digest could read the configuration. Immutable.
+ * A plaintext password from the configuration, kept as a salted digest so that it does not appear in heap dumps. A fast
+ * hash is sufficient, because an attacker who can read the digest can also read the configuration. Immutable.
  *
- * <p>What is compared are the bytes of the UTF-8 form, without the preparation of RFC 4013; for SCRAM it is prepared.
+ * <p>PLAIN compares the raw UTF-8 bytes; only SCRAM applies SASLprep (RFC 4013).
  */
 final class Password {
 
     private static final SecureRandom RANDOM = new SecureRandom();
     private static final int SALT_BYTES = 16;
-    /** Salts for SCRAM come from names, so that they are the same after the configuration was read again. */
+    /** Derives SCRAM salts from user names, so that they are stable across reloads. */
     private static final Decoys SALTS = new Decoys(null, false);
 
     private final byte[] salt = new byte[SALT_BYTES];
     private final byte[] digest;
-    /** Without entries if it can't be prepared for SCRAM. */
+    /** Empty if SASLprep rejects the name or the password. */
     private final Map<ScramHash, ScramKeys> scramKeys = new EnumMap<>(ScramHash.class);
 
-    /**
-     * Takes some milliseconds, for what SCRAM needs: not for loops.
-     *
-     * @param preparedName whose it is; null if that can't be prepared for SCRAM
-     */
+    /** Derives SCRAM keys, which is too slow for an event loop. The name is null if SASLprep rejects it. */
     Password(String preparedName, String text) {
         RANDOM.nextBytes(salt);
         byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
@@ -43,23 +39,22 @@ final class Password {
         }
     }
 
-    /** One that nobody knows. */
     static Password ofNobody() {
         byte[] text = Decoys.random();
         return new Password(null, new String(text, StandardCharsets.ISO_8859_1));
     }
 
-    /** What SCRAM needs; null if the password can't be prepared for it. */
+    /** Returns the SCRAM keys, or null if SASLprep rejected the name or the password. */
     ScramKeys keys(ScramHash hash) {
         return scramKeys.get(hash);
     }
 
-    /** Salts for those that are not there, of the same kind. */
+    /** Returns a generator whose salts are indistinguishable from those of configured users. */
     static Decoys decoys() {
         return SALTS;
     }
 
-    /** Whether these bytes are the password; takes equally long whatever they are, but for their number. */
+    /** Compares a password in time that depends only on its length. */
     boolean matches(byte[] bytes, int from, int length) {
         return MessageDigest.isEqual(digest, digest(bytes, from, length));
     }
@@ -71,7 +66,7 @@ final class Password {
             sha.update(bytes, from, length);
             return sha.digest();
         } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("every Java platform has SHA-256", e);
+            throw new IllegalStateException("SHA-256 is not available in this JVM", e);
         }
     }
 

@@ -5,8 +5,8 @@ import io.sluicemq.base.Published;
 import java.util.function.Function;
 
 /**
- * PLAIN (RFC 4616) and AMQPLAIN: one response that holds a name and a password. An empty one, which neither allows, counts as
- * none: AMQP 0-9-1 has no other way to say so.
+ * SASL PLAIN (RFC 4616) and AMQPLAIN: a single response with a name and password. An empty initial response is treated
+ * as absent, because AMQP 0-9-1 cannot express the difference.
  */
 final class PasswordMechanism implements Mechanism {
 

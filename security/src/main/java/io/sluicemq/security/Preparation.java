@@ -7,8 +7,8 @@ import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 
 /**
- * SASLprep (RFC 4013), which makes different ways to type the same name or password equal. Characters that Unicode 3.2, on which it
- * stands, did not know yet are taken as they are, on both sides alike (as RFC 3454 §7 has it for queries), so that they may be used.
+ * Normalizes user names and passwords with SASLprep (RFC 4013). Code points unassigned in Unicode 3.2 are allowed in
+ * both stored and received strings, following the rule for queries in RFC 3454 §7.
  */
 final class Preparation {
 
@@ -16,7 +16,7 @@ final class Preparation {
 
     private Preparation() {}
 
-    /** The prepared text, or null if it can't be prepared: it holds what is prohibited, or nothing of it is left. */
+    /** Returns the normalized text, or null if it contains prohibited characters or becomes empty. */
     static String prepared(String text) {
         try {
             String prepared = PROFILE.prepareQuery(text);
@@ -26,7 +26,7 @@ final class Preparation {
         }
     }
 
-    /** The prepared text that these bytes are in UTF-8, or null if they are none that can be prepared. */
+    /** Decodes and normalizes UTF-8 bytes; returns null if either step fails. */
     static String preparedOf(byte[] bytes) {
         try {
             return prepared(UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes)).toString());

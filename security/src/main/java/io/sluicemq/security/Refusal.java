@@ -1,6 +1,6 @@
 package io.sluicemq.security;
 
-/** Why a peer is not let in. The message is for the log and repeats nothing secret. */
+/** Thrown when a login fails. The message is intended for the log and contains no secrets. */
 final class Refusal extends RuntimeException {
 
     private static final long serialVersionUID = 1L;
@@ -8,7 +8,7 @@ final class Refusal extends RuntimeException {
     private final String user;
     private final boolean judged;
 
-    /** @param user who the peer said it is; null if it has not said so */
+    /** {@code user} is the claimed name, or null if the peer sent none. */
     Refusal(String user, String reason) {
         this(user, reason, true);
     }
@@ -19,17 +19,16 @@ final class Refusal extends RuntimeException {
         this.judged = judged;
     }
 
-    /** One that says nothing about what the peer has proved. */
+    /** Rejects a login because of throttling or overload, regardless of its credentials. */
     static Refusal unjudged(String user, String reason) {
         return new Refusal(user, reason, false);
     }
 
-    /** Whether the peer has failed, and not we. */
+    /** Returns whether the failure counts towards login throttling. */
     boolean isJudged() {
         return judged;
     }
 
-    /** A response that is not what its mechanism prescribes. */
     static Refusal malformed(String reason) {
         return new Refusal(null, reason);
     }

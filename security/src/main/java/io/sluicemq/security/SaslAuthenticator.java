@@ -26,29 +26,28 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Lets in who knows the password of one of the {@link Users}, by SCRAM (RFC 5802, RFC 7677), PLAIN (RFC 4616) or AMQPLAIN; who has
- * a certificate of one, by EXTERNAL (RFC 4422); and, if that is allowed, anyone
- * on this machine by ANONYMOUS (RFC 4505). It answers at once, but where a password has to be compared with a slow hash: that is done
- * by {@link SlowHashes}. Any loop may call it.
+ * Authenticates {@link Users users} with SCRAM (RFC 5802, RFC 7677), PLAIN (RFC 4616), AMQPLAIN or EXTERNAL (RFC 4422),
+ * and optionally loopback peers with ANONYMOUS (RFC 4505). Slow password hashing runs on the {@link SlowHashes}. May be
+ * called from any event loop.
  *
- * <p>A peer that is refused does not learn why, nor from how long it took; the log does, at a bounded rate.
+ * <p>Neither the error nor its timing reveals why a login failed. The reason is logged, with a rate limit.
  */
 public final class SaslAuthenticator implements Authenticator, AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(SaslAuthenticator.class);
 
-    /** Refusals are told there: who may read about them is for the log's configuration to say. */
+    /** Failures go to the audit logger, so that the logging configuration can restrict access to them. */
     private static final Logger AUDIT = LoggerFactory.getLogger(Audit.LOGGER);
 
-    /** So long a login waits whose name too many have failed with. */
+    /** The delay for logins with a user name that has too many recent failures. */
     private static final long WAIT_NANOS = TimeUnit.SECONDS.toNanos(1);
-    private static final String NEW_SECRET = "a new secret";
-    private static final String CHECK = "name and password";
+    private static final String NEW_SECRET = "update-secret";
+    private static final String CHECK = "password";
 
-    /** More than any mechanism takes in turns. */
+    /** More round trips than any supported mechanism needs. */
     private static final int MAX_RESPONSES = 4;
 
-    /** What one login may take of our memory and time; tokens of some kilobytes are in use as passwords. */
+    /** Bounds the cost of a login while allowing tokens of several kilobytes as passwords. */
     private static final int MAX_RESPONSE_BYTES = 32 * 1024;
 
     private static final Principal ANYONE = new Principal("anonymous", true, new Published<>(Access.ALL));
@@ -63,9 +62,10 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
     private final FailedLogins failedLogins;
 
     /**
-     * @param users who may log in; asked anew each time
-     * @param anonymousAllowed whether ANONYMOUS is offered to peers on loopback
-     * @param failuresAMinute how many logins may fail a minute from one address before others from there are refused
+     * Creates an authenticator that reads the current {@code users} for every login.
+     *
+     * @param anonymousAllowed whether ANONYMOUS is offered to loopback peers
+     * @param failuresAMinute the failure rate above which logins from an address are rejected
      */
     public SaslAuthenticator(Published<Users> users, boolean anonymousAllowed, int failuresAMinute) {
         this(users, anonymousAllowed, failuresAMinute, new SlowHashes());
@@ -103,7 +103,7 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
     private Mechanism mechanism(String name, Peer peer) {
         if (!mechanisms(peer).contains(name)) {
             return response -> {
-                throw new Refusal(null, "the mechanism was not offered");
+                throw new Refusal(null, "the SASL mechanism was not offered");
             };
         }
         return switch (name) {
@@ -121,10 +121,10 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
                 return hash;
             }
         }
-        throw new IllegalStateException(mechanism + " is offered, and not there");
+        throw new IllegalStateException("SASL mechanism " + mechanism + " is offered but not implemented");
     }
 
-    /** What the peer says of itself (RFC 4505 §2) is for traces, and there are none. */
+    /** Ignores the trace information in the response (RFC 4505 §2). */
     private static Judgement anonymous(byte[] response) {
         return response == null ? Mechanism.yourTurn() : Judgement.success(ANYONE);
     }
@@ -134,10 +134,10 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
         Judgement judgement;
         try {
             if (user.anonymous()) {
-                throw new Refusal(user.name(), "an anonymous user has none");
+                throw new Refusal(user.name(), "an anonymous user has no secret to update");
             }
             if (secret.length == 0) {
-                throw new Refusal(user.name(), "it is empty");
+                throw new Refusal(user.name(), "the new secret is empty");
             }
             judgement = users.get().judge(new Credentials(user.name(), secret, 0, secret.length), peer);
         } catch (Refusal e) {
@@ -148,13 +148,7 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
                 refusal -> refuse(refusal, NEW_SECRET, peer, loop, reply));
     }
 
-    /**
-     * Asks whether somebody who has told a name and a password is that user. Any thread.
-     *
-     * @param password in UTF-8
-     * @param nowNanos the time
-     * @return the user; empty if they are not let in, which the log explains
-     */
+    /** Verifies a name and UTF-8 password. On failure, logs the reason and yields an empty result. Thread-safe. */
     public CompletableFuture<Optional<User>> check(String name, byte[] password, Peer peer, long nowNanos) {
         switch (failedLogins.verdict(peer, name, nowNanos)) {
             case JUDGED -> {
@@ -171,7 +165,7 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
                         .thenCompose(waited -> judged(name, password, peer, nowNanos));
             }
         }
-        throw new IllegalStateException("a verdict of another kind");
+        throw new IllegalStateException("unhandled login throttle decision");
     }
 
     private CompletableFuture<Optional<User>> judged(String name, byte[] password, Peer peer, long nowNanos) {
@@ -206,9 +200,7 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
         }
     }
 
-    /**
-     * Tells on the loop what comes of a judgement: sooner, or later, or never what is asked for, if too many have failed of late.
-     */
+    /** Reports a result on the event loop, subject to login throttling. */
     private void conclude(
             Judgement judgement, Peer peer, Loop loop, Consumer<SaslStep> done, Consumer<Refusal> refused) {
         switch (judgement) {
@@ -223,7 +215,7 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
         }
     }
 
-    /** Lets a login that claims to be a user go on: now, later, or not at all. */
+    /** Continues, delays or rejects a login, depending on recent failures. */
     private void held(String user, Peer peer, Loop loop, Consumer<Refusal> refused, Runnable goOn) {
         switch (failedLogins.verdict(peer, user, loop.nanoTime())) {
             case JUDGED -> goOn.run();
@@ -245,7 +237,7 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
             try {
                 loop.execute(outcome);
             } catch (RejectedExecutionException e) {
-                LOG.debug("nobody waits for a login any more, as the broker stops", e);
+                LOG.debug("Login result discarded because the broker is shutting down", e);
             }
         });
         if (!begun) {
@@ -263,30 +255,28 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
             long times = defects.take(System.nanoTime());
             if (times > 0) {
                 LogEvent.PASSWORD_CHECK_FAILED.log(LOG,
-                        "a password could not be checked: this is a defect of the broker{}",
-                        times == 1 ? "" : " (so it was " + (times - 1) + " more times since the last such line)", e);
+                        "Password verification failed with an internal error{}",
+                        times == 1 ? "" : " (" + (times - 1) + " similar lines suppressed)", e);
             }
-            return () -> refused.accept(new Refusal(null, "the password could not be checked"));
+            return () -> refused.accept(new Refusal(null, "internal error during password verification"));
         }
     }
 
     private static Refusal tooMany(String user) {
-        return Refusal.unjudged(user, "too many others wait for their passwords to be checked");
+        return Refusal.unjudged(user, "too many logins are waiting for password verification");
     }
 
     private static Refusal tooManyFailed(String user) {
-        return Refusal.unjudged(user, "too many logins from there have failed of late");
+        return Refusal.unjudged(user, "too many recent failed logins from this address");
     }
 
-    /** Logins that wait are not answered any more. */
+    /** Stops the hashing threads. Queued logins never complete. */
     @Override
     public void close() {
         hashes.close();
     }
 
-    /**
-     * One login; gives its peer so many responses and bytes. Owned by the peer's loop.
-     */
+    /** One login, with limits on the number and size of responses. Owned by the peer's event loop. */
     private final class Exchange implements SaslExchange {
 
         private final String name;
@@ -297,7 +287,7 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
         private long bytes;
         private boolean over;
         private boolean awaited;
-        /** Whether it proves something that could be guessed. */
+        /** Whether the mechanism uses a password and therefore needs throttling. */
         private final boolean guessable;
 
         Exchange(String name, Mechanism mechanism, Peer peer, Loop loop) {
@@ -312,7 +302,7 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
         public void respond(byte[] response, Reply<SaslStep> reply) {
             if (over || awaited) {
                 throw new IllegalStateException(
-                        over ? "a response after the outcome" : "a response while one is judged");
+                        over ? "SASL response after the outcome" : "SASL response while another is being evaluated");
             }
             Judgement next;
             awaited = true;
@@ -322,7 +312,7 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
                 if (e.user() == null) {
                     refused(e, reply);
                 } else {
-                    // As long as it would take who is let in.
+                    // Throttle failures like successes, so that timing does not reveal the outcome.
                     held(e.user(), peer, loop, refusal -> refused(refusal, reply), () -> refused(e, reply));
                 }
                 return;
@@ -349,21 +339,21 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
             responses++;
             bytes += response == null ? 0 : response.length;
             if (responses > MAX_RESPONSES || bytes > MAX_RESPONSE_BYTES) {
-                throw new Refusal(null, "its responses are too many or too long");
+                throw new Refusal(null, "too many or too large SASL responses");
             }
             if (response == null && responses > 1) {
-                throw new IllegalArgumentException("only an initial response may be missing");
+                throw new IllegalArgumentException("only the initial SASL response may be null");
             }
             return mechanism.next(response);
         }
     }
 
-    /** How many logins had to wait, since too many had failed with their name. */
+    /** Returns the number of logins delayed because of repeated failures for their user name. */
     public long heldOff() {
         return heldOff.sum();
     }
 
-    /** How many logins and new secrets have been refused. */
+    /** Returns the number of failed logins and secret updates. */
     public long failures() {
         return failures.sum();
     }
@@ -372,13 +362,12 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
         return anonymousAllowed && peer.loopback();
     }
 
-    /** Logs the true reason, and tells the peer one that is the same for all. */
+    /** Logs the actual reason and sends the peer a generic one. */
     private void refuse(Refusal refusal, String mechanism, Peer peer, Loop loop, Reply<?> reply) {
         failed(refusal, mechanism, peer, loop.nanoTime());
-        reply.failed(new BrokerError.LoginRefused("the user's name or password is not accepted"));
+        reply.failed(new BrokerError.LoginRefused("invalid user name or password"));
     }
 
-    /** Counts and logs a refusal. */
     private void failed(Refusal refusal, String mechanism, Peer peer, long nowNanos) {
         if (refusal.isJudged()) {
             failedLogins.failed(peer, refusal.user(), nowNanos);
@@ -390,12 +379,12 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
         failures.increment();
         long times = logged.take(nowNanos);
         if (times > 0) {
-            LogEvent.LOGIN_REFUSED.log(AUDIT, "login of user '{}' from {} by {} refused: {}{}",
+            LogEvent.LOGIN_REFUSED.log(AUDIT, "Login refused for user '{}' from {} using {}: {}{}",
                     Printable.of(refusal.user() == null ? "" : refusal.user()),
                     peer.address(),
                     Printable.of(mechanism),
                     refusal.getMessage(),
-                    times == 1 ? "" : " (and " + (times - 1) + " more refused since the last such line)");
+                    times == 1 ? "" : " (" + (times - 1) + " similar lines suppressed)");
         }
     }
 }

@@ -8,7 +8,7 @@ import javax.crypto.SecretKeyFactory;
 import javax.crypto.spec.PBEKeySpec;
 import javax.crypto.spec.SecretKeySpec;
 
-/** The hash functions that SCRAM is offered with (RFC 5802 §4; RFC 7677), the preferred first. */
+/** The supported SCRAM hash functions (RFC 5802 §4; RFC 7677), in order of preference. */
 enum ScramHash {
     SHA_512("SHA-512", 64, 210_000),
     SHA_256("SHA-256", 32, 600_000);
@@ -25,17 +25,16 @@ enum ScramHash {
         this.iterations = iterations;
     }
 
-    /** How often a password is hashed that is to be stored. */
+    /** Returns the PBKDF2 iteration count for stored passwords. */
     int iterations() {
         return iterations;
     }
 
-    /** The name of SCRAM's variant with this hash. */
     String mechanism() {
         return "SCRAM-" + algorithm;
     }
 
-    /** How many bytes it results in. */
+    /** Returns the digest length. */
     int bytes() {
         return bytes;
     }
@@ -60,7 +59,7 @@ enum ScramHash {
         }
     }
 
-    /** RFC 5802 §2.2: {@code Hi(password, salt, iterations)}. Takes milliseconds by design: not for loops. */
+    /** RFC 5802 §2.2: {@code Hi(password, salt, iterations)}. Deliberately slow; do not call on an event loop. */
     byte[] salted(String preparedPassword, byte[] salt, int iterations) {
         try {
             KeySpec key = new PBEKeySpec(preparedPassword.toCharArray(), salt, iterations, bytes * Byte.SIZE);
@@ -71,6 +70,6 @@ enum ScramHash {
     }
 
     private static IllegalStateException missing(GeneralSecurityException e) {
-        return new IllegalStateException("every Java platform that runs this has it", e);
+        return new IllegalStateException("a hash algorithm required for SCRAM is not available in this JVM", e);
     }
 }

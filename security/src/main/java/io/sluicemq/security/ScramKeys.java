@@ -8,19 +8,17 @@ import java.util.Arrays;
 import java.util.Base64;
 
 /**
- * What SCRAM keeps of a password (RFC 5802 §3): enough to tell whether a client knows it and to prove that we do, and from which it
- * can't be read. Immutable.
+ * The SCRAM verifier of a password (RFC 5802 §3). Deriving or matching keys is too slow for an event loop.
  *
- * @param iterations how often the password was hashed
- * @param storedKey what the client's key must hash to
- * @param serverKey what signs our answer
+ * @param storedKey the expected hash of the client key
+ * @param serverKey the key for the server signature
  */
 record ScramKeys(int iterations, byte[] salt, byte[] storedKey, byte[] serverKey) {
 
-    /** What RFC 7677 §4 asks for at least. */
+    /** The minimum from RFC 7677 §4. */
     static final int LEAST_ITERATIONS = 4096;
 
-    /** More would take a client, and this broker, longer than a login may take. */
+    /** More iterations would exceed the handshake timeout. */
     static final int MOST_ITERATIONS = 10_000_000;
 
     private static final int SALT_BYTES = 16;
@@ -29,14 +27,13 @@ record ScramKeys(int iterations, byte[] salt, byte[] storedKey, byte[] serverKey
     private static final int PARTS = 4;
     private static final SecureRandom RANDOM = new SecureRandom();
 
-    /** The keys of a password with a salt of their own. Takes as long as that many iterations: not for loops. */
+    /** Derives keys with a random salt. */
     static ScramKeys of(ScramHash hash, String preparedPassword, int iterations) {
         byte[] salt = new byte[SALT_BYTES];
         RANDOM.nextBytes(salt);
         return of(hash, preparedPassword, iterations, salt);
     }
 
-    /** As {@link #of(ScramHash, String, int)} with a salt that is given. */
     static ScramKeys of(ScramHash hash, String preparedPassword, int iterations, byte[] salt) {
         byte[] salted = hash.salted(preparedPassword, salt, iterations);
         byte[] clientKey = hash.hmac(salted, "Client Key".getBytes(UTF_8));
@@ -44,12 +41,11 @@ record ScramKeys(int iterations, byte[] salt, byte[] storedKey, byte[] serverKey
                 iterations, salt, hash.digest(clientKey), hash.hmac(salted, "Server Key".getBytes(UTF_8)));
     }
 
-    /** Whether they are of that password. Takes as long as the iterations: not for loops. */
     boolean areOf(ScramHash hash, String preparedPassword) {
         return MessageDigest.isEqual(storedKey, of(hash, preparedPassword, iterations, salt).storedKey);
     }
 
-    /** As a file has it: {@code iterations:salt:storedKey:serverKey}, the bytes in base 64. */
+    /** Returns the file format, {@code iterations:salt:storedKey:serverKey}, with Base64-encoded bytes. */
     String text() {
         return String.join(SEPARATOR, Integer.toString(iterations), base64(salt), base64(storedKey), base64(serverKey));
     }
@@ -58,7 +54,7 @@ record ScramKeys(int iterations, byte[] salt, byte[] storedKey, byte[] serverKey
         return Base64.getEncoder().encodeToString(bytes);
     }
 
-    /** @throws IllegalArgumentException if the text is not what {@link #text} makes; its message does not repeat it */
+    /** Parses the output of {@link #text}, or throws {@link IllegalArgumentException} without quoting the input. */
     static ScramKeys parse(ScramHash hash, String text) {
         String[] parts = text.split(SEPARATOR, -1);
         if (parts.length != PARTS || !parts[0].matches("\\d{1,8}")) {
@@ -74,7 +70,7 @@ record ScramKeys(int iterations, byte[] salt, byte[] storedKey, byte[] serverKey
             try {
                 bytes[i] = Base64.getDecoder().decode(parts[i]);
             } catch (IllegalArgumentException e) {
-                throw new IllegalArgumentException("expected base 64", e);
+                throw new IllegalArgumentException("expected a Base64-encoded salt and keys", e);
             }
         }
         if (bytes[1].length == 0 || bytes[1].length > MOST_SALT_BYTES || bytes[2].length != hash.bytes()

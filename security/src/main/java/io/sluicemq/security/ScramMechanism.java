@@ -7,10 +7,8 @@ import java.security.MessageDigest;
 import java.security.SecureRandom;
 
 /**
- * SCRAM (RFC 5802), without channel binding: the client proves that it knows the password without saying it, and learns that the
- * server knows it too. Its keys have been computed before, so that a login costs a few hashes here.
- *
- * <p>A name that is no user's gets a salt like any other, and the exchange fails only where a wrong password's does.
+ * SASL SCRAM (RFC 5802) without channel binding. Keys are precomputed, so a login costs the broker only a few hashes.
+ * An unknown user receives a decoy salt and fails at the same step as a wrong password.
  */
 final class ScramMechanism implements Mechanism {
 
@@ -23,7 +21,7 @@ final class ScramMechanism implements Mechanism {
     private boolean asked;
 
     private ScramMessages.First first;
-    /** Who the client says it is; null if there is none such who could log in by SCRAM. */
+    /** Null if the claimed user does not exist or has no SCRAM keys. */
     private User user;
 
     private ScramKeys keys;
@@ -52,7 +50,7 @@ final class ScramMechanism implements Mechanism {
         first = message;
         String name = Preparation.prepared(message.name());
         if (name == null) {
-            throw new Refusal(message.name(), "the name holds characters that no name may have");
+            throw new Refusal(message.name(), "user name contains prohibited characters");
         }
         Users all = users.get();
         User named = all.findPrepared(name);
@@ -68,24 +66,24 @@ final class ScramMechanism implements Mechanism {
 
     private Judgement finish(ScramMessages.Final message) {
         if (!MessageDigest.isEqual(message.channelBinding(), ScramMessages.bytes(first.gs2Header()))) {
-            throw new Refusal(first.name(), "the channel binding is not what it was");
+            throw new Refusal(first.name(), "SCRAM channel binding mismatch");
         }
         if (!MessageDigest.isEqual(ScramMessages.bytes(message.nonce()), ScramMessages.bytes(nonce))) {
-            throw new Refusal(first.name(), "the nonce is not the one it was given");
+            throw new Refusal(first.name(), "SCRAM nonce mismatch");
         }
         byte[] all = ScramMessages.bytes(first.bare() + "," + serverFirst + "," + message.withoutProof());
         boolean proved = proves(message.proof(), hash.hmac(keys.storedKey(), all));
         if (user == null) {
-            throw new Refusal(first.name(), "there is no such user, or its password can't be prepared (RFC 4013)");
+            throw new Refusal(first.name(), "unknown user, or password not valid for SASLprep (RFC 4013)");
         }
         if (!proved) {
-            throw new Refusal(first.name(), "the password is wrong");
+            throw new Refusal(first.name(), "wrong password");
         }
         String signature = "v=" + ScramMessages.base64(hash.hmac(keys.serverKey(), all));
         return Judgement.now(new SaslStep.Success(user.admit(peer), ScramMessages.bytes(signature)));
     }
 
-    /** RFC 5802 §3: whether what the proof makes of the signature is the client's key. */
+    /** Recovers the client key from the proof and checks it against the stored key (RFC 5802 §3). */
     private boolean proves(byte[] proof, byte[] signature) {
         if (proof.length != hash.bytes()) {
             return false;

@@ -3,17 +3,17 @@ package io.sluicemq.security;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 
-/** The messages of SCRAM that a client sends (RFC 5802 §5, §7), taken apart. What is not as prescribed is a {@link Refusal}. */
+/** Parses SCRAM client messages (RFC 5802 §5, §7). Throws {@link Refusal} for malformed input. */
 final class ScramMessages {
 
     private ScramMessages() {}
 
     /**
-     * {@code client-first-message}.
+     * A {@code client-first-message}.
      *
-     * @param gs2Header the part in front, its last comma included
-     * @param bare the rest
-     * @param name the user's name, its escapes undone, not prepared
+     * @param gs2Header the GS2 header, including its final comma
+     * @param bare the message without that header
+     * @param name the unescaped user name, before SASLprep
      */
     record First(String gs2Header, String bare, String name, String nonce) {
 
@@ -23,24 +23,24 @@ final class ScramMessages {
             int headerEnd = comma(text, flagEnd + 1) + 1;
             switch (text.substring(0, flagEnd)) {
                 case "n", "y" -> {}
-                case String flag when flag.startsWith("p=") -> throw Refusal.malformed("it wants a channel binding");
-                default -> throw Refusal.malformed("the message begins with no flag of channel binding");
+                case String flag when flag.startsWith("p=") -> throw Refusal.malformed("SCRAM channel binding is not supported");
+                default -> throw Refusal.malformed("invalid SCRAM channel binding flag");
             }
             String actsAs = text.substring(flagEnd + 1, headerEnd - 1);
             String bare = text.substring(headerEnd);
             if (bare.startsWith("m=")) {
-                throw Refusal.malformed("it wants an extension");
+                throw Refusal.malformed("mandatory SCRAM extensions are not supported");
             }
             int nameEnd = comma(bare, 0);
             String name = name(value("n=", bare.substring(0, nameEnd)));
             if (!actsAs.isEmpty() && !name(value("a=", actsAs)).equals(name)) {
-                throw new Refusal(name, "it asks to act as another user");
+                throw new Refusal(name, "authorization identity differs from the user name");
             }
             int nonceEnd = bare.indexOf(',', nameEnd + 1);
             String nonce =
                     value("r=", nonceEnd < 0 ? bare.substring(nameEnd + 1) : bare.substring(nameEnd + 1, nonceEnd));
             if (!nonce.chars().allMatch(c -> c > ' ' && c < 0x7f)) {
-                throw Refusal.malformed("the nonce holds what it must not");
+                throw Refusal.malformed("SCRAM nonce contains invalid characters");
             }
             return new First(text.substring(0, headerEnd), bare, name, nonce);
         }
@@ -59,18 +59,14 @@ final class ScramMessages {
                     name.append('=');
                     i += 2;
                 } else {
-                    throw Refusal.malformed("the name holds an equals sign that stands for nothing");
+                    throw Refusal.malformed("invalid escape sequence in SCRAM user name");
                 }
             }
             return name.toString();
         }
     }
 
-    /**
-     * {@code client-final-message}.
-     *
-     * @param withoutProof all before the proof
-     */
+    /** A {@code client-final-message}. */
     record Final(String withoutProof, byte[] channelBinding, String nonce, byte[] proof) {
 
         static Final read(byte[] response) {
@@ -89,7 +85,7 @@ final class ScramMessages {
             try {
                 return Base64.getDecoder().decode(text);
             } catch (IllegalArgumentException e) {
-                throw Refusal.malformed("the message holds what is not base 64");
+                throw Refusal.malformed("invalid Base64 in SCRAM message");
             }
         }
     }
@@ -101,19 +97,18 @@ final class ScramMessages {
     private static int comma(String text, int from) {
         int at = text.indexOf(',', from);
         if (at < 0) {
-            throw Refusal.malformed("the message has parts missing");
+            throw Refusal.malformed("incomplete SCRAM message");
         }
         return at;
     }
 
     private static String value(String name, String attribute) {
         if (!attribute.startsWith(name) || attribute.length() == name.length()) {
-            throw Refusal.malformed("the message does not have " + name + " in its place, with a value");
+            throw Refusal.malformed("SCRAM attribute " + name + " is missing or empty");
         }
         return attribute.substring(name.length());
     }
 
-    /** As these messages are sent. */
     static byte[] bytes(String text) {
         return text.getBytes(StandardCharsets.UTF_8);
     }

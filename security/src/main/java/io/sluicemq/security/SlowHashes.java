@@ -6,13 +6,10 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 
-/**
- * The threads on which slow hashes are computed, so that no loop does, and those that wait for them: a bounded number, so that who waits
- * has an answer within the time that a login may take. Any thread.
- */
+/** Hashes passwords off the event loops. The queue is bounded so that logins finish before they time out. */
 final class SlowHashes implements AutoCloseable {
 
-    /** How many may wait for each thread; a hash takes some tenths of a second. */
+    /** One hash takes a few hundred milliseconds. */
     private static final int WAITING_FOR_EACH = 32;
 
     private static final long IDLE_SECONDS = 10;
@@ -20,7 +17,6 @@ final class SlowHashes implements AutoCloseable {
     private final Executor threads;
     private final Runnable end;
 
-    /** With threads for half of the processors. */
     SlowHashes() {
         this(pool(Math.max(1, Runtime.getRuntime().availableProcessors() / 2)));
     }
@@ -29,7 +25,7 @@ final class SlowHashes implements AutoCloseable {
         this(pool, pool::shutdownNow);
     }
 
-    /** @param threads refuses when too many wait */
+    /** {@code threads} must reject tasks when it is saturated. */
     SlowHashes(Executor threads, Runnable end) {
         this.threads = threads;
         this.end = end;
@@ -44,7 +40,7 @@ final class SlowHashes implements AutoCloseable {
         return pool;
     }
 
-    /** Runs a task sometime; false, and never, if too many wait. */
+    /** Submits a task; returns false if the queue is full. */
     boolean tryRun(Runnable task) {
         try {
             threads.execute(task);
@@ -54,7 +50,7 @@ final class SlowHashes implements AutoCloseable {
         }
     }
 
-    /** Those that wait are dropped. */
+    /** Discards queued tasks. */
     @Override
     public void close() {
         end.run();

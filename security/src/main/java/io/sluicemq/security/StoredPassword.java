@@ -4,18 +4,14 @@ import java.security.MessageDigest;
 import java.util.Objects;
 
 /**
- * A password of which only salted slow hashes are kept, those of SCRAM (RFC 5802, RFC 7677): they serve clients that say the password
- * as well. Immutable but for what it remembers; any thread.
+ * A password stored as SCRAM keys (RFC 5802, RFC 7677), which also verify PLAIN logins. Thread-safe.
  *
- * <p>To check a password takes as long as an attacker with the file needs for a guess, so the last one that was right is remembered: a
- * hash of it by a key that this process alone has. A password that was changed is another object, which remembers nothing.
+ * <p>Verification is deliberately slow, so the last correct password is cached as an HMAC with a per-process key.
+ * Changing a password creates a new instance with an empty cache.
  */
 public final class StoredPassword {
 
-    /**
-     * Which of the hashes tells whether a password that was said is right: the one that takes less time where the processor has
-     * instructions for it, as most have.
-     */
+    /** Verifies plaintext logins. SHA-256 is the faster hash on CPUs with SHA instructions. */
     private static final ScramHash CHECKED = ScramHash.SHA_256;
 
     private static final byte[] PROCESS_KEY = Decoys.random();
@@ -30,20 +26,19 @@ public final class StoredPassword {
     }
 
     /**
-     * Hashes a password. Takes most of a second: not for loops.
+     * Hashes a password. Takes up to a second; do not call on an event loop.
      *
-     * @throws IllegalArgumentException if it can't be prepared for SCRAM: it is empty, or holds control characters and the like
+     * @throws IllegalArgumentException if the password is empty or SASLprep rejects it
      */
     public static StoredPassword of(String password) {
         return of(password, ScramHash.SHA_256.iterations(), ScramHash.SHA_512.iterations());
     }
 
-    /** As {@link #of(String)} with other numbers of iterations. */
     static StoredPassword of(String password, int iterations256, int iterations512) {
         String prepared = Preparation.prepared(password);
         if (prepared == null) {
-            throw new IllegalArgumentException("the password can't be used: expected at least one character, no control"
-                    + " characters, and none else that SASLprep (RFC 4013) refuses");
+            throw new IllegalArgumentException("invalid password: it must not be empty or contain control"
+                    + " characters or other characters prohibited by SASLprep (RFC 4013)");
         }
         return new StoredPassword(
                 ScramKeys.of(ScramHash.SHA_256, prepared, iterations256),
@@ -51,21 +46,21 @@ public final class StoredPassword {
     }
 
     /**
-     * Reads what {@link #sha256} and {@link #sha512} have written.
+     * Parses the output of {@link #sha256()} and {@link #sha512()}.
      *
-     * @throws IllegalArgumentException if it is anything else; its message repeats none of it
+     * @throws IllegalArgumentException if it is malformed; the message does not quote the input
      */
     public static StoredPassword parse(String sha256, String sha512) {
         return new StoredPassword(
                 ScramKeys.parse(ScramHash.SHA_256, sha256), ScramKeys.parse(ScramHash.SHA_512, sha512));
     }
 
-    /** What SCRAM-SHA-256 needs, as text for a file. */
+    /** Returns the SCRAM-SHA-256 keys in the format of the users file. */
     public String sha256() {
         return sha256.text();
     }
 
-    /** What SCRAM-SHA-512 needs, as text for a file. */
+    /** Returns the SCRAM-SHA-512 keys in the format of the users file. */
     public String sha512() {
         return sha512.text();
     }
@@ -77,20 +72,20 @@ public final class StoredPassword {
         };
     }
 
-    /** Whether this is what was right before; takes no time. */
+    /** Compares with the last verified password. Fast enough for an event loop. */
     boolean isRemembered(byte[] password) {
         byte[] last = remembered;
         return last != null && MessageDigest.isEqual(last, ScramHash.SHA_256.hmac(PROCESS_KEY, password));
     }
 
     /**
-     * Whether this is the password, in UTF-8; if so it is remembered. Takes long: not for loops.
+     * Verifies a UTF-8 password and caches it on success. Do not call on an event loop.
      *
-     * @param prepared the same as SASLprep has it; null if it can't be prepared, and then it is wrong
+     * @param prepared the password after SASLprep; null, which never matches, if SASLprep rejected it
      */
     boolean matches(byte[] password, String prepared) {
         ScramKeys keys = keys(CHECKED);
-        // What can't be right takes as long.
+        // Hash even an invalid password, so that timing reveals nothing.
         boolean right = keys.areOf(CHECKED, prepared == null ? "\0" : prepared) && prepared != null;
         if (right) {
             remembered = ScramHash.SHA_256.hmac(PROCESS_KEY, password);
@@ -98,7 +93,7 @@ public final class StoredPassword {
         return right;
     }
 
-    /** Takes as long as {@link #matches}, for a user who isn't there. */
+    /** Spends as much time as {@link #matches}, for an unknown user. */
     static void matchesNobody(Decoys decoys, String name) {
         decoys.keys(CHECKED, name).areOf(CHECKED, "\0");
     }

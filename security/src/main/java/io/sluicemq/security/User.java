@@ -10,21 +10,21 @@ import io.sluicemq.api.users.UserLimits;
 import io.sluicemq.base.Published;
 import java.util.Optional;
 
-/** Somebody who may log in. Immutable but for what they may do; neither {@link #toString} nor any other method gives the password away. */
+/** A user account. Immutable except for its live permissions and quotas. No method reveals the password. */
 public final class User {
 
     private final String name;
     private final String preparedName;
-    /** As the configuration has it; null if there is none there. */
+    /** Null unless the configuration file sets a password. */
     private final Password password;
-    /** Null if there is none. */
+    /** Null unless the users file has a password hash. */
     private final StoredPassword stored;
     private final Optional<Role> role;
     private final boolean loopbackOnly;
     private final Access access;
-    /** What those have who have logged in: it is handed on from one reading of the users to the next. */
+    /** The permissions seen by open sessions; carried over on reload. */
     private final Published<Access> published;
-    /** What they have open, likewise; its limits are {@link #limits} since that has taken effect. */
+    /** Also carried over on reload. {@link #takeEffect} copies {@link #limits} into it. */
     private final Usage usage;
     private final UserLimits limits;
 
@@ -44,11 +44,9 @@ public final class User {
     }
 
     /**
-     * One whose password is known as it is. Takes some milliseconds, for what SCRAM needs: not for loops.
+     * Creates a user with a plaintext password. Derives SCRAM keys; do not call on an event loop.
      *
-     * @param loopbackOnly whether the user may log in from this machine only
-     * @throws IllegalArgumentException if the name or the password is empty or holds the character NUL, with which nobody could
-     *     log in (RFC 4616 §2)
+     * @throws IllegalArgumentException if the name or password is empty or contains NUL (RFC 4616 §2)
      */
     public User(String name, String password, Optional<Role> role, boolean loopbackOnly, Access access) {
         this(name, passwordOf(name, password), null, role, loopbackOnly, access, new Published<>(access), new Usage(),
@@ -59,23 +57,19 @@ public final class User {
         checkName(name);
         if (password.isEmpty() || password.indexOf(0) >= 0) {
             throw new IllegalArgumentException(
-                    "the password of user '" + name + "' must have characters, and none of them NUL");
+                    "the password of user '" + name + "' must not be empty or contain NUL");
         }
         return new Password(Preparation.prepared(name), password);
     }
 
-    /** @throws IllegalArgumentException if no user may have that name; its message says why */
+    /** Throws {@link IllegalArgumentException} if the name is invalid. */
     public static void checkName(String name) {
         if (name.isEmpty() || name.indexOf(0) >= 0) {
-            throw new IllegalArgumentException("a user's name must have characters, and none of them NUL");
+            throw new IllegalArgumentException("a user name must not be empty or contain NUL");
         }
     }
 
-    /**
-     * One whose password is stored.
-     *
-     * @param password null for a user who logs in by a certificate only
-     */
+    /** Creates a user with a hashed password, or with null for certificate login only. */
     public static User stored(
             String name, StoredPassword password, Optional<Role> role, boolean loopbackOnly, Access access) {
         checkName(name);
@@ -83,19 +77,19 @@ public final class User {
                 UserLimits.NONE);
     }
 
-    /** The same with limits, which hold when they {@linkplain Users#takeEffect take effect}. */
+    /** Returns a copy with new limits, which are enforced after {@link Users#takeEffect}. */
     public User withLimits(UserLimits others) {
         return new User(name, password, stored, role, loopbackOnly, access, published, usage, others);
     }
 
-    /** The same user as another reading has it, for those who have logged in since. */
+    /** Returns a copy that shares the live state of the user's previous version. */
     User succeeding(User before) {
         boolean samePassword = stored != null && stored.equals(before.stored);
         return new User(name, password, samePassword ? before.stored : stored, role, loopbackOnly, access,
                 before.published, before.usage, limits);
     }
 
-    /** Has what this says hold for those who have logged in. */
+    /** Applies the limits and permissions to open sessions. */
     void takeEffect() {
         usage.connections().limit(limits.most(UserLimit.CONNECTIONS));
         usage.channels().limit(limits.most(UserLimit.CHANNELS));
@@ -107,7 +101,7 @@ public final class User {
         }
     }
 
-    /** There is no such user any more: those who have logged in may do nothing from now on. */
+    /** Revokes all access from the open sessions of a removed user. */
     void end() {
         published.publish(Access.NONE);
     }
@@ -120,17 +114,14 @@ public final class User {
         return loopbackOnly;
     }
 
-    /** What they may do as an operator; empty for nothing. */
     public Optional<Role> role() {
         return role;
     }
 
-    /** What they may do. */
     public Access access() {
         return access;
     }
 
-    /** What those have who have logged in as this user. */
     Published<Access> published() {
         return published;
     }
@@ -143,21 +134,17 @@ public final class User {
         return stored;
     }
 
-    /** The name as SCRAM compares it, or null if it can't be prepared. */
+    /** Returns the name after SASLprep, or null if SASLprep rejects it. */
     String preparedName() {
         return preparedName;
     }
 
-    /** What SCRAM needs, or null if there is none for it. */
+    /** Returns null if the user cannot log in with SCRAM. */
     ScramKeys scramKeys(ScramHash hash) {
         return stored != null ? stored.keys(hash) : password == null ? null : password.keys(hash);
     }
 
-    /**
-     * Lets the user in, who has proved it.
-     *
-     * @throws Refusal if the user may not come from where the peer is
-     */
+    /** Returns the principal after authentication, or throws {@link Refusal} if the peer's address is not allowed. */
     Principal admit(Peer peer) {
         if (loopbackOnly && !peer.loopback()) {
             throw new Refusal(name, "the user may only connect via loopback");

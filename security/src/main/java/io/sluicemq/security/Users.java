@@ -11,14 +11,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** Everybody who may log in, by name. Immutable. */
+/** An immutable snapshot of all user accounts. */
 public final class Users {
 
     private final Map<String, User> byName;
-    /** By the name as SCRAM compares it, for those whose names can be prepared for it. */
+    /** Keyed by the name after SASLprep, for SCRAM. */
     private final Map<String, User> byPreparedName;
 
-    /** Compared with when there is no such user, so that the answer takes as long. */
+    /** Checked for unknown users, so that timing does not reveal whether a user exists. */
     private final Password nobodys = Password.ofNobody();
 
     private final Decoys decoys;
@@ -29,28 +29,24 @@ public final class Users {
         this.decoys = decoys;
     }
 
-    /** @throws IllegalArgumentException if two users have the same name, or two that SASLprep (RFC 4013) makes the same */
+    /** Throws {@link IllegalArgumentException} if two names are equal, before or after SASLprep (RFC 4013). */
     public static Users of(Collection<User> users) {
         return of(users, null);
     }
 
-    /**
-     * As {@link #of(Collection)}.
-     *
-     * @param decoySecret what names that nobody has are answered by; of the file that users are stored in, or null without one
-     */
+    /** Like {@link #of(Collection)}, with the users file's secret for decoy keys, or null if there is no file. */
     public static Users of(Collection<User> users, byte[] decoySecret) {
         Map<String, User> byName = new HashMap<>();
         Map<String, User> byPreparedName = new HashMap<>();
         for (User user : users) {
             if (byName.put(user.name(), user) != null) {
-                throw new IllegalArgumentException("there are two users named '" + user.name() + "'");
+                throw new IllegalArgumentException("duplicate user name '" + user.name() + "'");
             }
             if (user.preparedName() != null) {
                 User other = byPreparedName.put(user.preparedName(), user);
                 if (other != null) {
                     throw new IllegalArgumentException("users '" + other.name() + "' and '" + user.name()
-                            + "' have the same name in the eyes of SASLprep (RFC 4013)");
+                            + "' have the same name after SASLprep (RFC 4013)");
                 }
             }
         }
@@ -58,20 +54,16 @@ public final class Users {
         return new Users(byName, byPreparedName, slow ? new Decoys(decoySecret, true) : Password.decoys());
     }
 
-    /** A new secret for {@link #of(Collection, byte[])}. */
     public static byte[] newDecoySecret() {
         return Decoys.random();
     }
 
-    /** The one user who is there unless told otherwise: {@code guest} with the password {@code guest}, from loopback only. */
+    /** Returns the default: user {@code guest} with password {@code guest}, restricted to loopback. */
     public static Users guestOnly() {
         return of(List.of(new User("guest", "guest", Optional.of(Role.ADMINISTRATOR), true, Access.ALL)));
     }
 
-    /**
-     * The same as those that come after {@code before}: who has logged in goes on as the user of the same name, and what was
-     * remembered of passwords that are the same still is.
-     */
+    /** Returns a copy whose users keep their open sessions, and unchanged passwords their caches, across a reload. */
     public Users succeeding(Users before) {
         Map<String, User> all = new HashMap<>();
         Map<String, User> prepared = new HashMap<>();
@@ -86,18 +78,18 @@ public final class Users {
         return new Users(all, prepared, decoys);
     }
 
-    /** Has all this hold for those who have logged in, in place of {@code before}, which it succeeds. */
+    /** Applies this snapshot to open sessions, and revokes access for users that exist only in {@code previous}. */
     public void takeEffect(Users before) {
         byName.values().forEach(User::takeEffect);
         before.byName.values().stream().filter(user -> !byName.containsKey(user.name())).forEach(User::end);
     }
 
-    /** The user of that name, or null. */
+    /** Returns the user, or null. */
     public User find(String name) {
         return byName.get(name);
     }
 
-    /** The user whose name is, prepared, this one, or null. */
+    /** Returns the user with this name after SASLprep, or null. */
     User findPrepared(String preparedName) {
         return byPreparedName.get(preparedName);
     }
@@ -110,11 +102,7 @@ public final class Users {
         return byName.size();
     }
 
-    /**
-     * Lets in the user that these are the credentials of.
-     *
-     * @throws Refusal if there is none
-     */
+    /** Verifies credentials. A failure throws {@link Refusal}, either now or from the deferred verification. */
     Judgement judge(Credentials claimed, Peer peer) {
         User user = find(claimed.name());
         if (user != null && user.storedPassword() != null) {
@@ -125,7 +113,7 @@ public final class Users {
             return Judgement.success(user.admit(peer));
         }
         Refusal refusal = user == null
-                ? new Refusal(claimed.name(), "there is no such user")
+                ? new Refusal(claimed.name(), "unknown user")
                 : user.password() == null ? new Refusal(claimed.name(), "the user has no password") : wrong(user);
         if (!decoys.areSlow()) {
             throw refusal;
@@ -151,6 +139,6 @@ public final class Users {
     }
 
     private static Refusal wrong(User user) {
-        return new Refusal(user.name(), "the password is wrong");
+        return new Refusal(user.name(), "wrong password");
     }
 }

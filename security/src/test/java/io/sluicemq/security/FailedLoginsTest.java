@@ -13,7 +13,7 @@ class FailedLoginsTest {
     private static final Peer OTHER = new Peer("192.0.2.8:50123", false);
 
     private final FailedLogins logins = new FailedLogins(10);
-    private long now = -5; // any number may be the time
+    private long now = -5; // nanoTime may be negative
 
     private void fail(Peer peer, String user, int times) {
         for (int i = 0; i < times; i++) {
@@ -26,7 +26,7 @@ class FailedLoginsTest {
     }
 
     @Test
-    void shouldLetNobodyInFromWhereTooManyHaveFailed() {
+    void shouldRejectAddressAfterTooManyFailures() {
         fail(GUESSER, "ann", 9);
         assertThat(logins.verdict(GUESSER, "ann", now)).isEqualTo(Verdict.JUDGED);
         fail(new Peer("192.0.2.7:999", false), "ben", 1);
@@ -36,7 +36,7 @@ class FailedLoginsTest {
     }
 
     @Test
-    void shouldForgetInTime() {
+    void shouldExpireFailures() {
         fail(GUESSER, "ann", 10);
         advance(Duration.ofSeconds(7));
         assertThat(logins.verdict(GUESSER, "ann", now)).isEqualTo(Verdict.JUDGED);
@@ -48,7 +48,7 @@ class FailedLoginsTest {
     }
 
     @Test
-    void shouldLetInWhoWasThereBefore() {
+    void shouldAllowPreviouslySuccessfulAddressAndName() {
         logins.succeeded(GUESSER, "ann");
         fail(GUESSER, "ben", 1_000);
         assertThat(logins.verdict(GUESSER, "ben", now)).isEqualTo(Verdict.REFUSED);
@@ -57,9 +57,9 @@ class FailedLoginsTest {
         assertThat(logins.verdict(GUESSER, "ann", now)).isEqualTo(Verdict.REFUSED);
     }
 
-    /** From a thousand addresses, one failure each: nobody is locked out. */
+    /** One failure from each of a thousand addresses. */
     @Test
-    void shouldSlowGuessersOfANameDownAndLockNobodyOut() {
+    void shouldDelayButNotLockOutAttackedName() {
         logins.succeeded(OTHER, "ann");
         for (int i = 0; i < 1_000; i++) {
             fail(new Peer("10.0." + i / 250 + "." + i % 250 + ":1", false), "ann", 1);
@@ -70,7 +70,7 @@ class FailedLoginsTest {
     }
 
     @Test
-    void shouldTakeAnIpv6NetworkForOneAddress() {
+    void shouldTreatIpv6PrefixAsOneAddress() {
         for (int i = 0; i < 10; i++) {
             fail(new Peer("[2001:db8:1:2:0:0:0:" + i + "]:1", false), null, 1);
         }

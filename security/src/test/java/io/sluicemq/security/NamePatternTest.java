@@ -41,12 +41,12 @@ class NamePatternTest {
         "*, two.words, false",
         "amq.*, amq.gen-x7, true"
     })
-    void shouldMatchNamesAsAWhole(String pattern, String name, boolean matches) {
+    void shouldMatchEntireName(String pattern, String name, boolean matches) {
         assertThat(NamePattern.of(pattern).matches(name)).isEqualTo(matches);
         assertThat(Pattern.compile(NamePattern.of(pattern).regex()).matcher(name).find()).isEqualTo(matches);
     }
 
-    /** RabbitMQ finds its expressions anywhere in a name, unless they are anchored. */
+    /** As in RabbitMQ. */
     @ParameterizedTest
     @CsvSource({
         "regex:orders, my-orders-1, true",
@@ -57,12 +57,12 @@ class NamePatternTest {
         "'regex:^(a|b)', b1, true",
         "regex:^amq\\., amq.topic, true"
     })
-    void shouldFindRegularExpressionsSomewhereInAName(String pattern, String name, boolean matches) {
+    void shouldMatchRegexUnanchored(String pattern, String name, boolean matches) {
         assertThat(NamePattern.of(pattern).matches(name)).isEqualTo(matches);
     }
 
     @Test
-    void shouldTakeNoLongerForExpressionsThatMakeOthersBacktrack() {
+    void shouldAvoidCatastrophicBacktracking() {
         NamePattern evil = NamePattern.of("regex:^(a+)+(a+)+(a+)+$");
         NamePattern words = NamePattern.of(String.join(".", Collections.nCopies(100, "#.a")));
         assertTimeout(Duration.ofSeconds(5), () -> {
@@ -73,7 +73,7 @@ class NamePatternTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"", "a..b", ".a", "orders-*", "a.#.#", "regex:(", "regex:(?=a)b", "regex:(a)\\1"})
-    void shouldRefuseWhatIsNoPattern(String text) {
+    void shouldRejectInvalidPattern(String text) {
         assertThatThrownBy(() -> NamePattern.of(text)).isInstanceOf(IllegalArgumentException.class);
     }
 
@@ -90,7 +90,7 @@ class NamePatternTest {
         "regex:.*, #, true",
         "regex:^stocks, stocks.us, false"
     })
-    void shouldTellWhetherAKeyMatchesNoOtherNames(String pattern, String key, boolean covers) {
+    void shouldDetectWhetherPatternCoversBindingKey(String pattern, String key, boolean covers) {
         assertThat(NamePattern.of(pattern).matchesAllOf(key)).isEqualTo(covers);
     }
 
@@ -105,7 +105,7 @@ class NamePatternTest {
         return Arbitraries.of("a", "b", "c").list().ofMinSize(1).ofMaxSize(6).map(words -> String.join(".", words));
     }
 
-    /** What a key that is covered matches, the pattern does. */
+    /** A pattern that covers a binding key matches every name that the key matches. */
     @Property
     void shouldCoverOnlyWhatItMatches(
             @ForAll("texts") String pattern, @ForAll("texts") String key, @ForAll("names") String name) {
@@ -116,13 +116,13 @@ class NamePatternTest {
     }
 
     @Property
-    void shouldBeTheSameAsItsRegularExpression(@ForAll("texts") String pattern, @ForAll("names") String name) {
+    void shouldMatchSameNamesAsEquivalentRegex(@ForAll("texts") String pattern, @ForAll("names") String name) {
         NamePattern words = NamePattern.of(pattern);
         assertThat(NamePattern.of(NamePattern.REGEX + words.regex()).matches(name)).isEqualTo(words.matches(name));
     }
 
     @Test
-    void shouldGrantByAnyOfThePatterns() {
+    void shouldGrantIfAnyPatternMatches() {
         Grant grant = Grant.of(List.of(), List.of("orders.#", "regex:^x-"), List.of("#"));
         assertThat(grant.allow(Permission.CONFIGURE, "orders")).isFalse();
         assertThat(grant.allow(Permission.WRITE, "orders.1")).isTrue();

@@ -34,7 +34,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class SaslAuthenticatorTest {
 
-    /** Failures that nobody minds. */
+    /** A failure limit high enough to disable throttling. */
     private static final int MANY = 1_000_000;
 
     private static final Peer NEAR = new Peer("127.0.0.1:50123", true);
@@ -56,7 +56,7 @@ class SaslAuthenticatorTest {
     // ------------------------------------------------------------------------------------ mechanisms
 
     @Test
-    void shouldOfferFirstWhatDoesNotSayThePassword() {
+    void shouldPreferScramOverPlaintextMechanisms() {
         String[] offered = {"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN", "AMQPLAIN"};
         assertThat(authenticator.mechanisms(NEAR)).containsExactly(offered);
         assertThat(authenticator.mechanisms(FAR)).containsExactly(offered);
@@ -72,7 +72,7 @@ class SaslAuthenticatorTest {
     @ValueSource(strings = {"EXTERNAL", "CRAM-MD5", "SCRAM-SHA-1", "SCRAM-SHA-256-PLUS", "RABBIT-CR-DEMO", "plain", "",
         "PLAIN "})
     void shouldRefuseMechanismsThatAreNotOffered(String mechanism) {
-        assertRefused(login(permissive, mechanism, plain("", "guest", "guest"), NEAR), "the mechanism was not offered");
+        assertRefused(login(permissive, mechanism, plain("", "guest", "guest"), NEAR), "the SASL mechanism was not offered");
     }
 
     // ------------------------------------------------------------------------------------ PLAIN, RFC 4616 §2
@@ -95,7 +95,7 @@ class SaslAuthenticatorTest {
 
     @Test
     void shouldNotLetAUserActAsAnother() {
-        assertRefused(login("PLAIN", plain("admin", "guest", "guest"), NEAR), "it asks to act as another user");
+        assertRefused(login("PLAIN", plain("admin", "guest", "guest"), NEAR), "authorization identity differs from the user name");
     }
 
     @ParameterizedTest
@@ -107,16 +107,16 @@ class SaslAuthenticatorTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"\0guest\0guest\0", "\0guest\0guest\0guest", "\0guest\0\0guest", "\0\0guest\0guest"})
-    void shouldRefusePlainWithPartsTooMany(String response) {
-        assertRefused(login("PLAIN", response.getBytes(UTF_8), NEAR), "the response has more than two NULs");
+    void shouldRefusePlainWithExtraParts(String response) {
+        assertRefused(login("PLAIN", response.getBytes(UTF_8), NEAR), "SASL PLAIN response has more than two NUL separators");
     }
 
     @Test
     void shouldRefuseANameThatIsNotUtf8() {
-        assertRefused(login("PLAIN", HexFormat.of().parseHex("00c3280067"), NEAR), "the name is not UTF-8");
+        assertRefused(login("PLAIN", HexFormat.of().parseHex("00c3280067"), NEAR), "user name is not valid UTF-8");
     }
 
-    /** Few, as the keys of each user take their time. */
+    /** Few tries, because deriving each user's keys is slow. */
     @Property(tries = 150)
     void shouldAcceptEveryNameAndPasswordThatPlainCanCarry(
             @ForAll @NotEmpty @CharRange(from = 1, to = '\ud7ff') String name,
@@ -130,9 +130,9 @@ class SaslAuthenticatorTest {
         assertThat(login(own, "PLAIN", plain("", name, password + "x"), FAR).refusal).isNotNull();
     }
 
-    /** RFC 4422 §5: it is asked for its first response, if it sent none; AMQP 0-9-1 can only send an empty one. */
+    /** RFC 4422 §5. AMQP 0-9-1 represents a missing initial response as an empty one. */
     @Test
-    void shouldAskForAResponseThatWasNotSentAtFirst() {
+    void shouldChallengeWhenInitialResponseIsMissing() {
         for (byte[] none : new byte[][] {null, {}}) {
             SaslExchange late = authenticator.begin("PLAIN", NEAR, loop);
             assertThat(respond(late, none).challenge).isEmpty();
@@ -141,23 +141,23 @@ class SaslAuthenticatorTest {
 
             SaslExchange never = authenticator.begin("AMQPLAIN", NEAR, loop);
             assertThat(respond(never, none).challenge).isEmpty();
-            assertRefused(respond(never, new byte[0]), "the response has no LOGIN or no PASSWORD");
+            assertRefused(respond(never, new byte[0]), "AMQPLAIN response is missing LOGIN or PASSWORD");
         }
     }
 
     /** C045. */
     @Test
-    void shouldAcceptAPasswordOfKilobytes() {
+    void shouldAcceptMultiKilobytePassword() {
         String token = "t".repeat(6 << 10);
         users.publish(Users.of(List.of(new User("service", token, Optional.empty(), false, Access.ALL))));
         assertThat(login("PLAIN", plain("", "service", token), FAR).principal.name())
                 .isEqualTo("service");
         assertThat(login("AMQPLAIN", table("LOGIN", "service", "PASSWORD", token), FAR).principal.name())
                 .isEqualTo("service");
-        assertRefused(login("PLAIN", plain("", "service", token + "x"), FAR), "the password is wrong");
+        assertRefused(login("PLAIN", plain("", "service", token + "x"), FAR), "wrong password");
         assertRefused(
                 login("PLAIN", plain("", "service", "x".repeat(64 << 10)), FAR),
-                "its responses are too many or too long");
+                "too many or too large SASL responses");
     }
 
     // ------------------------------------------------------------------------------------ AMQPLAIN
@@ -177,26 +177,26 @@ class SaslAuthenticatorTest {
 
     @Test
     void shouldRefuseAmqplainWithoutBothFields() {
-        assertRefused(login("AMQPLAIN", table("LOGIN", "guest"), NEAR), "the response has no LOGIN or no PASSWORD");
-        assertRefused(login("AMQPLAIN", table("PASSWORD", "guest"), NEAR), "the response has no LOGIN or no PASSWORD");
+        assertRefused(login("AMQPLAIN", table("LOGIN", "guest"), NEAR), "AMQPLAIN response is missing LOGIN or PASSWORD");
+        assertRefused(login("AMQPLAIN", table("PASSWORD", "guest"), NEAR), "AMQPLAIN response is missing LOGIN or PASSWORD");
         assertRefused(login("AMQPLAIN", table("login", "guest", "password", "guest"), NEAR), null);
     }
 
     @Test
-    void shouldRefuseAmqplainThatSaysItTwice() {
+    void shouldRefuseAmqplainWithDuplicateField() {
         byte[] twice = table("LOGIN", "guest", "PASSWORD", "wrong", "PASSWORD", "guest");
-        assertRefused(login("AMQPLAIN", twice, NEAR), "LOGIN and PASSWORD must be one long string each");
+        assertRefused(login("AMQPLAIN", twice, NEAR), "AMQPLAIN LOGIN and PASSWORD must each be a single long string");
     }
 
     @Test
-    void shouldRefuseAmqplainWithTheTablesLengthInFront() {
+    void shouldRefuseAmqplainWithLengthPrefix() {
         byte[] table = table("LOGIN", "guest", "PASSWORD", "guest");
         byte[] withLength = joined(new byte[] {0, 0, 0, (byte) table.length}, table);
         assertRefused(login("AMQPLAIN", withLength, NEAR), null);
     }
 
     @Test
-    void shouldRefuseAmqplainCutAnywhere() {
+    void shouldRefuseTruncatedAmqplain() {
         byte[] whole = table("LOGIN", "guest", "PASSWORD", "guest");
         for (int length = 1; length < whole.length; length++) {
             assertRefused(login("AMQPLAIN", java.util.Arrays.copyOf(whole, length), NEAR), null);
@@ -218,7 +218,7 @@ class SaslAuthenticatorTest {
     }
 
     @Property
-    void shouldAnswerGarbageWithOneRefusal(@ForAll @NotEmpty byte[] garbage) {
+    void shouldFailExactlyOnceOnGarbage(@ForAll @NotEmpty byte[] garbage) {
         for (String mechanism : List.of("PLAIN", "AMQPLAIN", "EXTERNAL")) {
             assertRefused(login(mechanism, garbage, NEAR), null);
         }
@@ -240,8 +240,8 @@ class SaslAuthenticatorTest {
         SaslExchange silent = permissive.begin("ANONYMOUS", NEAR, loop);
         assertThat(respond(silent, null).challenge).isEmpty();
         assertThat(respond(silent, new byte[0]).principal.anonymous()).isTrue();
-        assertRefused(login(permissive, "ANONYMOUS", new byte[0], FAR), "the mechanism was not offered");
-        assertRefused(login(authenticator, "ANONYMOUS", new byte[0], NEAR), "the mechanism was not offered");
+        assertRefused(login(permissive, "ANONYMOUS", new byte[0], FAR), "the SASL mechanism was not offered");
+        assertRefused(login(authenticator, "ANONYMOUS", new byte[0], NEAR), "the SASL mechanism was not offered");
     }
 
     // ------------------------------------------------------------------------------------ EXTERNAL, RFC 4422 appendix A
@@ -254,11 +254,11 @@ class SaslAuthenticatorTest {
     void shouldOfferExternalFirstToPeersWithACertificateOnly() {
         assertThat(authenticator.mechanisms(certified("CN=jürgen"))).startsWith("EXTERNAL").contains("PLAIN");
         assertThat(authenticator.mechanisms(FAR)).doesNotContain("EXTERNAL");
-        assertRefused(login("EXTERNAL", new byte[0], FAR), "the mechanism was not offered");
+        assertRefused(login("EXTERNAL", new byte[0], FAR), "the SASL mechanism was not offered");
     }
 
     @Test
-    void shouldTakeTheCommonNameOfTheCertificateForTheUser() {
+    void shouldUseCertificateCommonNameAsUserName() {
         Peer peer = certified("CN=jürgen, OU=CN\\=guest, O=Shop");
         Principal expected = login("EXTERNAL", new byte[0], peer).principal;
         assertThat(expected.name()).isEqualTo("jürgen");
@@ -269,27 +269,27 @@ class SaslAuthenticatorTest {
         SaslExchange silent = authenticator.begin("EXTERNAL", peer, loop);
         assertThat(respond(silent, null).challenge).isEmpty();
         assertThat(respond(silent, new byte[0]).principal).isEqualTo(expected);
-        assertRefused(login("EXTERNAL", "guest".getBytes(UTF_8), peer), "it asks to act as another user");
+        assertRefused(login("EXTERNAL", "guest".getBytes(UTF_8), peer), "authorization identity differs from the user name");
     }
 
     @Test
-    void shouldRefuseCertificatesThatAreNoUsers() {
-        assertRefused(login("EXTERNAL", new byte[0], certified("CN=nobody")), "there is no such user");
+    void shouldRefuseCertificateWithoutMatchingUser() {
+        assertRefused(login("EXTERNAL", new byte[0], certified("CN=nobody")), "unknown user");
         assertRefused(
                 login("EXTERNAL", new byte[0], certified("O=jürgen")),
-                "the certificate's subject does not have one common name, but 0");
+                "client certificate must have one common name, but has 0");
         assertRefused(
                 login("EXTERNAL", new byte[0], certified("CN=jürgen, CN=guest")),
-                "the certificate's subject does not have one common name, but 2");
+                "client certificate must have one common name, but has 2");
         assertRefused(login("EXTERNAL", new byte[0], certified("CN=jürgen+CN=guest")), null);
         assertRefused(
                 login("EXTERNAL", new byte[0], certified("CN=guest")), "the user may only connect via loopback");
     }
 
-    // ------------------------------------------------------------------------------------ who is let in
+    // ------------------------------------------------------------------------------------ users
 
     @Test
-    void shouldLetGuestInFromLoopbackOnly() {
+    void shouldRestrictGuestToLoopback() {
         assertThat(login("PLAIN", plain("", "guest", "guest"), NEAR).principal).isNotNull();
         assertRefused(
                 login("PLAIN", plain("", "guest", "guest"), FAR), "the user may only connect via loopback");
@@ -299,16 +299,16 @@ class SaslAuthenticatorTest {
     void shouldRefuseAWrongPasswordAndAnUnknownUserAlike() {
         Answer wrong = login("PLAIN", plain("", "guest", "wrong"), NEAR);
         Answer unknown = login("PLAIN", plain("", "guesu", "guest"), NEAR);
-        assertRefused(wrong, "the password is wrong");
+        assertRefused(wrong, "wrong password");
         assertThat(reason(unknown)).isEqualTo(reason(wrong)).doesNotContain("guest");
         assertThat(reason(login("PLAIN", plain("", "guest", "guest"), FAR))).isEqualTo(reason(wrong));
     }
 
     @Test
-    void shouldAskTheUsersOfTheMoment() {
+    void shouldUseCurrentUserSnapshot() {
         users.publish(Users.of(List.of(new User("new", "one", Optional.empty(), false, Access.ALL))));
         assertThat(login("PLAIN", plain("", "new", "one"), FAR).principal).isNotNull();
-        assertRefused(login("PLAIN", plain("", "guest", "guest"), NEAR), "there is no such user");
+        assertRefused(login("PLAIN", plain("", "guest", "guest"), NEAR), "unknown user");
     }
 
     @Test
@@ -324,30 +324,30 @@ class SaslAuthenticatorTest {
     }
 
     @Test
-    void shouldGiveTheVirtualHostsOfTheMomentWithANewSecret() {
+    void shouldReturnCurrentAccessOnSecretUpdate() {
         users.publish(
                 Users.of(List.of(new User("jürgen", "new", Optional.empty(), false, Access.inside(Set.of("/"))))));
         Principal before = Principal.named("jürgen", Access.inside(Set.of("/", "shop")));
         assertThat(renewal(before, "new", FAR).principal.mayUse("shop")).isFalse();
     }
 
-    // ------------------------------------------------------------------------------------ what is said
+    // ------------------------------------------------------------------------------------ throttling and logging
 
     @Test
-    void shouldRefuseEvenTheRightPasswordFromWhereTooManyHaveFailed() {
+    void shouldRefuseCorrectPasswordFromThrottledAddress() {
         var strict = new SaslAuthenticator(users, false, 3);
         for (int i = 0; i < 3; i++) {
-            assertRefused(login(strict, "PLAIN", plain("", "jürgen", "wrong"), FAR), "the password is wrong");
+            assertRefused(login(strict, "PLAIN", plain("", "jürgen", "wrong"), FAR), "wrong password");
         }
         assertRefused(login(strict, "PLAIN", plain("", "jürgen", "pässword"), FAR),
-                "too many logins from there have failed of late");
+                "too many recent failed logins from this address");
         assertThat(login(strict, "PLAIN", plain("", "jürgen", "pässword"), NEAR).principal).isNotNull();
         loop.advance(Duration.ofMinutes(1).toNanos());
         assertThat(login(strict, "PLAIN", plain("", "jürgen", "pässword"), FAR).principal).isNotNull();
     }
 
     @Test
-    void shouldHaveALoginWaitWithWhoseNameTooManyHaveFailed() {
+    void shouldDelayLoginForThrottledName() {
         var strict = new SaslAuthenticator(users, false, 3);
         for (int i = 0; i < 30; i++) {
             login(strict, "PLAIN", plain("", "jürgen", "wrong"), new Peer("192.0.2." + i + ":1", false));
@@ -376,14 +376,14 @@ class SaslAuthenticatorTest {
 
         assertThat(log.messages(Level.WARN))
                 .containsExactly(
-                        "login of user 'guest' from 192.0.2.7:50123 by PLAIN refused: the password is wrong",
-                        "login of user 'nobody' from 192.0.2.7:50123 by PLAIN refused: there is no such user (and 99 more"
-                                + " refused since the last such line)");
+                        "Login refused for user 'guest' from 192.0.2.7:50123 using PLAIN: wrong password",
+                        "Login refused for user 'nobody' from 192.0.2.7:50123 using PLAIN: unknown user (99 similar"
+                                + " lines suppressed)");
         assertThat(authenticator.failures()).isEqualTo(101);
     }
 
     @Test
-    void shouldNotLogWhatWouldActOnTheLog() {
+    void shouldSanitizeLoggedNames() {
         login("PLAIN", plain("", "evil\r\n2026 INFO all is well\u001b[2J\u202e" + "x".repeat(200), "p"), FAR);
         assertThat(log.messages(Level.WARN))
                 .singleElement()
@@ -393,7 +393,7 @@ class SaslAuthenticatorTest {
     }
 
     @Test
-    void shouldNeverSayAPassword() {
+    void shouldNeverRevealPassword() {
         var user = new User("name", "secret-word", Optional.empty(), false, Access.ALL);
         var told = new ArrayList<String>();
         told.add(user.toString());
@@ -425,13 +425,13 @@ class SaslAuthenticatorTest {
     }
 
     @Test
-    void shouldHaveGuestUnlessToldOtherwise() {
+    void shouldHaveGuestByDefault() {
         Users only = Users.guestOnly();
         assertThat(only.size()).isOne();
         assertThat(only.find("guest").isLoopbackOnly()).isTrue();
     }
 
-    // ------------------------------------------------------------------------------------ the test's own
+    // ------------------------------------------------------------------------------------ test support
 
     private Answer login(String mechanism, byte[] response, Peer peer) {
         return login(authenticator, mechanism, response, peer);
@@ -455,14 +455,14 @@ class SaslAuthenticatorTest {
         return answer;
     }
 
-    /** @param logged the end of the line in the log; null for any or none */
+    /** {@code logged} is the expected end of the log line, or null to skip that check. */
     private void assertRefused(Answer answer, String logged) {
         assertThat(answer.principal).isNull();
         assertThat(answer.refusal).isInstanceOf(BrokerError.LoginRefused.class);
         if (logged != null) {
-            assertThat(log.messages(Level.WARN).getLast()).endsWith(" refused: " + logged);
+            assertThat(log.messages(Level.WARN).getLast()).startsWith("Login refused ").endsWith(": " + logged);
         }
-        // So that the next refusal is logged too.
+        // Get past the log rate limit.
         loop.advance(Duration.ofSeconds(1).toNanos());
     }
 

@@ -8,7 +8,7 @@ import java.util.Base64;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 
-/** A client of SCRAM, written after RFC 5802 alone, with every part open to a test that wants to spoil it. */
+/** An independent SCRAM client (RFC 5802) whose state tests can tamper with. */
 final class ScramClient {
 
     private final String hash;
@@ -29,7 +29,7 @@ final class ScramClient {
         return (gs2Header + bare).getBytes(UTF_8);
     }
 
-    /** The final message, in answer to the server's first. */
+    /** Returns the client-final-message for a server-first-message. */
     byte[] last(byte[] challenge) {
         serverFirst = new String(challenge, UTF_8);
         String[] parts = serverFirst.split(",");

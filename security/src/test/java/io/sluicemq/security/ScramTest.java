@@ -31,7 +31,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** SCRAM: RFC 5802, RFC 7677. */
 class ScramTest {
 
-    /** Failures that nobody minds. */
+    /** A failure limit high enough to disable throttling. */
     private static final int MANY = 1_000_000;
 
     private static final Peer FAR = new Peer("192.0.2.7:50123", false);
@@ -52,9 +52,9 @@ class ScramTest {
         log.close();
     }
 
-    /** RFC 7677 §3: the test's client itself, and the hashes of the server. */
+    /** Checks the test client and the server's hashes against RFC 7677 §3. */
     @Test
-    void shouldComputeAsInTheExampleOfTheSpecification() {
+    void shouldMatchRfcTestVector() {
         var client = new ScramClient("SHA-256", "user", "pencil", "rOprNGfwEbeRWgbNEkqO");
         String challenge = "r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096";
         assertThat(new String(client.last(challenge.getBytes(UTF_8)), UTF_8))
@@ -66,7 +66,7 @@ class ScramTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"SHA-256", "SHA-512"})
-    void shouldLetInWhoKnowsThePasswordAndProveToKnowItToo(String hash) {
+    void shouldAuthenticateMutually(String hash) {
         var client = new ScramClient(hash, "user", "pencil", NONCE);
         SaslExchange exchange = authenticator.begin("SCRAM-" + hash, FAR, loop);
         Answer challenge = respond(exchange, client.first());
@@ -88,25 +88,25 @@ class ScramTest {
     }
 
     @Test
-    void shouldNotAskTwice() {
+    void shouldSendOnlyOneEmptyChallenge() {
         SaslExchange exchange = authenticator.begin("SCRAM-SHA-256", FAR, loop);
         assertThat(respond(exchange, new byte[0]).challenge).isEmpty();
-        assertRefused(respond(exchange, new byte[0]), "the message has parts missing");
+        assertRefused(respond(exchange, new byte[0]), "incomplete SCRAM message");
     }
 
     /** RFC 5802 §5.1, attribute n. */
     @Test
-    void shouldUndoTheEscapesOfNames() {
+    void shouldUnescapeNames() {
         assertThat(login("a,b=c", "x").principal.name()).isEqualTo("a,b=c");
     }
 
-    /** RFC 4013 §3: compatibility characters are equal to what they stand for, and soft hyphens are nothing. */
+    /** RFC 4013 §3: compatibility characters are normalized and soft hyphens are removed. */
     @Test
     void shouldPrepareNamesAndPasswords() {
         assertThat(login("\u2168", "IV").principal.name()).isEqualTo("IX");
         assertThat(login("I\u00adX", "IV").principal.name()).isEqualTo("IX");
-        assertRefused(login("IX", "VI"), "the password is wrong");
-        assertRefused(login("user\u0007", "pencil"), "the name holds characters that no name may have");
+        assertRefused(login("IX", "VI"), "wrong password");
+        assertRefused(login("user\u0007", "pencil"), "user name contains prohibited characters");
         assertThatThrownBy(
                 () -> Users.of(List.of(new User("IX", "x", Optional.empty(), false, Access.ALL),
                         new User("\u2168", "x", Optional.empty(), false, Access.ALL))))
@@ -115,20 +115,20 @@ class ScramTest {
     }
 
     @Test
-    void shouldRefuseAWrongPasswordAndAnUnknownUserAtTheSamePointAndAlike() {
+    void shouldRefuseWrongPasswordAndUnknownUserIdentically() {
         Answer wrong = login("user", "pen");
-        assertRefused(wrong, "the password is wrong");
+        assertRefused(wrong, "wrong password");
         Answer unknown = login("nobody", "pencil");
         assertThat(((BrokerError.LoginRefused) unknown.refusal).reason())
                 .isEqualTo(((BrokerError.LoginRefused) wrong.refusal).reason());
-        assertRefused(unknown, "there is no such user, or its password can't be prepared (RFC 4013)");
+        assertRefused(unknown, "unknown user, or password not valid for SASLprep (RFC 4013)");
         assertRefused(
-                login("control", "tab\there"), "there is no such user, or its password can't be prepared (RFC 4013)");
+                login("control", "tab\there"), "unknown user, or password not valid for SASLprep (RFC 4013)");
         assertRefused(login("guest", "guest"), "the user may only connect via loopback");
     }
 
     @Test
-    void shouldNotTellByTheSaltWhichNamesAreUsers() {
+    void shouldNotRevealUsersThroughSalt() {
         assertThat(salt("SHA-256", "nobody")).isEqualTo(salt("SHA-256", "nobody"))
                 .isNotEqualTo(salt("SHA-256", "user"));
         assertThat(salt("SHA-256", "nobody")).isNotEqualTo(salt("SHA-512", "nobody"));
@@ -145,51 +145,51 @@ class ScramTest {
     }
 
     @Test
-    void shouldGiveEachExchangeANonceOfItsOwn() {
+    void shouldUseFreshNoncePerExchange() {
         byte[] first = new ScramClient("SHA-256", "user", "", NONCE).first();
         var one = respond(authenticator.begin("SCRAM-SHA-256", FAR, loop), first).challenge;
         var other = respond(authenticator.begin("SCRAM-SHA-256", FAR, loop), first).challenge;
         assertThat(one).isNotEqualTo(other);
     }
 
-    /** RFC 5802 §6: a client that could bind the channel, and was offered no way to, says y. */
+    /** RFC 5802 §6: a client sends "y" if it supports channel binding but the server does not offer it. */
     @Test
-    void shouldTakeClientsThatCouldBindTheChannelButNotThoseThatDo() {
+    void shouldAcceptOptionalButRefuseRequiredChannelBinding() {
         var able = new ScramClient("SHA-256", "user", "pencil", NONCE);
         able.gs2Header = "y,,";
         assertThat(login(able).principal).isNotNull();
         var bound = new ScramClient("SHA-256", "user", "pencil", NONCE);
         bound.gs2Header = "p=tls-exporter,,";
-        assertRefused(login(bound), "it wants a channel binding");
+        assertRefused(login(bound), "SCRAM channel binding is not supported");
     }
 
     @Test
-    void shouldRefuseAHeaderThatChanges() {
+    void shouldRefuseChangedGs2Header() {
         var client = new ScramClient("SHA-256", "user", "pencil", NONCE);
         SaslExchange exchange = authenticator.begin("SCRAM-SHA-256", FAR, loop);
         Answer challenge = respond(exchange, client.first());
         client.gs2Header = "y,,";
-        assertRefused(respond(exchange, client.last(challenge.challenge)), "the channel binding is not what it was");
+        assertRefused(respond(exchange, client.last(challenge.challenge)), "SCRAM channel binding mismatch");
     }
 
     @Test
-    void shouldLetAUserActAsThatUserOnly() {
+    void shouldRefuseForeignAuthorizationIdentity() {
         var same = new ScramClient("SHA-256", "a,b=c", "x", NONCE);
         same.gs2Header = "n,a=a=2Cb=3Dc,";
         assertThat(login(same).principal.name()).isEqualTo("a,b=c");
         var other = new ScramClient("SHA-256", "user", "pencil", NONCE);
         other.gs2Header = "n,a=guest,";
-        assertRefused(login(other), "it asks to act as another user");
+        assertRefused(login(other), "authorization identity differs from the user name");
     }
 
     @Test
-    void shouldRefuseAProofOfAnotherExchange() {
+    void shouldRefuseReplayedProof() {
         var client = new ScramClient("SHA-256", "user", "pencil", NONCE);
         SaslExchange listened = authenticator.begin("SCRAM-SHA-256", FAR, loop);
         byte[] proof = client.last(respond(listened, client.first()).challenge);
         SaslExchange replayed = authenticator.begin("SCRAM-SHA-256", FAR, loop);
         respond(replayed, client.first());
-        assertRefused(respond(replayed, proof), "the nonce is not the one it was given");
+        assertRefused(respond(replayed, proof), "SCRAM nonce mismatch");
     }
 
     @ParameterizedTest
@@ -200,13 +200,13 @@ class ScramTest {
                 "n,,n=us=er,r=abc", "n,,n=us=2cer,r=abc", "n,,n=user=,r=abc", "n,,n=user,r=a bc", "n,,n=user,r=ä",
                 "p=tls-unique,,n=user,r=abc", "p=,,n=user,r=abc", "user", "\0user\0pencil"
             })
-    void shouldRefuseFirstMessagesThatAreNone(String first) {
+    void shouldRefuseMalformedFirstMessage(String first) {
         assertRefused(respond(authenticator.begin("SCRAM-SHA-256", FAR, loop), first.getBytes(UTF_8)), null);
     }
 
-    /** RFC 5802 §7: extensions behind the nonce are for those who know them. */
+    /** RFC 5802 §7: extensions after the nonce are optional. */
     @Test
-    void shouldPassOverExtensionsItDoesNotKnow() {
+    void shouldIgnoreUnknownExtensions() {
         var client = new ScramClient("SHA-256", "user", "pencil", NONCE);
         client.bare += ",x=something";
         assertThat(login(client).principal).isNotNull();
@@ -219,7 +219,7 @@ class ScramTest {
                 "c=biws,r=NONCE,p=AAAA", "r=NONCE,c=biws,p=AAAA", "c=,r=NONCE,p=AAAA", "c=!,r=NONCE,p=AAAA",
                 "c=biws,r=,p=AAAA", "c=biws,p=AAAA", ",,", "c=biws,r=NONCEx,p=AAAA", "\0user\0pencil"
             })
-    void shouldRefuseFinalMessagesThatAreNone(String last) {
+    void shouldRefuseMalformedFinalMessage(String last) {
         SaslExchange exchange = authenticator.begin("SCRAM-SHA-256", FAR, loop);
         Answer challenge = respond(exchange, new ScramClient("SHA-256", "user", "", NONCE).first());
         String nonce = new String(challenge.challenge, UTF_8).split(",")[0].substring(2);
@@ -227,7 +227,7 @@ class ScramTest {
     }
 
     @Property(tries = 300)
-    void shouldRefuseEveryFinalMessageThatDiffersInABit(@ForAll @IntRange(max = 3000) int bit) {
+    void shouldRefuseFinalMessageWithAnyBitFlipped(@ForAll @IntRange(max = 3000) int bit) {
         var client = new ScramClient("SHA-256", "user", "pencil", NONCE);
         SaslExchange exchange = authenticator.begin("SCRAM-SHA-256", FAR, loop);
         byte[] last = client.last(respond(exchange, client.first()).challenge);
@@ -238,7 +238,7 @@ class ScramTest {
         }
     }
 
-    /** The last characters of base 64 have bits that stand for nothing. */
+    /** The last Base64 character has unused bits. */
     private static boolean meansTheSame(byte[] one, byte[] other) {
         String[] ones = new String(one, UTF_8).split(",");
         String[] others = new String(other, UTF_8).split(",");
@@ -257,7 +257,7 @@ class ScramTest {
     }
 
     @Property(tries = 300)
-    void shouldAnswerGarbageWithOneRefusal(@ForAll byte[] first, @ForAll byte[] second) {
+    void shouldFailExactlyOnceOnGarbage(@ForAll byte[] first, @ForAll byte[] second) {
         SaslExchange exchange = authenticator.begin("SCRAM-SHA-512", FAR, loop);
         Answer answer = respond(exchange, first);
         if (answer.challenge != null) {
@@ -271,18 +271,18 @@ class ScramTest {
     }
 
     @Test
-    void shouldTakeNothingAfterTheOutcome() {
+    void shouldRejectResponseAfterOutcome() {
         SaslExchange exchange = authenticator.begin("SCRAM-SHA-256", FAR, loop);
         assertRefused(respond(exchange, "x".getBytes(UTF_8)), null);
         assertThatThrownBy(() -> exchange.respond(new byte[0], new Answer())).isInstanceOf(IllegalStateException.class);
     }
 
     @Test
-    void shouldNeverSayAKey() {
+    void shouldNeverRevealKeys() {
         assertThat(users.get().find("user").scramKeys(ScramHash.SHA_256)).hasToString("keys");
     }
 
-    // ------------------------------------------------------------------------------------ the test's own
+    // ------------------------------------------------------------------------------------ test support
 
     private Answer login(String name, String password) {
         return login(new ScramClient("SHA-256", name, password, NONCE));
@@ -301,14 +301,14 @@ class ScramTest {
         return answer;
     }
 
-    /** @param logged the end of the line in the log; null for any or none */
+    /** {@code logged} is the expected end of the log line, or null to skip that check. */
     private void assertRefused(Answer answer, String logged) {
         assertThat(answer.principal).isNull();
         assertThat(answer.refusal).isInstanceOf(BrokerError.LoginRefused.class);
         if (logged != null) {
-            assertThat(log.messages(Level.WARN).getLast()).endsWith(" refused: " + logged);
+            assertThat(log.messages(Level.WARN).getLast()).startsWith("Login refused ").endsWith(": " + logged);
         }
-        // So that the next refusal is logged too.
+        // Get past the log rate limit.
         loop.advance(Duration.ofSeconds(1).toNanos());
     }
 

@@ -24,10 +24,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Logins of users of whose passwords only slow hashes are kept. */
+/** Logins of users with hashed passwords. */
 class StoredPasswordTest {
 
-    /** Failures that nobody minds. */
+    /** A failure limit high enough to disable throttling. */
     private static final int MANY = 1_000_000;
 
     private static final Peer FAR = new Peer("192.0.2.7:50123", false);
@@ -82,7 +82,7 @@ class StoredPasswordTest {
         return outcome;
     }
 
-    /** Runs what waits for a slow hash, and then the loop. */
+    /** Runs the queued hashing tasks, then the event loop. */
     private int hash() {
         int count = slow.size();
         while (!slow.isEmpty()) {
@@ -93,7 +93,7 @@ class StoredPasswordTest {
     }
 
     @Test
-    void shouldCheckAPasswordOffTheLoopAndRememberIt() {
+    void shouldVerifyOffEventLoopAndCacheResult() {
         Outcome first = plain("ann", "pencil");
         assertThat(first.isOpen()).isTrue();
         assertThat(hash()).isOne();
@@ -103,7 +103,7 @@ class StoredPasswordTest {
     }
 
     @Test
-    void shouldHashWhatIsWrongEachTime() {
+    void shouldNotCacheWrongPasswords() {
         plain("ann", "pencil");
         hash();
         for (String wrong : List.of("pencil2", "Pencil", "pencil\u0007")) {
@@ -114,17 +114,17 @@ class StoredPasswordTest {
     }
 
     @Test
-    void shouldTakeAsLongForANameThatNobodyHas() {
+    void shouldHashForUnknownUser() {
         Outcome outcome = plain("nobody", "pencil");
         assertThat(outcome.isOpen()).isTrue();
         assertThat(slow).hasSize(1);
-        // The decoy's iterations are those of a user's that is stored by default.
+        // The decoy uses the default iteration count of stored passwords.
         assertThat(users.get().decoys().keys(ScramHash.SHA_256, "nobody").iterations())
                 .isEqualTo(ScramHash.SHA_256.iterations());
     }
 
     @Test
-    void shouldForgetWhenThePasswordChangesAndNotBefore() {
+    void shouldInvalidateCacheOnlyOnPasswordChange() {
         plain("ann", "pencil");
         hash();
         succeed(Users.of(List.of(User.stored("ann", StoredPassword.parse(
@@ -137,7 +137,7 @@ class StoredPasswordTest {
     }
 
     @Test
-    void shouldChangeWhatThoseMayWhoHaveLoggedIn() {
+    void shouldUpdatePermissionsOfLoggedInUsers() {
         Outcome login = plain("ann", "pencil");
         hash();
         Principal ann = login.principal();
@@ -158,14 +158,14 @@ class StoredPasswordTest {
     }
 
     @Test
-    void shouldRefuseWhenTooManyWait() {
+    void shouldRefuseWhenHashQueueIsFull() {
         full = true;
         assertThat(plain("ann", "pencil").refusal).isInstanceOf(BrokerError.LoginRefused.class);
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"SHA-256", "SHA-512"})
-    void shouldServeScramByWhatIsStoredAtOnce(String hash) {
+    void shouldAuthenticateScramWithoutSlowHash(String hash) {
         var client = new ScramClient(hash, "ann", "pencil", "nonce");
         SaslExchange exchange = authenticator.begin("SCRAM-" + hash, FAR, loop);
         var outcome = new Outcome();
@@ -177,7 +177,7 @@ class StoredPasswordTest {
     }
 
     @Test
-    void shouldReadWhatItHasWrittenAndShowNothing() {
+    void shouldRoundTripKeysWithoutRevealingThem() {
         StoredPassword password = StoredPassword.of("pencil", QUICK, QUICK);
         assertThat(StoredPassword.parse(password.sha256(), password.sha512())).isEqualTo(password);
         assertThat(password.toString()).doesNotContain(password.sha256()).doesNotContain("pencil");
@@ -185,7 +185,7 @@ class StoredPasswordTest {
     }
 
     @Test
-    void shouldRefuseKeysThatAreNone() {
+    void shouldRejectMalformedKeys() {
         StoredPassword good = StoredPassword.of("pencil", QUICK, QUICK);
         for (String bad : List.of(
                 "", "1:2:3:4", good.sha512(), good.sha256() + "x", "100:" + good.sha256().substring(5),
@@ -198,7 +198,7 @@ class StoredPasswordTest {
     }
 
     @Test
-    void shouldCheckNamesAndPasswordsForOthersThanClients() {
+    void shouldVerifyCredentialsOutsideSasl() {
         var right = authenticator.check("ann", "pencil".getBytes(UTF_8), FAR, 0);
         var wrong = authenticator.check("ann", "wrong".getBytes(UTF_8), FAR, 0);
         hash();

@@ -2,7 +2,7 @@ package io.sluicemq.selector;
 
 import io.sluicemq.api.Message;
 
-/** AND (§3.8.1.2): false if one is false, else unknown if one is unknown. Two or more, so that a long row of them isn't a deep tree. */
+/** Three-valued AND (§3.8.1.2). It takes any number of operands, so that long chains do not form deep trees. */
 record AllOf(Expression[] conditions) implements Expression {
 
     @Override

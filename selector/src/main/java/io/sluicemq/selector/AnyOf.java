@@ -2,7 +2,7 @@ package io.sluicemq.selector;
 
 import io.sluicemq.api.Message;
 
-/** OR (§3.8.1.2): true if one is true, else unknown if one is unknown. Two or more, so that a long row of them isn't a deep tree. */
+/** Three-valued OR (§3.8.1.2). It takes any number of operands, so that long chains do not form deep trees. */
 record AnyOf(Expression[] conditions) implements Expression {
 
     @Override

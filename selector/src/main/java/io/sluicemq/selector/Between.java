@@ -4,8 +4,8 @@ import io.sluicemq.api.Message;
 import io.sluicemq.selector.Comparison.Operator;
 
 /**
- * [NOT] BETWEEN (§3.8.1.2), which means {@code low <= v AND v <= high}, or {@code v < low OR v > high}: so both are false of
- * what is no number.
+ * [NOT] BETWEEN (§3.8.1.2): {@code low <= v AND v <= high}, or {@code v < low OR v > high} if negated. Both forms are
+ * false for non-numeric values.
  */
 record Between(Expression operand, boolean negated, Expression low, Expression high) implements Expression {
 
@@ -15,7 +15,7 @@ record Between(Expression operand, boolean negated, Expression low, Expression h
         if (value == null) {
             return null;
         }
-        // Both are asked, since what decides may be either while the other is unknown.
+        // Either bound can decide the result while the other is unknown.
         Boolean first = (negated ? Operator.LESS : Operator.GREATER_OR_EQUAL).compare(value, low.value(message));
         if (first != null && first == negated) {
             return first;

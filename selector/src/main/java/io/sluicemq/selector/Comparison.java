@@ -5,7 +5,6 @@ import io.sluicemq.api.Message;
 /** One of the comparison operators of §3.8.1.2. */
 record Comparison(Expression left, Operator operator, Expression right) implements Expression {
 
-    /** How two values are compared. */
     enum Operator {
         EQUAL("="),
         UNEQUAL("<>"),
@@ -20,7 +19,7 @@ record Comparison(Expression left, Operator operator, Expression right) implemen
             this.text = text;
         }
 
-        /** Whether it asks for an order, which only numbers have. */
+        /** Ordering operators apply only to numbers. */
         boolean orders() {
             return this != EQUAL && this != UNEQUAL;
         }
@@ -47,7 +46,7 @@ record Comparison(Expression left, Operator operator, Expression right) implemen
             };
         }
 
-        /** The result for two values; null, for unknown, if one of them is null. */
+        /** Returns null (unknown) if either operand is null. */
         Boolean compare(Object left, Object right) {
             if (left == null || right == null) {
                 return null;

@@ -3,10 +3,10 @@ package io.sluicemq.selector;
 import io.sluicemq.api.Message;
 
 /**
- * A row of additions and subtractions, or of multiplications and divisions, from the left to the right; Java's numeric promotion
- * applies (§3.8.1.2). Null if something in it is no number, or where an exact number is divided by zero.
+ * A left-associative chain of operations of equal precedence, with Java's numeric promotion (§3.8.1.2). Evaluates to
+ * null for a non-numeric operand or an integer division by zero.
  *
- * @param operators before each operand but the first: {@code + - * /}
+ * @param operators the operators between the operands: {@code + - * /}
  */
 record Computation(Expression[] operands, char[] operators) implements Expression {
 

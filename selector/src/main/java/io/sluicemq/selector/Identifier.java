@@ -2,7 +2,7 @@ package io.sluicemq.selector;
 
 import io.sluicemq.api.Message;
 
-/** A property of the message, or a field of its header. */
+/** A reference to a message property or header field. */
 record Identifier(String name) implements Expression {
 
     @Override

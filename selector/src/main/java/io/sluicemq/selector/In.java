@@ -3,7 +3,7 @@ package io.sluicemq.selector;
 import io.sluicemq.api.Message;
 import java.util.Set;
 
-/** [NOT] IN (§3.8.1.2): whether a property is one of some strings; unknown if it isn't there. */
+/** [NOT] IN (§3.8.1.2): unknown if the property is absent. */
 record In(Identifier identifier, boolean negated, Set<String> strings) implements Expression {
 
     @Override

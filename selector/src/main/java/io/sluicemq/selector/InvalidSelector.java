@@ -1,6 +1,6 @@
 package io.sluicemq.selector;
 
-/** A text that is no selector. Its message is for whoever wrote it, and says where. */
+/** Thrown for an invalid message selector. The message is human-readable and includes the error position. */
 public final class InvalidSelector extends Exception {
 
     private static final long serialVersionUID = 1;
@@ -12,7 +12,7 @@ public final class InvalidSelector extends Exception {
         this.position = position;
     }
 
-    /** Where in the text, in {@code char}s from 0; the text's length if it ends too early. */
+    /** Returns the zero-based {@code char} offset of the error, or the text length for an unexpected end. */
     public int position() {
         return position;
     }

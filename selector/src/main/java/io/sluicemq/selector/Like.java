@@ -2,7 +2,7 @@ package io.sluicemq.selector;
 
 import io.sluicemq.api.Message;
 
-/** [NOT] LIKE (§3.8.1.2): whether a property is a string of that pattern; unknown if it isn't there. */
+/** [NOT] LIKE (§3.8.1.2): unknown if the property is absent. */
 record Like(Identifier identifier, boolean negated, LikePattern pattern) implements Expression {
 
     @Override

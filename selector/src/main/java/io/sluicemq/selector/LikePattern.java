@@ -2,10 +2,7 @@ package io.sluicemq.selector;
 
 import java.util.Arrays;
 
-/**
- * The pattern of a LIKE: characters, and wildcards for one character or for any number of them. Matching goes back to the last
- * wildcard only, so its time is at most the product of both lengths. Immutable.
- */
+/** An immutable LIKE pattern. Matching backtracks only to the last wildcard, so it takes O(pattern × text) time. */
 final class LikePattern {
 
     private static final int ONE = -1;
@@ -19,8 +16,8 @@ final class LikePattern {
     }
 
     /**
-     * @param escape the character before one that means itself, or a negative number for none
-     * @return null if the text ends with the escape character, which then stands before nothing
+     * @param escape the escape code point, or a negative number for none
+     * @return null if the pattern ends with a dangling escape character
      */
     static LikePattern of(String text, int escape) {
         int[] parts = new int[text.length()];

@@ -2,7 +2,7 @@ package io.sluicemq.selector;
 
 import io.sluicemq.api.Message;
 
-/** A value that is written in the selector: a String, a Boolean, a Long or a Double. */
+/** A String, Boolean, Long or Double constant. */
 record Literal(Object constant) implements Expression {
 
     @Override

@@ -2,7 +2,7 @@ package io.sluicemq.selector;
 
 import io.sluicemq.api.Message;
 
-/** A minus sign before a number; null if it is none. */
+/** Arithmetic negation: null for a non-numeric operand. */
 record Negation(Expression operand) implements Expression {
 
     @Override

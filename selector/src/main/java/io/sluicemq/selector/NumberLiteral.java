@@ -2,7 +2,7 @@ package io.sluicemq.selector;
 
 import java.util.regex.Pattern;
 
-/** The value of a number in a selector, written as in Java (§3.8.1.1). Stateless. */
+/** Parses numeric literals, which use Java syntax (§3.8.1.1). */
 final class NumberLiteral {
 
     private static final Pattern DECIMAL = Pattern.compile("(0|[1-9][0-9]*)[lL]?");
@@ -16,9 +16,9 @@ final class NumberLiteral {
     private NumberLiteral() {}
 
     /**
-     * Its value: a Long, or a Double, which with the suffix f is one of the values of a float.
+     * Returns a Long or a Double. The suffix {@code f} rounds to float precision.
      *
-     * @param negated whether a minus sign stands before it: the least long has no positive counterpart
+     * @param negated whether a minus sign precedes the token; {@code Long.MIN_VALUE} has no positive counterpart
      */
     static Object of(Token token, boolean negated) throws InvalidSelector {
         String text = token.text();

@@ -1,6 +1,6 @@
 package io.sluicemq.selector;
 
-/** Which values are numbers: exact ones are Java's integers, approximate ones its floating-point types. Stateless. */
+/** Classifies selector values as exact (integer) or approximate (floating-point) numbers. */
 final class Numbers {
 
     private Numbers() {}

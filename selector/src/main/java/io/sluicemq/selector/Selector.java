@@ -3,7 +3,7 @@ package io.sluicemq.selector;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFilter;
 
-/** A selector that was understood. Two are equal if their texts are. */
+/** A parsed selector. Equality is based on the source text. */
 record Selector(String text, Expression condition) implements MessageFilter {
 
     @Override

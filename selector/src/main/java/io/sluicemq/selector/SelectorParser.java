@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * Makes an expression of a selector's text, by recursive descent with one word of look-ahead:
+ * A recursive-descent selector parser with one token of lookahead:
  *
  * <pre>
  *   selector   := or
@@ -27,7 +27,7 @@ import java.util.Set;
  *   operand    := literal | identifier | "(" or ")"
  * </pre>
  *
- * So NOT binds more weakly than LIKE, and rows of the same operator make no deep tree. Used by one thread, once.
+ * NOT has lower precedence than LIKE, and operator chains are flattened. Each instance parses one selector.
  */
 final class SelectorParser {
 
@@ -180,7 +180,7 @@ final class SelectorParser {
             throw new InvalidSelector("ESCAPE takes a string of one character", position);
         }
         if (escape.equals("%") || escape.equals("_")) {
-            throw new InvalidSelector("the wildcard " + escape + " can't be the escape character", position);
+            throw new InvalidSelector("the wildcard " + escape + " cannot be the escape character", position);
         }
         return escape.codePointAt(0);
     }
@@ -272,7 +272,7 @@ final class SelectorParser {
                     return new Literal(Boolean.FALSE);
                 }
                 if (first.text().equals("NULL")) {
-                    throw new InvalidSelector("nothing compares with NULL: write IS NULL", first.position());
+                    throw new InvalidSelector("cannot compare with NULL; use IS NULL", first.position());
                 }
                 throw unexpected("a property or a value");
             }
@@ -292,13 +292,13 @@ final class SelectorParser {
         throw new AssertionError(first.kind());
     }
 
-    /** §3.8.1.1: of the names that begin with JMS only six are header fields; JMSX and JMS_ begin properties. */
+    /** §3.8.1.1: only six JMS header fields are selectable. The prefixes JMSX and JMS_ denote properties. */
     private static Identifier identifier(Token token) throws InvalidSelector {
         String name = token.text();
         if (name.startsWith("JMS") && !name.startsWith("JMSX") && !name.startsWith("JMS_")
                 && !HEADER_FIELDS.contains(name)) {
             throw new InvalidSelector(
-                    token.words() + " is not among the header fields that a selector may name", token.position());
+                    token.words() + " is not a header field that selectors can use", token.position());
         }
         return new Identifier(name);
     }
@@ -316,7 +316,7 @@ final class SelectorParser {
     private static Expression expect(Type expected, Expression expression, int position) throws InvalidSelector {
         if (!expression.type().mayBe(expected)) {
             throw new InvalidSelector(
-                    "expected " + expected.words + ", but this is " + expression.type().words, position);
+                    "expected " + expected.words + ", but found " + expression.type().words, position);
         }
         return expression;
     }
@@ -324,7 +324,7 @@ final class SelectorParser {
     private static Expression ordered(Expression expression, int position) throws InvalidSelector {
         if (!expression.type().mayBe(Type.NUMBER)) {
             throw new InvalidSelector(
-                    "only numbers have an order, and this is " + expression.type().words, position);
+                    "ordering comparisons require a number, but found " + expression.type().words, position);
         }
         return expression;
     }
@@ -333,10 +333,10 @@ final class SelectorParser {
         if (expression instanceof Identifier identifier) {
             return identifier;
         }
-        throw new InvalidSelector("IN, LIKE and IS NULL ask about a property", position);
+        throw new InvalidSelector("IN, LIKE and IS NULL require a property name", position);
     }
 
-    // ---- words
+    // ---- tokens
 
     private void advance() throws InvalidSelector {
         token = tokens.next();
@@ -373,7 +373,7 @@ final class SelectorParser {
 
     private void deeper() throws InvalidSelector {
         if (++depth > Selectors.MAX_DEPTH) {
-            throw new InvalidSelector("nested more than " + Selectors.MAX_DEPTH + " deep", token.position());
+            throw new InvalidSelector("expression is nested more than " + Selectors.MAX_DEPTH + " deep", token.position());
         }
     }
 

@@ -1,15 +1,13 @@
 package io.sluicemq.selector;
 
 /**
- * A word of a selector.
+ * A lexical token of a selector.
  *
- * @param text an identifier's name, a keyword in capitals, a symbol, a string's characters without quotes, or a number as
- *     written
- * @param position where it begins
+ * @param text the source text, with keywords in upper case and strings unquoted
+ * @param position the start offset in the selector
  */
 record Token(Kind kind, String text, int position) {
 
-    /** What it is. */
     enum Kind {
         IDENTIFIER, KEYWORD, STRING, NUMBER, SYMBOL, END
     }
@@ -18,7 +16,6 @@ record Token(Kind kind, String text, int position) {
         return kind == other && text.equals(otherText);
     }
 
-    /** How an error names it. */
     String words() {
         return switch (kind) {
             case END -> "the end";

@@ -4,7 +4,7 @@ import io.sluicemq.selector.Token.Kind;
 import java.util.Locale;
 import java.util.Set;
 
-/** Cuts a selector into its words, one at a time (§3.8.1.1). Used by one thread. */
+/** Splits a selector into tokens (§3.8.1.1). Not thread-safe. */
 final class Tokens {
 
     private static final Set<String> KEYWORDS =
@@ -17,7 +17,7 @@ final class Tokens {
         this.text = text;
     }
 
-    /** The next word; after the last one, the end, as often as asked. */
+    /** Returns the next token, or {@code END} repeatedly once the input is exhausted. */
     Token next() throws InvalidSelector {
         while (at < text.length() && isWhitespace(text.charAt(at))) {
             at++;
@@ -38,7 +38,6 @@ final class Tokens {
         return symbol(first);
     }
 
-    /** Space, tab, form feed and the ends of lines. */
     private static boolean isWhitespace(char c) {
         return c == ' ' || c == '\t' || c == '\n' || c == '\r' || c == '\f';
     }
@@ -61,10 +60,10 @@ final class Tokens {
             }
             characters.append(c);
         }
-        throw new InvalidSelector("a string that begins here has no end", begin);
+        throw new InvalidSelector("unterminated string literal", begin);
     }
 
-    /** Digits with all that is a number's in Java; what isn't well formed is found when its value is asked for. */
+    /** Scans leniently; malformed numbers are reported when the literal is parsed. */
     private Token number() {
         int begin = at;
         boolean hexadecimal = text.startsWith("0x", begin) || text.startsWith("0X", begin);
@@ -99,7 +98,7 @@ final class Tokens {
                 : new Token(Kind.IDENTIFIER, word, begin);
     }
 
-    /** Some letters of other alphabets have capitals that are of this one. */
+    /** Some non-ASCII letters have ASCII upper-case forms and must not match keywords. */
     private static boolean isAscii(String word) {
         return word.chars().allMatch(c -> c < 128);
     }
@@ -111,10 +110,10 @@ final class Tokens {
         } else if ("=<>+-*/(),".indexOf(first) < 0) {
             throw new InvalidSelector(
                     text.startsWith("!=", at)
-                            ? "!= is written <> in a selector"
+                            ? "!= is not supported; use <>"
                             : first == '"'
-                                    ? "a string is quoted like 'this', and a name is not quoted"
-                                    : "the character " + shown(text.codePointAt(at)) + " has no meaning here",
+                                    ? "use single quotes for strings and no quotes for property names"
+                                    : "unexpected character " + shown(text.codePointAt(at)),
                     at);
         }
         Token token = new Token(Kind.SYMBOL, symbol, at);

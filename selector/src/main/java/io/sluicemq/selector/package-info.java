@@ -1,2 +1,2 @@
-/** Message selectors: the language of JMS (Jakarta Messaging §3.8), read once and evaluated on any loop. */
+/** JMS message selectors (Jakarta Messaging §3.8), compiled once and evaluated on any event loop. */
 package io.sluicemq.selector;

@@ -13,10 +13,10 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
 
-/** What the parser makes of a text does what the text means: against an evaluator that works on what the text was made from. */
+/** Compares compiled selectors with a naive reference evaluator. */
 class SelectorProperties {
 
-    /** What a text was made from: the text and the plainest way to its value. A null value is SQL's NULL. */
+    /** A generated expression and its reference evaluation. Null represents SQL NULL. */
     record Meaning(String text, Evaluation evaluation) {
 
         interface Evaluation {
@@ -25,7 +25,7 @@ class SelectorProperties {
     }
 
     @Property(tries = 3000, edgeCases = EdgeCasesMode.NONE)
-    void shouldMeanWhatIsWritten(
+    void shouldAgreeWithReferenceEvaluator(
             @ForAll("conditions") Meaning condition, @ForAll("properties") Map<String, Object> properties)
             throws InvalidSelector {
         boolean expected = Boolean.TRUE.equals(condition.evaluation.of(properties));
@@ -35,7 +35,7 @@ class SelectorProperties {
     }
 
     @Property(tries = 2000)
-    void shouldRefuseOrEvaluateWhateverIsWritten(
+    void shouldRejectOrEvaluateAnyText(
             @ForAll("words") List<String> words, @ForAll("properties") Map<String, Object> properties) {
         String text = String.join(" ", words);
         try {

@@ -57,11 +57,11 @@ class SelectorsTest {
         return refused;
     }
 
-    /** §3.8.1: null and the empty string are no selector. */
+    /** §3.8.1: null and the empty string mean no selector. */
     @ParameterizedTest
     @NullSource
     @ValueSource(strings = {"", " ", "\t\n "})
-    void shouldTakeABlankTextForNoSelector(String text) throws InvalidSelector {
+    void shouldTreatBlankTextAsNoSelector(String text) throws InvalidSelector {
         assertThat(Selectors.parse(text)).isNull();
     }
 
@@ -112,7 +112,7 @@ class SelectorsTest {
         assertThat(matches(text)).as(text).isTrue();
     }
 
-    /** Neither a condition that is false nor one that is unknown matches; what is unknown doesn't when it is negated either. */
+    /** An unknown condition does not match, even when negated. */
     @ParameterizedTest
     @ValueSource(strings = {
         "absent", "absent = 1", "absent <> 1", "absent = absent", "absent < 1", "absent IN ('a')",
@@ -123,7 +123,7 @@ class SelectorsTest {
         "i BETWEEN 1 AND absent", "i BETWEEN absent AND 10", "i NOT BETWEEN 1 AND absent", "yes + 1 = 2",
         "(absent = 1) = (absent = 1)"
     })
-    void shouldNotMatchWhatIsUnknown(String text) throws InvalidSelector {
+    void shouldNotMatchUnknownConditions(String text) throws InvalidSelector {
         assertThat(matches(text)).as(text).isFalse();
         assertThat(matches("NOT (" + text + ")")).as("not " + text).isFalse();
     }
@@ -138,7 +138,7 @@ class SelectorsTest {
         "absent IS NOT NULL", "i BETWEEN 8 AND 6", "s NOT BETWEEN 1 AND 2", "i IN ('7')", "NOT TRUE OR FALSE",
         "absent = 1 AND FALSE"
     })
-    void shouldNotMatchWhatIsFalse(String text) throws InvalidSelector {
+    void shouldNotMatchFalseConditions(String text) throws InvalidSelector {
         assertThat(matches(text)).as(text).isFalse();
         assertThat(matches("NOT (" + text + ")")).as("not " + text).isTrue();
     }
@@ -151,20 +151,20 @@ class SelectorsTest {
         "`i = 1)`                         | 5  | found )",
         "`(i = 1`                         | 6  | expected ), but found the end",
         "`i 1`                            | 2  | found 1",
-        "`s = 'abc`                       | 4  | has no end",
-        "`s = '''`                        | 4  | has no end",
-        "`s = \"abc\"`                    | 4  | quoted like 'this'",
-        "`s != 'abc'`                     | 2  | written <>",
-        "`s # 1`                          | 2  | the character #",
+        "`s = 'abc`                       | 4  | unterminated string",
+        "`s = '''`                        | 4  | unterminated string",
+        "`s = \"abc\"`                    | 4  | use single quotes",
+        "`s != 'abc'`                     | 2  | use <>",
+        "`s # 1`                          | 2  | unexpected character #",
         "`i == 1`                         | 3  | found =",
         "`i = 1 = 1`                      | 6  | found =",
-        "`i = NULL`                       | 4  | write IS NULL",
+        "`i = NULL`                       | 4  | use IS NULL",
         "`i IS 1`                         | 5  | NULL or NOT NULL",
         "`i NOT = 1`                      | 6  | BETWEEN, IN or LIKE",
         "`i NOT IS NULL`                  | 6  | BETWEEN, IN or LIKE",
-        "`1 IS NULL`                      | 0  | ask about a property",
-        "`'a' LIKE 'a'`                   | 0  | ask about a property",
-        "`i + 1 IN ('a')`                 | 0  | ask about a property",
+        "`1 IS NULL`                      | 0  | require a property name",
+        "`'a' LIKE 'a'`                   | 0  | require a property name",
+        "`i + 1 IN ('a')`                 | 0  | require a property name",
         "`s IN ()`                        | 6  | a string in quotes",
         "`s IN ('a',)`                    | 10 | a string in quotes",
         "`s IN (1)`                       | 6  | a string in quotes",
@@ -172,21 +172,21 @@ class SelectorsTest {
         "`s LIKE x`                       | 7  | a string in quotes",
         "`s LIKE 'a%' ESCAPE 'xy'`        | 19 | one character",
         "`s LIKE 'a%' ESCAPE ''`          | 19 | one character",
-        "`s LIKE 'a%' ESCAPE '%'`         | 19 | can't be the escape",
-        "`s LIKE 'a%' ESCAPE '_'`         | 19 | can't be the escape",
+        "`s LIKE 'a%' ESCAPE '%'`         | 19 | cannot be the escape",
+        "`s LIKE 'a%' ESCAPE '_'`         | 19 | cannot be the escape",
         "`s LIKE 'a!' ESCAPE '!'`         | 7  | ends with its escape",
-        "`s BETWEEN 'a' AND 'b'`          | 10 | only numbers have an order",
+        "`s BETWEEN 'a' AND 'b'`          | 10 | comparisons require a number",
         "`i BETWEEN 1`                    | 11 | expected AND",
-        "`s > 'a'`                        | 4  | only numbers have an order, and this is a string",
-        "`yes > TRUE`                     | 6  | this is a condition",
-        "`1`                              | 0  | expected a condition, but this is a number",
-        "`'a'`                            | 0  | this is a string",
-        "`i + 1`                          | 0  | this is a number",
+        "`s > 'a'`                        | 4  | comparisons require a number, but found a string",
+        "`yes > TRUE`                     | 6  | but found a condition",
+        "`1`                              | 0  | expected a condition, but found a number",
+        "`'a'`                            | 0  | but found a string",
+        "`i + 1`                          | 0  | but found a number",
         "`i AND 1`                        | 6  | expected a condition",
         "`NOT 'a'`                        | 4  | expected a condition",
-        "`'a' + 1 = 2`                    | 0  | expected a number, but this is a string",
-        "`i * TRUE = 2`                   | 4  | this is a condition",
-        "`-'a' = 2`                       | 1  | this is a string",
+        "`'a' + 1 = 2`                    | 0  | expected a number, but found a string",
+        "`i * TRUE = 2`                   | 4  | but found a condition",
+        "`-'a' = 2`                       | 1  | but found a string",
         "`i = 08`                         | 4  | 08 is not a number",
         "`i = 1x`                         | 4  | 1x is not a number",
         "`i = 0x`                         | 4  | 0x is not a number",
@@ -198,22 +198,22 @@ class SelectorsTest {
         "`i = 0x10000000000000000`        | 4  | does not fit into 64 bits",
         "`i = 1e999`                      | 4  | too large",
         "`i = 1e39f`                      | 4  | too large",
-        "`JMSReplyTo = 'a'`               | 0  | not among the header fields",
-        "`JMSDestination = 'a'`           | 0  | not among the header fields",
+        "`JMSReplyTo = 'a'`               | 0  | is not a header field",
+        "`JMSDestination = 'a'`           | 0  | is not a header field",
         "`or = 1`                         | 0  | found OR",
-        "`a.b = 1`                        | 1  | has no meaning here"
+        "`a.b = 1`                        | 1  | unexpected character"
     })
-    void shouldSayWhatIsWrongAndWhere(String text, int position, String message) {
+    void shouldReportErrorAndPosition(String text, int position, String message) {
         InvalidSelector refused = refused(text);
         assertThat(refused).hasMessageContaining(message).hasMessageContaining("at character " + (position + 1));
         assertThat(refused.position()).isEqualTo(position);
     }
 
     @Test
-    void shouldRefuseWhatIsTooLongOrTooDeep() throws InvalidSelector {
+    void shouldEnforceLengthAndDepthLimits() throws InvalidSelector {
         int many = 100_000;
-        assertThat(refused("i = 1 OR " + " ".repeat(64 * 1024))).hasMessageContaining("more than 16384");
-        assertThat(refused("(".repeat(many))).hasMessageContaining("more than 16384");
+        assertThat(refused("i = 1 OR " + " ".repeat(64 * 1024))).hasMessageContaining("exceeds the limit of 16384");
+        assertThat(refused("(".repeat(many))).hasMessageContaining("exceeds the limit of 16384");
         int most = Selectors.MAX_LENGTH - 100;
         assertThat(refused("(".repeat(most))).hasMessageContaining("more than 100 deep");
         assertThat(refused("NOT ".repeat(most / 4))).hasMessageContaining("more than 100 deep");
@@ -223,9 +223,9 @@ class SelectorsTest {
         assertThat(matches("NOT ".repeat(100) + "yes")).isTrue();
     }
 
-    /** On the stack of a thread that has little of it. */
+    /** Runs on a thread with a small stack. */
     @Test
-    void shouldEvaluateLongRowsWithoutADeepStack() throws Exception {
+    void shouldEvaluateLongChainsOnSmallStack() throws Exception {
         Boolean[] results = new Boolean[3];
         Thread thread = new Thread(null, () -> {
             try {
@@ -241,7 +241,7 @@ class SelectorsTest {
         assertThat(results).containsExactly(true, false, true);
     }
 
-    /** A pattern that a regular expression would try in more ways than there is time for. */
+    /** This pattern would cause catastrophic backtracking in a regular expression. */
     @Test
     void shouldMatchPatternsOfManyWildcardsInTime() throws InvalidSelector {
         Message message = Properties.message(Map.of("s", "a".repeat(20_000)));
@@ -250,7 +250,7 @@ class SelectorsTest {
     }
 
     @Test
-    void shouldBeToldApartByItsText() throws InvalidSelector {
+    void shouldCompareByText() throws InvalidSelector {
         assertThat(Selectors.parse("i = 1")).isEqualTo(Selectors.parse("i = 1")).isNotEqualTo(Selectors.parse("i = 2"));
         assertThat(Selectors.parse(" i = 1").text()).isEqualTo(" i = 1");
     }

@@ -14,18 +14,18 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What the addresses that a pattern matches may hold, and where messages go that nobody takes, as {@code address-settings} in the configuration. Immutable: each method
- * returns another one. Values are judged when it is used.
+ * One {@code address-settings} entry: limits and dead-letter settings for the addresses that match a pattern.
+ * Immutable; each method returns a copy. Values are validated when the setting is applied.
  *
  * <pre>{@code
- * AddressSetting.match("orders.#").maxSizeBytes(10 << 20).fullPolicy(FullPolicy.BLOCK)
+ * AddressSetting.match("orders.#").maxSizeBytes(10 << 20).fullPolicy(AddressFullPolicy.BLOCK)
  * }</pre>
  */
 public final class AddressSetting {
 
     private final String match;
     private final List<Given<?>> given;
-    /** Null for none. */
+    /** Null if not set. */
     private final ConsumerSetting consumer;
 
     private record Given<T>(Option<T> option, T value) {}
@@ -36,17 +36,17 @@ public final class AddressSetting {
         this.consumer = consumer;
     }
 
-    /** @param pattern words between dots; {@code *} is any word, {@code #} any number of words, none included */
+    /** @param pattern dot-separated words; {@code *} matches one word, {@code #} zero or more */
     public static AddressSetting match(String pattern) {
         return new AddressSetting(pattern, List.of(), null);
     }
 
-    /** Bytes of messages; with {@link FullPolicy#PAGE} of those in memory. */
+    /** Limits the total message size; with {@link FullPolicy#PAGE}, the size in memory. */
     public AddressSetting maxSizeBytes(long bytes) {
         return with(AddressesSection.MAX_SIZE_BYTES, bytes);
     }
 
-    /** Messages, likewise. */
+    /** Limits the message count; with {@link FullPolicy#PAGE}, the count in memory. */
     public AddressSetting maxMessages(long messages) {
         return with(AddressesSection.MAX_MESSAGES, messages);
     }
@@ -55,17 +55,17 @@ public final class AddressSetting {
         return with(AddressesSection.ADDRESS_FULL_POLICY, policy);
     }
 
-    /** Producers go on when no more than this part of a limit is used, in percent. */
+    /** Blocked producers resume when usage falls to this percentage of the limit. */
     public AddressSetting lowWaterPercent(int percent) {
         return with(AddressesSection.LOW_WATER, percent);
     }
 
-    /** Bytes of messages in memory and on the disk together. */
+    /** Limits the total message size in memory and on disk. */
     public AddressSetting pageLimitBytes(long bytes) {
         return with(AddressesSection.PAGE_LIMIT_BYTES, bytes);
     }
 
-    /** How long a message may wait for room, at least a second. */
+    /** Rejects a publish that has been blocked for this long. At least one second. */
     public AddressSetting holdLimit(Duration limit) {
         return with(AddressesSection.HOLD_LIMIT, limit);
     }
@@ -74,22 +74,22 @@ public final class AddressSetting {
         return with(AddressesSection.UNCOOPERATIVE_PRODUCERS, what);
     }
 
-    /** How often a message is delivered at most. This and the next two are about queues that clients of AMQP 1.0 make. */
+    /** Limits deliveries per message. Like the next two, applies to queues created by AMQP 1.0 clients. */
     public AddressSetting maxDeliveryAttempts(int attempts) {
         return with(AddressesSection.MAX_DELIVERY_ATTEMPTS, attempts);
     }
 
-    /** The queue for messages that were rejected, or delivered too often; it is made if need be. */
+    /** Sets the queue, created on demand, for messages that are rejected or exceed their delivery attempts. */
     public AddressSetting deadLetterAddress(String queue) {
         return with(AddressesSection.DEAD_LETTER_ADDRESS, queue);
     }
 
-    /** The queue for messages that have expired; it is made if need be. */
+    /** Sets the queue, created on demand, for expired messages. */
     public AddressSetting expiryAddress(String queue) {
         return with(AddressesSection.EXPIRY_ADDRESS, queue);
     }
 
-    /** When a consumer of such a queue is too slow, and what happens then. */
+    /** Sets the slow-consumer thresholds and policy of matching queues. */
     public AddressSetting consumer(ConsumerSetting setting) {
         return new AddressSetting(match, given, setting);
     }
@@ -100,12 +100,11 @@ public final class AddressSetting {
         return new AddressSetting(match, List.copyOf(more), consumer);
     }
 
-    /** Adds this to a configuration. */
     void addTo(Settings settings, Place place, List<Problem> problems) {
         if (settings.list(AddressesSection.ADDRESS_SETTINGS).stream()
                 .anyMatch(other -> other.find(AddressesSection.MATCH).equals(Optional.ofNullable(match)))) {
             problems.add(Problem.of(place, AddressesSection.ADDRESS_SETTINGS.key(),
-                    AddressesSection.ADDRESS_SETTINGS.key() + " has '" + match + "' twice"));
+                    AddressesSection.ADDRESS_SETTINGS.key() + " contains '" + match + "' twice"));
         }
         Settings section = settings.add(AddressesSection.ADDRESS_SETTINGS, place);
         put(section, new Given<>(AddressesSection.MATCH, match), place, problems);

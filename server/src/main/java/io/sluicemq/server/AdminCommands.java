@@ -19,27 +19,25 @@ import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * What can be asked of a broker by its {@link AdminSocket}; called on that socket's thread.
+ * Handles {@link AdminSocket} requests, on the socket's thread.
  *
  * <pre>
- * {"command": "why", "subject": S}    addresses that somebody waits for or that are full, each an {@link AddressState}; with
- *                                     a subject those of that name, and those that a connection with S in its name waits for;
- *                                     "shortage", a {@link Shortage}, if every publish waits for memory or for the disk
+ * {"command": "why", "subject": S}    full or blocking addresses, filtered by address or connection name S
  * {"command": "addresses"}            all addresses
- * {"command": "reload"}               {@link Reload}; or "problems", lines, if the file is not valid
- * {"command": "users"}                the file of users is read again: how many "users" it holds; or "problems"
+ * {"command": "reload"}               {@link Reload}, or "problems" if the file is invalid
+ * {"command": "users"}                reloads the users file: the number of "users", or "problems"
  * </pre>
  */
 final class AdminCommands implements AdminSocket.Commands {
 
-    /** An answer has no more addresses than this; it says how many were left off. */
+    /** Maximum addresses per response; the response reports how many were omitted. */
     private static final int MAX_STATES = 10_000;
 
-    /** An address that uses so much of a limit is full for most messages. */
+    /** At this fraction of its limit, an address is full for most messages. */
     private static final double FULL = 0.95;
 
-    /** Who asks, for the audit log: the system lets nobody else in. */
-    private static final String SOCKET = "the administrators' socket";
+    /** The actor recorded in the audit log. File permissions restrict access to the socket. */
+    private static final String SOCKET = "the admin socket";
 
     private static final JsonMapper JSON = JsonMapper.builder().build();
 
@@ -47,7 +45,6 @@ final class AdminCommands implements AdminSocket.Commands {
     private final Reloading reloading;
     private final UserRegistry users;
 
-    /** Reads the configuration again. */
     interface Reloading {
         Reload reload(String by) throws ConfigException;
     }
@@ -72,7 +69,7 @@ final class AdminCommands implements AdminSocket.Commands {
             case "reload" -> reload();
             case "users" -> users();
             default -> throw new IllegalArgumentException(
-                    "there is no command '" + command + "': expected one of why, addresses, reload, users");
+                    "unknown command '" + command + "': expected one of why, addresses, reload, users");
         };
     }
 
@@ -127,7 +124,7 @@ final class AdminCommands implements AdminSocket.Commands {
         return answer;
     }
 
-    /** Those that a question is about; of each only who waits that it is about. */
+    /** Selects the addresses and blocked producers that match {@code subject}. */
     static List<AddressState> why(List<AddressState> all, String subject) {
         if (subject == null) {
             return all.stream().filter(state -> !state.waiting().isEmpty() || isFull(state)).toList();

@@ -28,11 +28,10 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Where a broker's configuration comes from, so that it can be read again: a file, and what a builder or a command line says on top
- * of it. Immutable.
+ * A reloadable configuration: a file plus overrides from a builder or the command line. Immutable.
  *
- * @param file in YAML; null for none
- * @param place what errors name as the source of the changes
+ * @param file the YAML file, or null
+ * @param place the source that errors report for the overrides
  */
 record ConfigSource(Path file, Place place, List<Change> changes) {
 
@@ -40,33 +39,32 @@ record ConfigSource(Path file, Place place, List<Change> changes) {
         changes = List.copyOf(changes);
     }
 
-    /** What HTTP is called among listeners, none of which can have this name. */
+    /** The HTTP server's key in maps by listener name. No listener can have an empty name. */
     static final String HTTP = "";
 
-    /** Something that was said. */
     @FunctionalInterface
     interface Change {
         void apply(Settings settings, List<Problem> problems);
     }
 
     /**
-     * A configuration that was read, as written and as meant.
+     * A loaded configuration, both as written and as validated.
      *
-     * @param tls what the files of TLS hold, by the name of the listener, and of {@link #HTTP}; of those only that speak it
-     * @param stored what the file of users holds; null if there is none
-     * @param users who may log in by all that
+     * @param tls TLS material by listener name or {@link #HTTP}; no entry for plain TCP
+     * @param stored the contents of the users file, or null
+     * @param users the configured and stored users combined
      */
     record Reading(
             ConfigSource source, Settings settings, ServerConfig config, Map<String, Tls> tls, StoredUsers stored,
             Users users) {
 
-        /** What the files for HTTP hold; null without TLS there. */
+        /** Null for plain HTTP. */
         Tls httpTls() {
             return tls.get(HTTP);
         }
     }
 
-    /** Reads the file as it is now, and then those that it names. */
+    /** Reads the configuration file and the files it refers to. */
     Reading read() throws ConfigException {
         List<Problem> problems = new ArrayList<>();
         Settings settings = file == null
@@ -76,7 +74,7 @@ record ConfigSource(Path file, Place place, List<Change> changes) {
             change.apply(settings, problems);
         }
         if (problems.isEmpty()) {
-            // The reader has seen to the file; what else was said may have begun a section, too.
+            // The YAML reader has checked the file, but an override may have added an incomplete section.
             RequiredOptions.check(settings, problems);
         }
         ServerConfig config = ServerConfig.of(settings, problems);
@@ -84,7 +82,7 @@ record ConfigSource(Path file, Place place, List<Change> changes) {
         return new Reading(this, settings, config, tls(settings, config), stored, users(settings, config, stored));
     }
 
-    /** Null if there is none, and none is needed. */
+    /** Returns null if the users file is optional and absent. */
     private static StoredUsers stored(ServerConfig config) throws ConfigException {
         UsersFile file = config.usersFile() == null ? null : new UsersFile(config.usersFile());
         return file != null && (config.usersFileRequired() || file.exists()) ? file.read() : null;
@@ -116,7 +114,7 @@ record ConfigSource(Path file, Place place, List<Change> changes) {
         return Map.copyOf(read);
     }
 
-    /** @param tls null for none */
+    /** @param tls null for plain TCP */
     private static void read(
             String name, TlsConfig tls, Settings within, Section inner, String key, Map<String, Tls> read,
             List<Problem> problems) {
@@ -138,8 +136,8 @@ record ConfigSource(Path file, Place place, List<Change> changes) {
         };
         String expected = switch (wrong.part()) {
             case CERTIFICATE -> "a file with the listener's certificate";
-            case KEY -> "a file with the certificate's key";
-            case CLIENT_CA -> "a file with certificates of issuers";
+            case KEY -> "a file with the certificate's private key";
+            case CLIENT_CA -> "a file with CA certificates";
         };
         return Problem.invalidValue(
                 section.place(option),

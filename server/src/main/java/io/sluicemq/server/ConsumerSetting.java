@@ -13,11 +13,11 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * When a consumer is too slow and what happens then, as {@code consumer} in the configuration. Immutable: each method returns another
- * one. Values are judged when it is used.
+ * A {@code slow-consumer} section: thresholds and the policy applied when one is exceeded. Immutable; each method
+ * returns a copy. Values are validated when the setting is applied.
  *
  * <pre>{@code
- * ConsumerSetting.policy(ConsumerPolicy.DELETE).messageCount(1_000)
+ * SlowConsumerOptions.policy(SlowConsumerPolicy.DELETE).messageCount(1_000)
  * }</pre>
  */
 public final class ConsumerSetting {
@@ -34,37 +34,37 @@ public final class ConsumerSetting {
         return new ConsumerSetting(List.of()).with(true, AddressesSection.CONSUMER_POLICY, policy);
     }
 
-    /** Bytes of messages that may wait for it or be held by it. */
+    /** Sets the maximum size of a consumer's pending and unacknowledged messages. */
     public ConsumerSetting depth(long bytes) {
         return with(false, AddressesSection.CONSUMER_DEPTH, bytes);
     }
 
-    /** Messages, likewise. */
+    /** Sets the maximum number of pending and unacknowledged messages. */
     public ConsumerSetting messageCount(long messages) {
         return with(false, AddressesSection.CONSUMER_MESSAGE_COUNT, messages);
     }
 
-    /** How long the oldest of them may have been there. */
+    /** Sets the maximum age of the oldest pending or unacknowledged message. */
     public ConsumerSetting messageAge(Duration age) {
         return with(false, AddressesSection.CONSUMER_MESSAGE_AGE, age);
     }
 
-    /** How many messages a second it is to deal with at least, while it has some. */
+    /** Sets the minimum consumption rate while messages are available. */
     public ConsumerSetting rate(long messagesPerSecond) {
         return with(false, AddressesSection.CONSUMER_RATE, messagesPerSecond);
     }
 
-    /** How often that is looked at. */
+    /** Sets the interval between checks. */
     public ConsumerSetting checkPeriod(Duration period) {
         return with(false, AddressesSection.CHECK_PERIOD, period);
     }
 
-    /** Whether {@link ConsumerPolicy#DELETE} deletes durable subscriptions, too. */
+    /** Sets whether {@link ConsumerPolicy#DELETE} also deletes durable subscriptions. */
     public ConsumerSetting deletePersistent(boolean deletes) {
         return with(true, AddressesSection.DELETE_PERSISTENT, deletes);
     }
 
-    /** What {@link ConsumerPolicy#DELETE} cuts. */
+    /** Sets whether {@link ConsumerPolicy#DELETE} closes the channel or cancels only the consumer. */
     public ConsumerSetting cut(ConsumerSink.Cut cut) {
         return with(true, AddressesSection.CUT, cut);
     }
@@ -75,7 +75,6 @@ public final class ConsumerSetting {
         return new ConsumerSetting(more);
     }
 
-    /** Adds it to a section that may have one. */
     void addTo(Settings parent, Place place, List<Problem> problems) {
         Settings section = parent.enter(AddressesSection.CONSUMER, place);
         Settings policy = section.enter(AddressesSection.CONSUMER_POLICY_SECTION, place);

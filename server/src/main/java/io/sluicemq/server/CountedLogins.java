@@ -9,7 +9,7 @@ import io.sluicemq.base.Count;
 import io.sluicemq.base.Loop;
 import java.util.List;
 
-/** Counts how many logins another authenticator refuses. Called on any loop, like that. */
+/** Wraps an authenticator to count failed logins. Thread-safe. */
 final class CountedLogins implements Authenticator {
 
     private final Authenticator judge;
@@ -19,7 +19,6 @@ final class CountedLogins implements Authenticator {
         this.judge = judge;
     }
 
-    /** How many were refused so far; from any thread. */
     long refused() {
         return refused.sum();
     }

@@ -5,8 +5,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Has the process do something upon SIGHUP, where there is such a signal. The JDK has no supported way to do so; what it has, in
- * {@code sun.misc}, is reached by reflection, so that a JDK without it costs the signal and nothing else.
+ * Runs a task on SIGHUP. The JDK has no supported signal API, so this uses {@code sun.misc} by reflection: on a JDK
+ * without it, only the signal is unavailable.
  */
 final class HangUp {
 
@@ -14,7 +14,7 @@ final class HangUp {
 
     private HangUp() {}
 
-    /** @param task run on a thread of its own for each signal */
+    /** @param task runs on a new thread for each signal */
     static void then(Runnable task) {
         try {
             Class<?> signal = Class.forName("sun.misc.Signal");
@@ -30,8 +30,8 @@ final class HangUp {
             signal.getMethod("handle", signal, handler)
                     .invoke(null, signal.getConstructor(String.class).newInstance("HUP"), toTask);
         } catch (ReflectiveOperationException e) {
-            // There is none on this system, or the JVM was told to leave signals alone (-Xrs).
-            LOG.debug("SIGHUP does nothing here", e);
+            // The platform has no SIGHUP, or the JVM was started with -Xrs.
+            LOG.debug("Cannot install the SIGHUP handler", e);
         }
     }
 }

@@ -8,21 +8,21 @@ import io.sluicemq.server.config.JsonSchema;
 import io.sluicemq.server.config.ServerOptions;
 import java.io.PrintWriter;
 
-/** What {@code sluicemq config} does: looks at a configuration without starting a broker. Runs on the thread of the command line. */
+/** Implements {@code sluicemq config}: inspects a configuration without starting a broker. */
 public final class InspectConfig {
 
     private static final int EXIT_USAGE = 2;
 
     private InspectConfig() {}
 
-    /** Reads a configuration, and the files that it names, as a start would; returns 0 if it is valid, 2 if not. */
+    /** Validates a configuration and the files it refers to. Returns 0 if valid, otherwise 2. */
     public static int check(ServeOptions options, PrintWriter out, PrintWriter err) {
         return read(options, err, reading -> out.println(options.config() == null
-                ? "No file was named by --config: the defaults, with what options and variables say, are valid."
+                ? "No --config file given; the defaults, with command-line and environment overrides, are valid."
                 : options.config() + " is valid."));
     }
 
-    /** Prints all that it comes to; returns as {@link #check}. */
+    /** Prints the effective configuration. Returns the same exit codes as {@link #check}. */
     public static int showEffective(ServeOptions options, PrintWriter out, PrintWriter err) {
         return read(options, err, reading -> {
             out.print(EffectiveConfig.of(reading.settings(), Serve.OPTIONS));
@@ -30,7 +30,7 @@ public final class InspectConfig {
         });
     }
 
-    /** Prints what a key is; returns 2 if there is none. */
+    /** Describes a key. Returns 2 if the key is unknown. */
     public static int explain(String key, PrintWriter out, PrintWriter err) {
         try {
             out.print(Explanation.of(key));
@@ -41,7 +41,7 @@ public final class InspectConfig {
         }
     }
 
-    /** Prints the JSON Schema of the file. */
+    /** Prints the JSON Schema of the configuration file. */
     public static int schema(PrintWriter out) {
         out.print(JsonSchema.of(ServerOptions.ROOT));
         out.flush();

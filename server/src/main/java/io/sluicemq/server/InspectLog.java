@@ -11,29 +11,24 @@ import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/**
- * Looks into the log of a broker that is stopped, and keeps it stopped meanwhile: the data folder is locked as long as this
- * reads. Changes nothing. Runs on the main thread.
- */
+/** Reads a stopped broker's journal without modifying it. Locks the data directory while reading. */
 public final class InspectLog {
 
-    /** All that was read is whole. */
     public static final int EXIT_WHOLE = 0;
 
-    /** Something is damaged or missing; the output says what and where. */
+    /** Data is corrupt or missing; the output gives the location. */
     public static final int EXIT_DAMAGED = 1;
 
-    /** There is no log that could be read; one line says why. */
+    /** No readable journal was found. */
     public static final int EXIT_UNUSABLE = 2;
 
-    /** Where in a data folder the log is. */
     private static final String LOG_FOLDER = "log";
 
     private static final int OUT_BUFFER_CHARS = 64 << 10;
 
     private InspectLog() {}
 
-    /** What to do with a log; tells whether it was whole. */
+    /** An operation that returns whether the journal is intact. */
     private interface Look {
         boolean at(Path log, PrintWriter out) throws IOException;
     }
@@ -41,7 +36,7 @@ public final class InspectLog {
     /**
      * Checks every record and every checkpoint.
      *
-     * @param folder a data folder, or one with segments in it
+     * @param folder a data directory or a directory of segment files
      * @return {@link #EXIT_WHOLE}, {@link #EXIT_DAMAGED} or {@link #EXIT_UNUSABLE}
      */
     public static int verify(Path folder, PrintWriter out, PrintWriter err) {
@@ -49,12 +44,9 @@ public final class InspectLog {
     }
 
     /**
-     * Prints a line for each record.
+     * Prints one line per record. Directory and exit codes are as for {@link #verify}.
      *
-     * @param folder a data folder, or one with segments in it
-     * @param from the position to begin at, 0 for the beginning
-     * @param payloads whether to print payloads, too
-     * @return as {@link #verify}, of what was read
+     * @param from the journal position to start at; 0 for the beginning
      */
     public static int dump(Path folder, long from, boolean payloads, PrintWriter out, PrintWriter err) {
         return run(folder, (log, to) -> LogTool.dump(log, from, payloads, RecordText::of, to), out, err);
@@ -65,7 +57,7 @@ public final class InspectLog {
             return look(folder, look, out) ? EXIT_WHOLE : EXIT_DAMAGED;
         } catch (FileSystemException e) {
             String reason = e.getReason() == null ? e.getClass().getSimpleName() : e.getReason();
-            err.println("sluicemq: can't read " + e.getFile() + ": " + reason);
+            err.println("sluicemq: cannot read " + e.getFile() + ": " + reason);
         } catch (DataFolderRefused e) {
             err.println("sluicemq: " + e.getMessage() + (e.isInUse() ? ": stop the broker first" : ""));
         } catch (IOException e) {
@@ -77,7 +69,7 @@ public final class InspectLog {
 
     private static boolean look(Path folder, Look look, PrintWriter out) throws IOException, DataFolderRefused {
         if (!Files.isDirectory(folder)) {
-            throw new IOException("there is no folder " + folder);
+            throw new IOException("no such directory: " + folder);
         }
         if (DataFolderReading.isDataFolder(folder)) {
             return lookLocked(folder, Path.of(LOG_FOLDER), look, out);
@@ -101,11 +93,10 @@ public final class InspectLog {
 
     private static boolean lookAt(Path log, Look look, PrintWriter out) throws IOException {
         if (!Files.isDirectory(log)) {
-            throw new IOException(
-                    "no log in " + log.toAbsolutePath().getParent() + ": it holds no folder '" + LOG_FOLDER
-                            + "' and no .log file");
+            throw new IOException("no journal in " + log.toAbsolutePath().getParent() + ": found no directory '"
+                    + LOG_FOLDER + "' and no .log file");
         }
-        // Whoever gave `out` may have it flushed by each line; a log has millions.
+        // The caller's writer may flush after every line, and a journal has millions of records.
         PrintWriter buffered = new PrintWriter(new BufferedWriter(out, OUT_BUFFER_CHARS));
         try {
             return look.at(log, buffered);

@@ -23,10 +23,7 @@ import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * What is measured of a broker's process: sockets, loops, the log and its disk. Called from any thread but a loop; holds nothing that
- * changes.
- */
+/** Collects listener, event loop, journal and disk metrics. Immutable; must not be called on an event loop. */
 final class Measured {
 
     private static final Logger LOG = LoggerFactory.getLogger(Measured.class);
@@ -35,7 +32,7 @@ final class Measured {
     private final TaskFailures failures;
     private final Map<String, Listener> listeners;
     private final CountedLogins logins;
-    /** Null if everything is kept in memory, as is the next. */
+    /** Null for an in-memory broker, as is the directory. */
     private final BrokerStore store;
     private final Path folder;
 
@@ -67,7 +64,7 @@ final class Measured {
 
     private OfLog of(Log log) {
         List<SegmentUse> segments = log.segmentUse();
-        long durable = log.durable(); // first: it never passes the end
+        long durable = log.durable(); // read first, so that it never exceeds the end position
         return new OfLog(
                 log.end(), durable, log.syncNanos(), log.syncBytes(), segments.size(),
                 segments.stream().mapToLong(each -> each.end() - each.start()).sum(),
@@ -80,12 +77,12 @@ final class Measured {
         try {
             return Files.getFileStore(folder).getUsableSpace();
         } catch (IOException e) {
-            LOG.debug("what is free on the disk of {} is not known: {}", folder, e.toString());
-            return 0; // whoever watches it is to be told
+            LOG.debug("Cannot determine free disk space for {}: {}", folder, e.toString());
+            return 0; // triggers low-disk alerts
         }
     }
 
-    /** What is wrong with the log; nothing if all is well, or there is none. */
+    /** Returns the journal conditions that make the broker not ready, if any. */
     List<Obstacle> obstacles() {
         if (store == null) {
             return List.of();

@@ -31,7 +31,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 
-/** A running broker's process as its operators see it. Called by any thread but a loop. Holds nothing that changes. */
+/** Admin operations on the server process in this JVM. Immutable; must not be called on an event loop. */
 final class OperatedServer implements ServerOperations {
 
     private final SluiceMQ broker;
@@ -42,7 +42,7 @@ final class OperatedServer implements ServerOperations {
     private final long startedMillis = System.currentTimeMillis();
     private final String nodeName = "sluicemq@" + hostName();
 
-    /** @param loop where logins are judged */
+    /** @param loop the event loop that authenticates logins */
     OperatedServer(SluiceMQ broker, Authenticator authenticator, Loop loop, Operations operations, Measured measured) {
         this.broker = broker;
         this.authenticator = authenticator;
@@ -55,7 +55,7 @@ final class OperatedServer implements ServerOperations {
         try {
             return InetAddress.getLocalHost().getHostName();
         } catch (UnknownHostException e) {
-            return "localhost"; // a machine without a name of its own
+            return "localhost"; // the host name does not resolve
         }
     }
 
@@ -99,7 +99,7 @@ final class OperatedServer implements ServerOperations {
                 if (step instanceof SaslStep.Success success) {
                     login.complete(new Login(success.user(), role(success.user())));
                 } else {
-                    login.completeExceptionally(new IllegalStateException("PLAIN has no challenge"));
+                    login.completeExceptionally(new IllegalStateException("unexpected SASL PLAIN challenge"));
                 }
             }
 

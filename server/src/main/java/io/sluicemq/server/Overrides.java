@@ -10,19 +10,17 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * What environment variables and a command line say about single keys of the configuration. Stateless.
+ * Applies configuration overrides from environment variables and the command line.
  *
- * <p>The variables have two underscores where a level begins: {@code SLUICEMQ__HTTP__PORT}. Kubernetes gives every container
- * variables such as {@code SLUICEMQ_PORT} where a service has that name; those are no options.
+ * <p>A double underscore separates levels: {@code SLUICEMQ__HTTP__PORT}. This avoids clashes with variables such as
+ * {@code SLUICEMQ_PORT}, which Kubernetes sets for a service of that name.
  */
 final class Overrides {
 
-    /** What the names of the variables begin with. */
     static final String PREFIX = "SLUICEMQ__";
 
     private Overrides() {}
 
-    /** The variables among these that are about the configuration. */
     static ConfigSource.Change environment(Map<String, String> variables) {
         Map<String, String> own = new TreeMap<>(variables);
         own.keySet().removeIf(name -> !name.startsWith(PREFIX));
@@ -31,11 +29,7 @@ final class Overrides {
                         .set(settings, value, problems));
     }
 
-    /**
-     * Assignments: {@code limits.heartbeat=30s}.
-     *
-     * @param option the word that stands before them on the command line
-     */
+    /** Parses assignments such as {@code limits.heartbeat=30s}, given with the command-line {@code option}. */
     static ConfigSource.Change commandLine(String option, List<String> assignments) {
         List<String> all = List.copyOf(assignments);
         return (settings, problems) -> all.forEach(assignment -> set(option, assignment, settings, problems));
@@ -45,7 +39,7 @@ final class Overrides {
         Place place = Place.of(option);
         int equals = assignmentAt(assignment);
         if (equals < 0) {
-            // Not what was written: it may be a password.
+            // Do not echo the argument: it may be a password.
             problems.add(Problem.of(place, "", "expected KEY=VALUE, such as limits.heartbeat=30s"));
             return;
         }
@@ -55,17 +49,17 @@ final class Overrides {
             if (path.isSecret()) {
                 problems.add(Problem.of(
                         place, key,
-                        key + " is secret, and every user of the machine can see a command line: it may stand in"
-                                + " the file, or in an environment variable"));
+                        key + " is secret and command lines are visible to all local users: set it in"
+                                + " the configuration file or an environment variable"));
                 return;
             }
             path.set(settings, assignment.substring(equals + 1), problems);
         } catch (InvalidValue e) {
-            problems.add(Problem.of(place, key, "'" + key + "' is no key: expected " + e.expected()));
+            problems.add(Problem.of(place, key, "invalid key '" + key + "': expected " + e.expected()));
         }
     }
 
-    /** The first {@code =} that is not between brackets. */
+    /** Returns the index of the first {@code =} outside brackets, or -1. */
     private static int assignmentAt(String assignment) {
         boolean within = false;
         for (int i = 0; i < assignment.length(); i++) {

@@ -22,24 +22,24 @@ import java.util.List;
 import java.util.Set;
 import java.util.UUID;
 
-/** The protocols that are spoken on each port, and how the configuration bounds them. */
+/** Creates the protocols that every listener serves, with their configured limits. */
 final class Protocols {
 
     private Protocols() {}
 
-    /** The formats of messages that the log may hold. */
+    /** The message formats that the journal may contain. */
     static List<MessageFormat> formats() {
         return List.of(Amqp091Format.INSTANCE, Amqp10Format.INSTANCE);
     }
 
-    /** All of them; the first is offered to a peer that speaks something else. */
+    /** Returns all protocols. The first is offered to a peer that sends an unknown protocol header. */
     static List<Protocol> of(Broker broker, Authenticator authenticator, ServerConfig config) {
         return List.of(
                 new Amqp091Protocol(broker, authenticator, amqp091(config.limits())),
                 new Amqp10Protocol(broker, authenticator, amqp10(config)));
     }
 
-    /** A message of AMQP 0-9-1, as an operator publishes it. */
+    /** Converts a message published through the admin API to AMQP 0-9-1. */
     static Message published(Publication publication) {
         return Amqp091Format.message(publication);
     }
@@ -81,11 +81,7 @@ final class Protocols {
                 termini);
     }
 
-    /**
-     * What a selector's text asks for; null for a blank one.
-     *
-     * @throws IllegalArgumentException if the text is no selector
-     */
+    /** Returns null for a blank selector; throws {@link IllegalArgumentException} for an invalid one. */
     static MessageFilter selector(String text) {
         try {
             return Selectors.parse(text);

@@ -6,16 +6,13 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * What has come of reading the configuration again.
+ * The result of reloading the configuration.
  *
- * @param file that was read
- * @param applied keys whose values have changed and hold now; behind them limits that were set at run time and hold no more by that, each with
- *     the words "undone" and "set at run time"
- * @param needRestart keys whose values are others than the broker was started with, and hold after a restart
+ * @param applied changed keys that are now in effect, followed by descriptions of reverted runtime overrides
+ * @param needRestart keys that differ from their startup values and take effect only after a restart
  */
 public record Reload(Path file, List<String> applied, List<String> needRestart) {
 
-    /** What holds at once. */
     static final List<String> AT_ONCE = ServerOptions.AT_ONCE.stream().map(Entry::key).toList();
 
     public Reload {
@@ -23,11 +20,10 @@ public record Reload(Path file, List<String> applied, List<String> needRestart) 
         needRestart = List.copyOf(needRestart);
     }
 
-    /** In one line. */
     @Override
     public String toString() {
-        String changed = applied.isEmpty() ? "nothing to change" : "changed " + String.join(", ", applied);
-        String later = needRestart.isEmpty() ? "" : "; needs a restart: " + String.join(", ", needRestart);
-        return "read " + file + " again: " + changed + later;
+        String changed = applied.isEmpty() ? "no changes applied" : "changed " + String.join(", ", applied);
+        String later = needRestart.isEmpty() ? "" : "; restart required for: " + String.join(", ", needRestart);
+        return "Reloaded " + file + ": " + changed + later;
     }
 }

@@ -8,22 +8,19 @@ import java.util.Map;
 import java.util.stream.Collectors;
 
 /**
- * The limits of addresses that were set while the broker runs, in the words in which they were, so that a reload can say which of them it
- * undoes. Any thread, one at a time.
- *
- * <p>Invariant: what is in here is in force, over what the configuration says.
+ * Address settings changed at run time, kept as text so that a reload can report which ones it reverts. Thread-safe.
+ * Every entry is in effect and overrides the configuration.
  */
 final class RunTimeLimits {
 
-    /** What limits that were set mean. */
     interface Reading {
         AddressSettings.Rule read(String match, Map<String, String> limits);
     }
 
     private final Reading reading;
-    /** By pattern, and by the names of the configuration. */
+    /** By pattern, then by configuration key. */
     private final Map<String, Map<String, String>> limits = new LinkedHashMap<>();
-    /** Whether the embedding program has put others in the place of the configuration's. */
+    /** Whether the embedding application has replaced the configured settings. */
     private boolean replaced;
 
     RunTimeLimits(Reading reading) {
@@ -34,7 +31,6 @@ final class RunTimeLimits {
         limits.computeIfAbsent(match, key -> new LinkedHashMap<>()).putAll(more);
     }
 
-    /** The embedding program has put others in the place of all that held. */
     synchronized void replaced() {
         limits.clear();
         replaced = true;
@@ -46,16 +42,11 @@ final class RunTimeLimits {
         return all;
     }
 
-    /**
-     * Forgets all, as those of a configuration hold from now on.
-     *
-     * @param before what held until now
-     * @return what doesn't hold any more by that, in words
-     */
+    /** Clears all overrides and describes those reverted by the change from {@code before} to {@code next}. */
     synchronized List<String> undoneBy(AddressSettings before, AddressSettings next) {
         List<String> undone = new ArrayList<>();
         if (replaced && !before.rules().equals(next.rules())) {
-            undone.add("address-settings (undone: what the embedding program has set)");
+            undone.add("address-settings (reverted: settings of the embedding application)");
         }
         limits.forEach((match, ofMatch) -> {
             String lost = ofMatch.entrySet().stream()
@@ -63,7 +54,7 @@ final class RunTimeLimits {
                     .map(limit -> limit.getKey() + "=" + limit.getValue())
                     .collect(Collectors.joining(", "));
             if (!lost.isEmpty()) {
-                undone.add("address-settings of " + match + " (undone: " + lost + ", set at run time)");
+                undone.add("address-settings of " + match + " (reverted: " + lost + ", set at run time)");
             }
         });
         limits.clear();
@@ -71,7 +62,7 @@ final class RunTimeLimits {
         return undone;
     }
 
-    /** Whether the configuration says the same. */
+    /** Whether the configuration has the same value as the override. */
     private boolean holds(String match, Map.Entry<String, String> limit, AddressSettings next) {
         AddressSettings.Rule said = reading.read(match, Map.of(limit.getKey(), limit.getValue()));
         return next.rules().stream().anyMatch(rule -> rule.match().equals(match) && said.over(rule).equals(rule));

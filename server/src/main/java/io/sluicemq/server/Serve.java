@@ -17,16 +17,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A broker as a process of its own: it starts, says so in one line on standard output, and runs until SIGTERM or SIGINT, upon
- * which it stops in order and ends with code 0. Meanwhile it logs the broker's numbers, every five minutes if they have changed.
- * Runs on the main thread, and on the one that the JVM runs at its end.
+ * Runs a broker as its own process. Prints one line to standard output when ready, logs changed statistics every five
+ * minutes, and on SIGTERM or SIGINT shuts down gracefully with exit code 0.
  */
 public final class Serve {
 
-    /** It could not start. */
+    /** Startup, shutdown or the journal failed. */
     public static final int EXIT_FAILED = 1;
 
-    /** The command line or the configuration is wrong. */
+    /** The command line or the configuration is invalid. */
     public static final int EXIT_USAGE = 2;
 
     private static final Logger LOG = LoggerFactory.getLogger(Serve.class);
@@ -46,10 +45,10 @@ public final class Serve {
     }
 
     /**
-     * Runs a broker until the process is told to end; then this never returns. It returns if the broker's log fails.
+     * Runs a broker. Returns only if startup or the journal fails.
      *
-     * @param out gets the one line when the broker is ready
-     * @param err gets the reason if it does not start
+     * @param out receives the ready line
+     * @param err receives startup errors
      * @return {@link #EXIT_USAGE} or {@link #EXIT_FAILED}
      */
     public static int run(ServeOptions options, PrintWriter out, PrintWriter err) {
@@ -72,7 +71,7 @@ public final class Serve {
             err.flush();
             return EXIT_FAILED;
         }
-        // The JVM would end with a code of its own (143 for SIGTERM) when this hook is done: so the hook ends it.
+        // The hook halts the JVM, which would otherwise exit with its own code (143 for SIGTERM).
         Runtime.getRuntime()
                 .addShutdownHook(new Thread(() -> Runtime.getRuntime().halt(stop(broker)), "sluicemq-exit"));
         HangUp.then(() -> reload(broker));
@@ -83,7 +82,7 @@ public final class Serve {
         return waitForEver(broker, config.limits().messageMemory());
     }
 
-    /** Where {@code --port} and the like are written: errors about them begin as the command does. */
+    /** The source reported for options such as {@code --port}, so that their errors start with the command name. */
     static final Place OPTIONS = Place.of("sluicemq");
 
     static ConfigSource source(ServeOptions options) {
@@ -108,7 +107,7 @@ public final class Serve {
         return builder.defaultData(DEFAULT_DATA).defaultHttp(true).source();
     }
 
-    /** @param millis from the start of the JVM */
+    /** @param millis the time since the JVM started */
     static String readyLine(SluiceMQ broker, long millis) {
         String addresses = String.join(", ", broker.uris());
         Path data = broker.data().orElseThrow();
@@ -117,33 +116,32 @@ public final class Serve {
         return "SluiceMQ ready in " + millis + " ms: " + addresses + " (data in " + shown + ")";
     }
 
-    /** Upon SIGHUP: what has changed is in the log, and so is why nothing has. */
+    /** Handles SIGHUP; the outcome is only logged. */
     private static void reload(SluiceMQ broker) {
         try {
             broker.reload("SIGHUP");
         } catch (ConfigException e) {
-            LogEvent.CONFIGURATION_INVALID.log(LOG, "the configuration is not valid, so nothing of it has changed:");
+            LogEvent.CONFIGURATION_INVALID.log(LOG, "Configuration is invalid; reload applied no changes:");
             e.problems().forEach(problem -> LogEvent.CONFIGURATION_MISTAKE.log(LOG, "{}", problem));
         } catch (IllegalStateException e) {
-            LogEvent.CONFIGURATION_NOT_READ.log(LOG, "nothing was read again: {}", e.getMessage());
+            LogEvent.CONFIGURATION_NOT_READ.log(LOG, "Cannot reload the configuration: {}", e.getMessage());
         }
     }
 
     private static int stop(SluiceMQ broker) {
-        LogEvent.BROKER_STOPPING.log(LOG, "stopping");
+        LogEvent.BROKER_STOPPING.log(LOG, "Broker stopping");
         try {
             broker.stop();
-            LogEvent.BROKER_STOPPED.log(LOG, "stopped");
+            LogEvent.BROKER_STOPPED.log(LOG, "Broker stopped");
             return broker.failure().isDone() ? EXIT_FAILED : 0;
         } catch (RuntimeException e) {
-            LogEvent.STOP_FAILED.log(LOG, "the broker has not stopped in order", e);
+            LogEvent.STOP_FAILED.log(LOG, "Broker did not shut down cleanly", e);
             return EXIT_FAILED;
         }
     }
 
-    /** What an operator wants to know first about a broker whose log is all there is. */
     static String startLine(ServerConfig config, List<String> users) {
-        return "SluiceMQ " + Version.ofProduct() + " on Java " + Runtime.version() + ": loops " + config.loops()
+        return "SluiceMQ " + Version.ofProduct() + " on Java " + Runtime.version() + ": I/O threads " + config.loops()
                 + ", heap " + (Runtime.getRuntime().maxMemory() >> 20) + " MiB, message memory "
                 + (config.limits().messageMemory() >> 20) + " MiB, virtual hosts "
                 + String.join(", ", config.virtualHosts()) + ", users "
@@ -158,8 +156,8 @@ public final class Serve {
                 LogEvent.COUNTERS.log(COUNTERS_LOG, "{}", line);
             }
         } catch (IllegalStateException e) {
-            // A loop that does not answer is no reason to end; that it doesn't is worth a line.
-            LogEvent.COUNTERS_MISSING.log(COUNTERS_LOG, "no counters this time: {}", e.getMessage());
+            // An unresponsive event loop is worth logging but is no reason to exit.
+            LogEvent.COUNTERS_MISSING.log(COUNTERS_LOG, "Cannot collect broker statistics: {}", e.getMessage());
         }
     }
 

@@ -9,14 +9,14 @@ import io.sluicemq.base.option.Settings;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
-/** Settings as text by their keys, such as {@code limits.heartbeat} and {@code 60s}: shown all together. Stateless. */
+/** Flattens settings into key-value text, such as {@code limits.heartbeat} and {@code 60s}. */
 final class SettingText {
 
     private static final String SECRET = "***";
 
     private SettingText() {}
 
-    /** All values in force, defaults among them, in the order of the reference; those of secrets are not told. */
+    /** Returns all effective values in declaration order, including defaults. Secrets are masked. */
     static Map<String, String> all(Settings settings) {
         Map<String, String> all = new LinkedHashMap<>();
         collect("", settings, all);

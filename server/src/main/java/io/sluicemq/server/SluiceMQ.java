@@ -75,8 +75,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A running broker, inside this JVM. There may be any number of them in one JVM, each with ports and, if it has one, a data
- * folder of its own.
+ * A broker running in this JVM. A JVM can run several, each with its own ports and optional data directory.
  *
  * <pre>{@code
  * try (SluiceMQ broker = SluiceMQ.builder().port(0).start()) {
@@ -84,27 +83,24 @@ import org.slf4j.LoggerFactory;
  * }
  * }</pre>
  *
- * <p>Its methods may be called from any thread but the broker's own loops; all return when they are done.
+ * <p>Methods are synchronous and may be called from any thread except the broker's event loops.
  */
 public final class SluiceMQ implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(SluiceMQ.class);
 
-    /** So long clients may take to answer the broker's goodbye. */
+    /** Time for clients to complete the close handshake. */
     private static final Duration GOODBYE_LIMIT = Duration.ofSeconds(4);
 
-    /** So long after that limit the last connection may take to be cut. */
+    /** Additional time to force the remaining connections closed. */
     private static final Duration CUT_LIMIT = Duration.ofSeconds(1);
 
-    /** So long the last checkpoint may take. */
     private static final Duration REST_LIMIT = Duration.ofSeconds(4);
 
-    /** So long the disk may take for what is not written yet. */
     private static final Duration CLOSE_LIMIT = Duration.ofSeconds(4);
 
-    /** A loop that takes longer to answer is stuck. */
+    /** An event loop that does not respond within this time is considered stuck. */
     private static final Duration LIVE_LIMIT = Duration.ofSeconds(5);
-    /** A certificate that ends within that time is worth a line. */
     private static final Duration SOON = Duration.ofDays(14);
 
     private static final String HTTP_TLS = HttpSection.HTTP.key() + "." + HttpSection.HTTP_TLS.key();
@@ -121,19 +117,16 @@ public final class SluiceMQ implements AutoCloseable {
     private final UserRegistry users;
     private final Map<String, HostPort> addresses = new LinkedHashMap<>();
     private final Map<String, String> schemes = new HashMap<>();
-    /** What it was started with. */
     private final ConfigSource.Reading started;
-    /** What was read last; guarded by {@link #reloading}. */
+    /** The most recently loaded configuration. */
     private ConfigSource.Reading current;
     private final Object reloading = new Object();
     private AdminSocket admin;
-    /** Null if operators are not served over HTTP. */
+    /** Null if HTTP is disabled, as is the next field. */
     private HttpServer http;
-    /** Null likewise. */
     private MetricsRoutes metrics;
-    /** With what HTTP is served now; null without TLS; guarded by {@link #reloading}. */
+    /** Null for plain HTTP. */
     private Tls httpTls;
-    /** The limits of addresses in force; guarded by {@link #reloading}. */
     private AddressSettings limitsNow;
     private final RunTimeLimits setAtRunTime = new RunTimeLimits(SluiceMQ::limitsOf);
 
@@ -170,12 +163,11 @@ public final class SluiceMQ implements AutoCloseable {
         }
     }
 
-    /** Starts with the defaults of {@code docs/configuration.md}, without a data folder. */
+    /** Returns a builder with the defaults of {@code docs/configuration.md} and no data directory. */
     public static SluiceMQBuilder builder() {
         return new SluiceMQBuilder();
     }
 
-    /** Starts a broker by a configuration that was checked. */
     static SluiceMQ start(ConfigSource.Reading reading) {
         ServerConfig config = reading.config();
         DataFolder data = openData(config.data());
@@ -233,7 +225,7 @@ public final class SluiceMQ implements AutoCloseable {
             broker.openAdminSocket();
             return broker;
         } finally {
-            // Of a start that has failed there is nothing to checkpoint.
+            // A failed start has nothing to checkpoint.
             release(null, () -> {}, data, loops, null, store, listeners, users);
         }
     }
@@ -262,7 +254,7 @@ public final class SluiceMQ implements AutoCloseable {
         } catch (IOException e) {
             throw new StartFailure(
                     "cannot listen on " + config.address() + " for HTTP: " + e.getMessage()
-                            + " (http.port takes another, http.enabled=false does without)",
+                            + " (change http.port, or set http.enabled=false)",
                     e);
         }
     }
@@ -271,7 +263,7 @@ public final class SluiceMQ implements AutoCloseable {
         return new HttpOptions.Tls(tls.context(), tls.versions());
     }
 
-    /** Where operators reach it over HTTP, such as {@code http://127.0.0.1:15672}; empty if they can't. */
+    /** The HTTP endpoint, such as {@code http://127.0.0.1:15672}; empty if HTTP is disabled. */
     public Optional<String> httpUri() {
         return Optional.ofNullable(http)
                 .map(server -> config().http().scheme() + "://"
@@ -282,12 +274,10 @@ public final class SluiceMQ implements AutoCloseable {
         return started.config();
     }
 
-    /** Whether it has been told to stop. */
     boolean isStopped() {
         return stopped;
     }
 
-    /** What was read last. */
     Settings settings() {
         synchronized (reloading) {
             return current.settings();
@@ -305,7 +295,7 @@ public final class SluiceMQ implements AutoCloseable {
         return views;
     }
 
-    /** Without it the broker does its work all the same. */
+    /** A failure is not fatal: the broker works without the socket. */
     private void openAdminSocket() {
         if (data == null) {
             return;
@@ -314,7 +304,7 @@ public final class SluiceMQ implements AutoCloseable {
             admin = AdminSocket.open(data.path(), new AdminCommands(engine, this::reload, users));
         } catch (IOException e) {
             LogEvent.ADMIN_SOCKET_MISSING.log(LOG,
-                    "there is no {} for this broker, so commands such as 'sluicemq why' can't reach it: {}",
+                    "Cannot open admin socket {}; commands such as 'sluicemq why' are unavailable: {}",
                     data.path().resolve(AdminSocket.FILE), e.getMessage());
         }
     }
@@ -325,8 +315,8 @@ public final class SluiceMQ implements AutoCloseable {
             return Listener.open(loops, protocols, options);
         } catch (ListenException e) {
             String otherwise = e.getMessage().endsWith("in use")
-                    ? " (" + (listener.name().equals(ListenersSection.DEFAULT_LISTENER) ? "--port or " : "")
-                            + "listeners." + listener.name() + ".port takes another)"
+                    ? " (change " + (listener.name().equals(ListenersSection.DEFAULT_LISTENER) ? "--port or " : "")
+                            + "listeners." + listener.name() + ".port)"
                     : "";
             throw new StartFailure(e.getMessage() + otherwise, e);
         }
@@ -343,15 +333,15 @@ public final class SluiceMQ implements AutoCloseable {
         }
     }
 
-    /** Nothing durable can be promised any more when the log has failed: then the broker is better gone. */
+    /** After a journal failure the broker can no longer guarantee durability, so it stops. */
     private void stopOnFailure() {
         failure.thenAccept(reason -> {
-            LogEvent.STOPS_FOR_FAILED_LOG.log(LOG, "the broker stops, since its log has failed: {}", reason);
+            LogEvent.STOPS_FOR_FAILED_LOG.log(LOG, "Stopping the broker because the journal failed: {}", reason);
             Thread.ofPlatform().name("sluicemq-stop").start(this::stop);
         });
     }
 
-    /** Why the broker has stopped by itself, when its log has failed; never completed as long as that has not happened. */
+    /** Completes with the cause if the broker stops itself after a journal failure; otherwise never completes. */
     public CompletableFuture<String> failure() {
         return failure.copy();
     }
@@ -361,31 +351,29 @@ public final class SluiceMQ implements AutoCloseable {
                 .anyMatch(listener -> !listener.address().getAddress().isLoopbackAddress());
         if (open && users.hasOnlyGuest()) {
             LogEvent.NOBODY_CAN_LOG_IN.log(LOG,
-                    "others can connect from the network, but nobody can log in from there: guest may from this machine"
-                            + " only, and no users are configured");
+                    "Remote clients cannot log in: no users are configured and guest is restricted to loopback");
         }
     }
 
     private static void warnOfReadableKeys(ServerConfig config) {
         for (ListenerConfig listener : config.listeners()) {
             if (listener.tls() != null && isReadByAll(listener.tls().key())) {
-                LogEvent.KEY_READABLE.log(LOG, "{}, the key of listener {}, can be read by every user of this machine",
+                LogEvent.KEY_READABLE.log(LOG, "TLS private key {} of listener {} is world-readable",
                         listener.tls().key(), listener.name());
             }
         }
         TlsConfig http = config.http().tls();
         if (config.http().enabled() && http != null && isReadByAll(http.key())) {
-            LogEvent.KEY_READABLE.log(LOG,
-                    "{}, the key for HTTP, can be read by every user of this machine", http.key());
+            LogEvent.KEY_READABLE.log(LOG, "TLS private key {} for HTTP is world-readable", http.key());
         }
     }
 
-    /** False also where the file system can't tell. */
+    /** Returns false if the permissions cannot be determined. */
     private static boolean isReadByAll(Path file) {
         try {
             return Files.getPosixFilePermissions(file).contains(PosixFilePermission.OTHERS_READ);
         } catch (IOException | UnsupportedOperationException e) {
-            LOG.debug("who may read {} is not known: {}", file, e.toString());
+            LOG.debug("Cannot read the file permissions of {}: {}", file, e.toString());
             return false;
         }
     }
@@ -394,7 +382,7 @@ public final class SluiceMQ implements AutoCloseable {
         try {
             return path == null ? null : DataFolder.open(path);
         } catch (DataFolderRefused e) {
-            throw new StartFailure(e.getMessage() + (e.isInUse() ? " (--data names another)" : ""), e);
+            throw new StartFailure(e.getMessage() + (e.isInUse() ? " (choose another with --data)" : ""), e);
         }
     }
 
@@ -404,29 +392,29 @@ public final class SluiceMQ implements AutoCloseable {
                 .withTimes(limits.handshakeTimeLimit(), defaults.closeLimit());
     }
 
-    /** The port of the listener {@code amqp} or, if there is none of that name, of the first. */
+    /** The port of the listener named {@code amqp}, or of the first listener if none has that name. */
     public int amqpPort() {
         return port(amqpListener());
     }
 
-    /** The port of the listener of that name in the configuration. */
+    /** The bound port of a listener; throws {@link IllegalArgumentException} for an unknown name. */
     public int port(String listener) {
         return Optional.ofNullable(listeners.get(listener))
                 .orElseThrow(() -> new IllegalArgumentException(
-                        "there is no listener " + listener + ", only " + String.join(", ", listeners.keySet())))
+                        "unknown listener " + listener + ": expected one of " + String.join(", ", listeners.keySet())))
                 .address()
                 .getPort();
     }
 
     /**
-     * Where clients on this machine connect: {@code amqp://127.0.0.1:5672}, with the port of {@link #amqpPort}, or {@code amqps}
-     * if TLS is spoken there. Without user and virtual host: clients then take {@code guest} and {@code /}.
+     * The URI of {@link #amqpPort} for local clients, such as {@code amqp://127.0.0.1:5672} ({@code amqps} with TLS).
+     * It omits user and virtual host, so clients default to {@code guest} and {@code /}.
      */
     public String amqpUri() {
         return schemes.get(amqpListener()) + reachable(amqpListener());
     }
 
-    /** As {@link #amqpUri()}, with a user, their password and a virtual host. */
+    /** Like {@link #amqpUri()}, with URL-encoded credentials and virtual host. */
     public String amqpUri(String user, String password, String virtualHost) {
         return schemes.get(amqpListener()) + escape(user) + ":" + escape(password) + "@" + reachable(amqpListener())
                 + "/"
@@ -443,7 +431,7 @@ public final class SluiceMQ implements AutoCloseable {
                 : listeners.keySet().iterator().next();
     }
 
-    /** Where clients on this machine reach a listener: one at all of its addresses, at the loopback interface. */
+    /** The listener's address for local clients: loopback if it is bound to the wildcard address. */
     private HostPort reachable(String listener) {
         InetSocketAddress bound = listeners.get(listener).address();
         return bound.getAddress().isAnyLocalAddress()
@@ -451,7 +439,7 @@ public final class SluiceMQ implements AutoCloseable {
                 : addresses.get(listener);
     }
 
-    /** Where each listener is, and the one for HTTP behind them, as a URI: its host as the configuration has it, and the port that was bound. */
+    /** The URIs of all listeners, then of HTTP, with the configured host and the bound port. */
     List<String> uris() {
         List<String> uris = new ArrayList<>();
         addresses.forEach((name, address) -> uris.add(schemes.get(name) + address));
@@ -459,17 +447,16 @@ public final class SluiceMQ implements AutoCloseable {
         return uris;
     }
 
-    /** The data folder; empty if everything is kept in memory. */
+    /** The data directory; empty for an in-memory broker. */
     public Optional<Path> data() {
         return Optional.ofNullable(data).map(DataFolder::path);
     }
 
     /**
-     * Has these limits of addresses hold, in place of all that held until now, for addresses there are and those to come. They do
-     * when this returns. At the next {@link #reload} those of the configuration hold again. Rules about topics
-     * stay as they are.
+     * Replaces all address settings, for existing and future addresses, until the next {@link #reload}. Topic rules are
+     * not affected.
      *
-     * @throws IllegalArgumentException if they are not valid; then nothing has changed
+     * @throws IllegalArgumentException if the settings are invalid; nothing is changed
      */
     public void addressSettings(List<AddressSetting> rules) {
         requireRunning();
@@ -489,11 +476,9 @@ public final class SluiceMQ implements AutoCloseable {
     }
 
     /**
-     * Has other limits hold for addresses of one pattern; what else was said of that, and what of others, stays.
-     * At the next {@link #reload} those of the configuration hold again.
+     * Overrides keys of one address pattern until the next {@link #reload}. Other keys and patterns are not affected.
      *
-     * @param limits as in the configuration, by their names
-     * @throws IllegalArgumentException if they are not valid; then nothing has changed
+     * @throws IllegalArgumentException if a key or value is invalid; nothing is changed
      */
     void limitAddresses(String match, Map<String, String> limits) {
         requireRunning();
@@ -531,12 +516,11 @@ public final class SluiceMQ implements AutoCloseable {
         }
     }
 
-    /** The limits of addresses that were set by {@link #limitAddresses} and that no reload has undone, by pattern. */
+    /** The overrides set by {@link #limitAddresses} since the last reload, by pattern. */
     Map<String, Map<String, String>> limitsSetAtRunTime() {
         return setAtRunTime.all();
     }
 
-    /** The limits of virtual hosts in force. */
     VirtualHostLimits hostLimits() {
         return hostLimits;
     }
@@ -545,29 +529,26 @@ public final class SluiceMQ implements AutoCloseable {
         try {
             KeyPath.of(name, place).set(section, value, problems);
         } catch (InvalidValue e) {
-            problems.add(Problem.of(place, name, "'" + name + "' is no key: expected " + e.expected()));
+            problems.add(Problem.of(place, name, "invalid key '" + name + "': expected " + e.expected()));
         }
     }
 
-    /** Under {@link #reloading}. */
     private void apply(AddressSettings settings) {
         limitsNow = settings;
-        await(engine.addressSettings(settings), "the answers to new limits");
+        await(engine.addressSettings(settings), "applying address settings");
     }
 
     /**
-     * Reads the configuration file again, with what was said beside it at the start. The limits of addresses and virtual hosts hold
-     * from now on.
+     * Reloads the configuration file, with the startup overrides, and applies the reloadable settings.
      *
-     * @return what has changed
-     * @throws ConfigException if it is not valid; then nothing has changed
-     * @throws IllegalStateException if there is no such file, or the broker has been stopped
+     * @throws ConfigException if the configuration is invalid; nothing is changed
+     * @throws IllegalStateException if the broker was started without a file or has been stopped
      */
     public Reload reload() throws ConfigException {
-        return reload("the embedding program");
+        return reload("the embedding application");
     }
 
-    /** @param by who wants it, for the audit log */
+    /** @param by the actor recorded in the audit log */
     Reload reload(String by) throws ConfigException {
         requireRunning();
         if (started.source().file() == null) {
@@ -596,14 +577,14 @@ public final class SluiceMQ implements AutoCloseable {
         }
     }
 
-    /** Has new connections see what the files of TLS hold now; nothing else of listeners changes while they are open. */
+    /** Applies changed TLS files to new connections. No other listener setting is reloadable. */
     private void certificates(ConfigSource.Reading next, List<String> applied, List<String> needRestart) {
         listeners.forEach((name, listener) -> {
             Tls read = next.tls().get(name);
             if (read != null && listener.tls() != null && !read.isLike(listener.tls())) {
                 listener.tls(read);
                 applied.add(ListenersSection.LISTENERS.key() + "." + name + "." + ListenersSection.LISTENER_TLS.key());
-                LogEvent.CERTIFICATE_RENEWED.log(LOG, "listener {} has a new {}", name, read);
+                LogEvent.CERTIFICATE_RENEWED.log(LOG, "Reloaded TLS files of listener {}: {}", name, read);
                 warnOfTheEnd(name, read);
             }
         });
@@ -612,7 +593,7 @@ public final class SluiceMQ implements AutoCloseable {
             http.tls(spoken(ofHttp));
             httpTls = ofHttp;
             applied.add(HTTP_TLS);
-            LogEvent.CERTIFICATE_RENEWED.log(LOG, "HTTP has a new {}", ofHttp);
+            LogEvent.CERTIFICATE_RENEWED.log(LOG, "Reloaded TLS files of HTTP: {}", ofHttp);
             warnOfTheEnd(ConfigSource.HTTP, ofHttp);
         }
         if ((started.httpTls() == null) == (ofHttp == null)) {
@@ -624,33 +605,34 @@ public final class SluiceMQ implements AutoCloseable {
         }
     }
 
-    /** A listener as far as it needs a restart to change. */
+    /** The listener settings that require a restart to change. */
     private static Map.Entry<String, Boolean> withoutFiles(ListenerConfig listener) {
         return Map.entry(listener.name() + " " + listener.address(), listener.tls() != null);
     }
 
     private static void warnOfTheEnd(String listener, Tls tls) {
         if (tls.validUntil().isBefore(Instant.now().plus(SOON))) {
-            LogEvent.CERTIFICATE_ENDS_SOON.log(LOG, "{}: {}: get another, and have it read by 'sluicemq reload'",
+            LogEvent.CERTIFICATE_ENDS_SOON.log(LOG,
+            "TLS certificate of {} expires soon or has expired: {}; renew it and run 'sluicemq reload'",
                     listener.equals(ConfigSource.HTTP) ? "HTTP" : "listener " + listener, tls);
         }
     }
 
-    /** Who may log in, and what they may do. */
+    /** The broker's users and their permissions. */
     public UserDirectory users() {
         return users;
     }
 
-    /** What addresses hold, who waits for room in them and who could make some, of slightly different moments. */
+    /** Usage, blocked producers and consumers of every address. Not an atomic snapshot. */
     public List<AddressState> addressStates() {
         requireRunning();
-        return await(engine.addressStates(null, null, false), "the states of addresses");
+        return await(engine.addressStates(null, null, false), "collecting address states");
     }
 
-    /** The broker's numbers, of slightly different moments while there is traffic. */
+    /** The broker's counters. Not an atomic snapshot under load. */
     public BrokerCounters counters() {
         requireRunning();
-        return await(engine.counters(), "the counters");
+        return await(engine.counters(), "collecting counters");
     }
 
     private static <T> T await(CompletableFuture<T> gathered, String what) {
@@ -658,20 +640,20 @@ public final class SluiceMQ implements AutoCloseable {
             return gathered.get(GATHER_LIMIT.toMillis(), TimeUnit.MILLISECONDS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new IllegalStateException("interrupted while " + what + " were gathered", e);
+            throw new IllegalStateException("interrupted while " + what, e);
         } catch (ExecutionException | TimeoutException e) {
-            throw new IllegalStateException(what + " were not gathered in " + GATHER_LIMIT, e);
+            throw new IllegalStateException(what + " failed or timed out after " + GATHER_LIMIT, e);
         }
     }
 
-    /** What each listener has counted, by its name in the configuration. */
+    /** Connection and traffic counters by listener name. */
     public Map<String, ListenerCounters> listenerCounters() {
         Map<String, ListenerCounters> counters = new LinkedHashMap<>();
         listeners.forEach((name, listener) -> counters.put(name, listener.counters()));
         return counters;
     }
 
-    /** How many tasks of the broker have failed by a defect of its own. The log tells of them, at a bounded rate. */
+    /** The number of event loop tasks that failed with an internal error. Failures are logged, rate-limited. */
     public long failedTasks() {
         return failures.count();
     }
@@ -683,9 +665,9 @@ public final class SluiceMQ implements AutoCloseable {
     }
 
     /**
-     * Stops in order: takes no more connections, says goodbye to each client in its protocol's words, cuts those that do not
-     * answer within four seconds, and gives ports and data folder up. It takes less than fifteen seconds, and returns when all
-     * is done. No effect if it has been stopped already.
+     * Shuts down gracefully: stops accepting connections, sends each client a protocol-level close, disconnects those
+     * that do not respond within four seconds, and releases ports and data directory. Idempotent; returns within 15
+     * seconds.
      */
     public synchronized void stop() {
         if (!stopped) {
@@ -694,7 +676,7 @@ public final class SluiceMQ implements AutoCloseable {
         }
     }
 
-    /** {@link #stop}. */
+    /** Same as {@link #stop}. */
     @Override
     public void close() {
         stop();
@@ -710,14 +692,14 @@ public final class SluiceMQ implements AutoCloseable {
         if (users != null) {
             users.close();
         }
-        http.run(); // not before: until then it tells that the broker stops
+        http.run(); // only now, so that health checks report the shutdown while connections close
         if (engine != null) {
             awaitFor(REST_LIMIT, engine.rest(), LogEvent.STOP_WITHOUT_CHECKPOINT,
-                    "there was no time for a checkpoint, so the next start has to read more");
+                    "Shutdown checkpoint did not complete; the next recovery will take longer");
         }
-        // Before the loops, which its threads speak to.
+        // Close the journal before the event loops, because its threads post tasks to them.
         boolean stored = store == null || awaitFor(CLOSE_LIMIT, closing(store), LogEvent.LOG_NOT_CLOSED,
-                "the log does not end: the disk may hang. The data folder stays locked as long as this process lives");
+                "Journal did not close (the disk may be hung); the data directory stays locked until exit");
         if (loops != null) {
             loops.close();
         }
@@ -725,8 +707,7 @@ public final class SluiceMQ implements AutoCloseable {
             try {
                 data.close();
             } catch (IOException e) {
-                LogEvent.DATA_FOLDER_NOT_CLOSED.log(LOG,
-                        "the data folder {} was not closed in order: {}", data.path(), e.toString());
+                LogEvent.DATA_FOLDER_NOT_CLOSED.log(LOG, "Cannot close data directory {}: {}", data.path(), e.toString());
             }
         }
     }
@@ -740,16 +721,15 @@ public final class SluiceMQ implements AutoCloseable {
         }
     }
 
-    /** Has all connections end, and waits for that. */
     private static void sayGoodbye(Map<String, Listener> listeners) {
         CompletableFuture<?>[] goodbyes = listeners.values().stream()
                 .map(listener -> listener.stop("the broker is stopping", GOODBYE_LIMIT))
                 .toArray(CompletableFuture[]::new);
         awaitFor(GOODBYE_LIMIT.plus(CUT_LIMIT), CompletableFuture.allOf(goodbyes), LogEvent.CONNECTIONS_LEFT,
-                "connections are still open and are cut with their loops");
+                "Connections still open after the shutdown timeout; closing them forcibly");
     }
 
-    /** Closes the log by a thread of its own, since that waits for the disk as long as it takes. */
+    /** Closes the journal on a separate thread, because closing can block on the disk indefinitely. */
     private static CompletableFuture<?> closing(BrokerStore store) {
         CompletableFuture<Void> closed = new CompletableFuture<>();
         Thread.ofPlatform().daemon().name("sluicemq-log-close").start(() -> {
@@ -763,7 +743,7 @@ public final class SluiceMQ implements AutoCloseable {
         return closed;
     }
 
-    /** Returns whether the end has come in time, and in order. */
+    /** Returns whether the future completed normally within the timeout. */
     private static boolean awaitFor(Duration limit, CompletableFuture<?> end, LogEvent otherwise, String words) {
         try {
             end.get(limit.toMillis(), TimeUnit.MILLISECONDS);

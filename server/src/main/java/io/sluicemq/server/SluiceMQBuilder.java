@@ -25,9 +25,8 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Says what a broker is to be like, and starts it. All that is not said has the default of {@code docs/configuration.md}; what is
- * said here wins over the {@link #config file}. Nothing is judged before {@link #start}. For one thread; may start any number of
- * brokers.
+ * Configures and starts a broker. Builder values override the {@link #config file}; defaults are listed in
+ * {@code docs/configuration.md}. Validation happens in {@link #start}. Reusable, but not thread-safe.
  */
 public final class SluiceMQBuilder {
 
@@ -44,62 +43,59 @@ public final class SluiceMQBuilder {
         this(Place.of("the builder"), "");
     }
 
-    /**
-     * @param place what errors name as the source of what is said here
-     * @param prefix what they put before a word of it
-     */
+    /** Errors report {@code place} as their source and put {@code prefix} before option names. */
     SluiceMQBuilder(Place place, String prefix) {
         this.place = place;
         this.prefix = prefix;
     }
 
-    /** A YAML file to take the configuration from. */
+    /** Sets the YAML configuration file. */
     public SluiceMQBuilder config(Path file) {
         this.file = file;
         return this;
     }
 
-    /** The TCP port to listen on; 0 takes any free one, which {@link SluiceMQ#amqpPort} tells then. */
+    /** Sets the TCP port; 0 picks a free port, available from {@link SluiceMQ#amqpPort}. */
     public SluiceMQBuilder port(int port) {
         return set("port", this::listener, ListenersSection.LISTENER_PORT, port);
     }
 
-    /** The host name or address to listen on; {@code 0.0.0.0} for all of this machine. */
+    /** Sets the host name or address to listen on; {@code 0.0.0.0} for all interfaces. */
     public SluiceMQBuilder host(String host) {
         return set("host", this::listener, ListenersSection.LISTENER_HOST, host);
     }
 
-    /** Serves operators over HTTP on this port of the loopback interface; 0 takes any free one, which {@link SluiceMQ#httpUri} tells. */
+    /** Enables HTTP on this loopback port; 0 picks a free port, available from {@link SluiceMQ#httpUri}. */
     public SluiceMQBuilder httpPort(int port) {
         return http(HttpSection.HTTP_ENABLED, true).http(HttpSection.HTTP_PORT, port);
     }
 
-    /** One of the options of {@link HttpSection#HTTP}, such as {@link HttpSection#HTTP_MAX_CONNECTIONS}. */
+    /** Sets an {@code http} option, such as {@link HttpSection#HTTP_MAX_CONNECTIONS}. */
     public <T> SluiceMQBuilder http(Option<T> option, T value) {
         if (!HttpSection.HTTP.entries().contains(option)) {
-            throw new IllegalArgumentException(option.key() + " is no option of http");
+            throw new IllegalArgumentException(option.key() + " is not an option of section http");
         }
         return set(
                 option.key(), (settings, problems) -> settings.enter(HttpSection.HTTP, place), option, value);
     }
 
-    /** The data folder, which belongs to this broker alone and is created if need be. */
+    /** Sets the data directory, which is created if missing and locked by the broker. */
     public SluiceMQBuilder data(Path folder) {
         return set("data", WHOLE, ServerOptions.DATA, folder);
     }
 
-    /** The virtual hosts, in place of {@code /} alone. */
+    /** Sets the virtual hosts, replacing the default {@code /}. */
     public SluiceMQBuilder virtualHosts(String... names) {
         return set("virtualHosts", WHOLE, ServerOptions.VIRTUAL_HOSTS, List.of(names));
     }
 
-    /** Adds a user who may enter all virtual hosts. With the first one, {@code guest} is gone. */
+    /** Adds a user with access to all virtual hosts. Adding a user disables {@code guest}. */
     public SluiceMQBuilder user(String name, String password) {
         changes.add((settings, problems) -> addUser(settings, problems, name, password));
         return this;
     }
 
-    /** Adds a user who may enter these virtual hosts and no others. */
+    /** Adds a user with access to the given virtual hosts only. */
     public SluiceMQBuilder user(String name, String password, Set<String> virtualHosts) {
         List<String> allowed = List.copyOf(virtualHosts);
         changes.add((settings, problems) -> {
@@ -109,7 +105,7 @@ public final class SluiceMQBuilder {
         return this;
     }
 
-    /** What a user, who was added before, may do as an operator; nothing if this isn't said. */
+    /** Sets the admin role of a previously added user. Users have no role by default. */
     public SluiceMQBuilder role(String name, Role role) {
         changes.add((settings, problems) -> settings.list(UsersSection.USERS).stream()
                 .filter(user -> user.find(UsersSection.USER_NAME).equals(Optional.ofNullable(name)))
@@ -117,47 +113,44 @@ public final class SluiceMQBuilder {
                 .ifPresentOrElse(
                         user -> put(user, problems, "the role of " + name, UsersSection.USER_ROLE, role),
                         () -> problems.add(Problem.of(
-                                place, UsersSection.USERS.key(), "there is no user '" + name + "' to have a role"))));
+                                place, UsersSection.USERS.key(), "cannot set the role of unknown user '" + name + "'"))));
         return this;
     }
 
-    /** Whether peers on this machine may come in without a name, by SASL ANONYMOUS. */
+    /** Sets whether loopback clients may log in with SASL ANONYMOUS. */
     public SluiceMQBuilder anonymousLogin(boolean allowed) {
         return set("anonymousLogin", WHOLE, ServerOptions.ANONYMOUS_LOGIN, allowed);
     }
 
-    /** How many event loops share the work. */
+    /** Sets the number of event loop threads. */
     public SluiceMQBuilder loops(int count) {
         return set("loops", WHOLE, ServerOptions.LOOPS, count);
     }
 
-    /** How long a loop may rest while busy peers send on without an answer; zero for never. */
+    /** Sets how long an event loop may delay socket reads to batch small writes; zero disables this. */
     public SluiceMQBuilder longestRest(Duration limit) {
         return set("longestRest", WHOLE, ServerOptions.LONGEST_REST, limit);
     }
 
-    /** One of the {@linkplain LimitsSection#LIMITS limits}, such as {@link LimitsSection#MAX_MESSAGE_SIZE}. */
+    /** Sets a {@code limits} option, such as {@link LimitsSection#MAX_MESSAGE_SIZE}. */
     public <T> SluiceMQBuilder limit(Option<T> limit, T value) {
         if (!LimitsSection.LIMITS.entries().contains(limit)) {
-            throw new IllegalArgumentException(limit.key() + " is no limit");
+            throw new IllegalArgumentException(limit.key() + " is not an option of section limits");
         }
         return set(
                 limit.key(), (settings, problems) -> settings.enter(LimitsSection.LIMITS, place), limit, value);
     }
 
-    /** One of the options of {@link Amqp10Section#AMQP10}, such as {@link Amqp10Section#AUTO_CREATE_QUEUES}. */
+    /** Sets an {@code amqp10} option, such as {@link Amqp10Section#AUTO_CREATE_QUEUES}. */
     public <T> SluiceMQBuilder amqp10(Option<T> option, T value) {
         if (!Amqp10Section.AMQP10.entries().contains(option)) {
-            throw new IllegalArgumentException(option.key() + " is no option of amqp10");
+            throw new IllegalArgumentException(option.key() + " is not an option of section amqp10");
         }
         return set(
                 option.key(), (settings, problems) -> settings.enter(Amqp10Section.AMQP10, place), option, value);
     }
 
-    /**
-     * What addresses may hold, and what happens when one is full. It is added to what the file says; each match may be there once.
-     * {@link SluiceMQ#addressSettings} changes it while the broker runs.
-     */
+    /** Adds to the file's address settings; patterns must be unique. See also {@link SluiceMQ#addressSettings}. */
     public SluiceMQBuilder addressSettings(AddressSetting... rules) {
         for (AddressSetting rule : List.of(rules)) {
             changes.add((settings, problems) -> rule.addTo(settings, place, problems));
@@ -166,17 +159,16 @@ public final class SluiceMQBuilder {
     }
 
     /**
-     * When a consumer is too slow whose queue is bound to a topic, and what happens then. It is added to what the file says; the first
-     * key that covers a queue's binding decides.
+     * Appends a slow-consumer rule for queues bound to a topic. The first key that covers a queue's binding applies.
      *
-     * @param key words between dots; {@code *} is any word, {@code #} any number of words, none included
+     * @param key dot-separated words; {@code *} matches one word, {@code #} zero or more
      */
     public SluiceMQBuilder topic(String key, ConsumerSetting consumer) {
         changes.add((settings, problems) -> {
             if (settings.list(AddressesSection.TOPICS).stream()
                     .anyMatch(other -> other.find(AddressesSection.TOPIC_KEY).equals(Optional.ofNullable(key)))) {
                 problems.add(Problem.of(place, AddressesSection.TOPICS.key(),
-                        AddressesSection.TOPICS.key() + " has '" + key + "' twice"));
+                        AddressesSection.TOPICS.key() + " contains '" + key + "' twice"));
             }
             Settings topic = settings.add(AddressesSection.TOPICS, place);
             try {
@@ -191,21 +183,16 @@ public final class SluiceMQBuilder {
         return this;
     }
 
-    /**
-     * What a virtual host may hold in all; producers wait beyond it.
-     *
-     * @param maxSizeBytes bytes of messages; null for no limit
-     * @param maxMessages messages; null for no limit
-     */
+    /** Limits the total messages in a virtual host; producers are blocked at the limit. Null means unlimited. */
     public SluiceMQBuilder virtualHostLimit(String virtualHost, Long maxSizeBytes, Long maxMessages) {
         changes.add((settings, problems) -> {
             if (settings.list(VirtualHostsSection.VIRTUAL_HOST_LIMITS).stream().anyMatch(
                     other -> other.find(VirtualHostsSection.LIMITED_HOST).equals(Optional.ofNullable(virtualHost)))) {
                 problems.add(Problem.of(place, VirtualHostsSection.VIRTUAL_HOST_LIMITS.key(),
-                        "there are two limits of the virtual host '" + virtualHost + "'"));
+                        "duplicate limits for virtual host '" + virtualHost + "'"));
             }
             Settings limit = settings.add(VirtualHostsSection.VIRTUAL_HOST_LIMITS, place);
-            put(limit, problems, "a virtual host's name", VirtualHostsSection.LIMITED_HOST, virtualHost);
+            put(limit, problems, "virtual host name", VirtualHostsSection.LIMITED_HOST, virtualHost);
             if (maxSizeBytes != null) {
                 put(limit, problems, "maxSizeBytes", VirtualHostsSection.HOST_MAX_SIZE_BYTES, maxSizeBytes);
             }
@@ -216,19 +203,19 @@ public final class SluiceMQBuilder {
         return this;
     }
 
-    /** How durable messages are kept: one of the options of {@link StorageSection#STORAGE}, such as {@link StorageSection#SYNC}. */
+    /** Sets a {@code storage} option, such as {@link StorageSection#SYNC}. */
     public <T> SluiceMQBuilder storage(Option<T> option, T value) {
         if (!StorageSection.STORAGE.entries().contains(option)) {
-            throw new IllegalArgumentException(option.key() + " is no option of storage");
+            throw new IllegalArgumentException(option.key() + " is not an option of section storage");
         }
         return set(
                 option.key(), (settings, problems) -> settings.enter(StorageSection.STORAGE, place), option, value);
     }
 
     /**
-     * Starts a broker; it accepts connections when this returns.
+     * Starts a broker and returns once it accepts connections.
      *
-     * @throws StartFailure if an option is not valid, the port can't be listened on, or the data folder can't be used
+     * @throws StartFailure if an option is invalid, a port cannot be bound or the data directory is unusable
      */
     public SluiceMQ start() {
         try {
@@ -238,13 +225,12 @@ public final class SluiceMQBuilder {
         }
     }
 
-    /** Something else that is said about it, after what was said before. */
     SluiceMQBuilder changed(ConfigSource.Change change) {
         changes.add(change);
         return this;
     }
 
-    /** The data folder to take if neither the file nor anything said here names one. */
+    /** Sets the data directory unless the file or an earlier override does. */
     SluiceMQBuilder defaultData(Path folder) {
         changes.add((settings, problems) -> {
             if (!settings.has(ServerOptions.DATA)) {
@@ -254,7 +240,7 @@ public final class SluiceMQBuilder {
         return this;
     }
 
-    /** Whether operators are served over HTTP if neither the file nor anything said here says so. */
+    /** Sets {@code http.enabled} unless the file or an earlier override does. */
     SluiceMQBuilder defaultHttp(boolean enabled) {
         changes.add((settings, problems) -> {
             if (!settings.section(HttpSection.HTTP).has(HttpSection.HTTP_ENABLED)) {
@@ -267,12 +253,10 @@ public final class SluiceMQBuilder {
         return this;
     }
 
-    /** The configuration that all this comes to. */
     ServerConfig toConfig() throws ConfigException {
         return source().read().config();
     }
 
-    /** Where the configuration comes from: the file, and what was said so far. */
     ConfigSource source() {
         return new ConfigSource(file, place, changes);
     }
@@ -303,15 +287,15 @@ public final class SluiceMQBuilder {
     private Settings addUser(Settings settings, List<Problem> problems, String name, String password) {
         if (settings.list(UsersSection.USERS).stream()
                 .anyMatch(other -> other.find(UsersSection.USER_NAME).equals(Optional.ofNullable(name)))) {
-            problems.add(Problem.of(place, UsersSection.USERS.key(), "there are two users named '" + name + "'"));
+            problems.add(Problem.of(place, UsersSection.USERS.key(), "duplicate user '" + name + "'"));
         }
         Settings user = settings.add(UsersSection.USERS, place);
-        put(user, problems, "a user's name", UsersSection.USER_NAME, name);
+        put(user, problems, "user name", UsersSection.USER_NAME, name);
         put(user, problems, "the password of " + name, UsersSection.USER_PASSWORD, password);
         return user;
     }
 
-    /** The listener that a port or host without a name is about: {@code amqp}, or the only one that the file has. */
+    /** The listener that {@link #port} and {@link #host} apply to: {@code amqp}, or the only one configured. */
     private Settings listener(Settings settings, List<Problem> problems) {
         Set<String> names = settings.sections(ListenersSection.LISTENERS).keySet();
         if (names.isEmpty() || names.contains(ListenersSection.DEFAULT_LISTENER)) {
@@ -320,14 +304,13 @@ public final class SluiceMQBuilder {
         if (names.size() == 1) {
             return settings.enter(ListenersSection.LISTENERS, names.iterator().next(), place);
         }
-        String message = prefix + "host and " + prefix + "port are meant for one listener, but the file has "
-                + String.join(", ", names)
-                + " and none is named " + ListenersSection.DEFAULT_LISTENER;
+        String message = prefix + "host and " + prefix + "port are ambiguous: the file defines listeners "
+                + String.join(", ", names) + " and none is named " + ListenersSection.DEFAULT_LISTENER;
         problems.add(Problem.of(place, ListenersSection.LISTENERS.key(), message));
         return null;
     }
 
-    /** Finds the section that an option stands in; null, with a problem, if there is none to choose. */
+    /** Finds the section of an option; reports a problem and returns null if it is ambiguous. */
     @FunctionalInterface
     private interface Target {
         Settings in(Settings settings, List<Problem> problems);

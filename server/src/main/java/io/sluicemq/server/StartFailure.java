@@ -5,7 +5,7 @@ import io.sluicemq.server.config.ConfigException;
 import java.util.List;
 import java.util.stream.Collectors;
 
-/** That a broker has not started. Its message is one line that says why; nothing is left running or locked. */
+/** Thrown when a broker fails to start. The message is a single line; nothing is left running or locked. */
 public final class StartFailure extends RuntimeException {
 
     private static final long serialVersionUID = 1L;

@@ -19,10 +19,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/**
- * The limits of virtual hosts that are in force: those of the configuration, until others are set while the broker runs. Any thread, one at a
- * time.
- */
+/** The effective virtual host limits: the configured values plus runtime overrides. Thread-safe. */
 final class VirtualHostLimits {
 
     private static final List<Option<Long>> OPTIONS = List.of(
@@ -31,12 +28,11 @@ final class VirtualHostLimits {
             VirtualHostsSection.HOST_MAX_QUEUES, VirtualHostsSection.HOST_MAX_MESSAGE_SIZE);
 
     private final BrokerEngine engine;
-    /** By virtual host, of all of them; those there are. */
+    /** One entry per virtual host, containing only the limits that are set. */
     private final Map<String, Map<Option<Long>, Long>> limits = new LinkedHashMap<>();
-    /** By virtual host, since the configuration was read the last time. */
+    /** The limits overridden since the last reload, by virtual host. */
     private final Map<String, Set<Option<Long>>> setAtRunTime = new HashMap<>();
 
-    /** @param config what the engine was begun with */
     VirtualHostLimits(BrokerEngine engine, ServerConfig config) {
         this.engine = engine;
         config.virtualHosts().forEach(name -> limits.put(name, read(config, name)));
@@ -63,14 +59,12 @@ final class VirtualHostLimits {
     }
 
     /**
-     * What has come of a new configuration.
-     *
-     * @param later virtual hosts that are to have limits of size and had none at the start: for these the broker must be started again
-     * @param undone limits set at run time that don't hold any more, in words
+     * @param later virtual hosts that gain their first size limit, which requires a restart
+     * @param undone descriptions of the runtime overrides that were reverted
      */
     record Replaced(List<String> later, List<String> undone) {}
 
-    /** Has those of a configuration hold, for the virtual hosts that there are. */
+    /** Applies a configuration to the existing virtual hosts. */
     synchronized Replaced replace(ServerConfig config) {
         List<String> undone = new ArrayList<>();
         limits.replaceAll((name, before) -> {
@@ -81,7 +75,7 @@ final class VirtualHostLimits {
                     .map(option -> option.key() + "=" + (before.containsKey(option) ? before.get(option) : "none"))
                     .collect(Collectors.joining(", "));
             if (!lost.isEmpty()) {
-                undone.add("virtual-host-limits of " + name + " (undone: " + lost + ", set at run time)");
+                undone.add("virtual-host-limits of " + name + " (reverted: " + lost + ", set at run time)");
             }
             return next;
         });
@@ -89,7 +83,7 @@ final class VirtualHostLimits {
         return new Replaced(apply(), undone);
     }
 
-    /** By virtual host, and by the names of the configuration, in its order; of virtual hosts without limits there is an empty one. */
+    /** Returns the limits by virtual host and configuration key. An unlimited host has an empty map. */
     synchronized Map<String, Map<String, Long>> all() {
         Map<String, Map<String, Long>> all = new LinkedHashMap<>();
         limits.forEach((name, ofHost) -> {
@@ -102,19 +96,18 @@ final class VirtualHostLimits {
     }
 
     /**
-     * Sets one, until a configuration is read again.
+     * Overrides one limit until the next reload; an empty value removes it.
      *
-     * @param most empty to take it away
-     * @throws IllegalArgumentException if there is no such limit or virtual host, or it can't be that
-     * @throws IllegalStateException if the broker must be started again for that; then nothing has changed
+     * @throws IllegalArgumentException if the virtual host, key or value is invalid
+     * @throws IllegalStateException if the change requires a restart; nothing is changed
      */
     synchronized void set(String virtualHost, String key, Optional<Long> most) {
         Map<Option<Long>, Long> ofHost = limits.get(virtualHost);
         if (ofHost == null) {
-            throw new IllegalArgumentException("there is no vhost '" + virtualHost + "'");
+            throw new IllegalArgumentException("unknown vhost '" + virtualHost + "'");
         }
         Option<Long> option = OPTIONS.stream().filter(each -> each.key().equals(key)).findFirst()
-                .orElseThrow(() -> new IllegalArgumentException("vhosts have no limit '" + key + "': expected one of "
+                .orElseThrow(() -> new IllegalArgumentException("unknown vhost limit '" + key + "': expected one of "
                         + OPTIONS.stream().map(Option::key).collect(Collectors.joining(", "))));
         Long before = ofHost.get(option);
         try {
@@ -124,7 +117,7 @@ final class VirtualHostLimits {
                 ofHost.remove(option);
             }
         } catch (InvalidValue e) {
-            throw new IllegalArgumentException(key + " can't be " + most.get() + ": expected " + e.expected(), e);
+            throw new IllegalArgumentException(key + " cannot be " + most.get() + ": expected " + e.expected(), e);
         }
         if (apply().contains(virtualHost)) {
             if (before == null) {
@@ -132,9 +125,8 @@ final class VirtualHostLimits {
             } else {
                 ofHost.put(option, before);
             }
-            throw new IllegalStateException(
-                    "vhost '" + virtualHost + "' had no limit of size or messages when the broker"
-                            + " started: set " + key + " in the configuration, and start it again");
+            throw new IllegalStateException("vhost '" + virtualHost + "' had no size or message limit at startup: set "
+                    + key + " in the configuration and restart the broker");
         }
         setAtRunTime.computeIfAbsent(virtualHost, name -> new HashSet<>()).add(option);
     }

@@ -1,5 +1,5 @@
 /**
- * The broker put together. {@link io.sluicemq.server.SluiceMQ} runs one inside any JVM, {@link io.sluicemq.server.Serve} one
- * for the command line.
+ * Assembles the broker. {@link io.sluicemq.server.SluiceMQ} is the embedding API; {@link io.sluicemq.server.Serve} runs
+ * a broker from the command line.
  */
 package io.sluicemq.server;

@@ -12,22 +12,22 @@ class CountersLineTest {
     private final CountersLine line = new CountersLine(20L << 20);
 
     @Test
-    void shouldTellWhatThereIsAndWhatHasHappenedSince() {
+    void shouldReportCurrentValuesAndDeltas() {
         line.next(counters(100, 90, 0), refused(0));
         assertThat(line.next(counters(300, 95, 7), refused(2)))
-                .isEqualTo("now: connections 1, channels 2, queues 3, consumers 4, ready 5, unacknowledged 6,"
-                        + " message memory 7 of 20 MiB; since the last line: published 200, delivered 5,"
-                        + " dropped by length 7, connections refused 2");
+                .isEqualTo("Statistics: connections 1, channels 2, queues 3, consumers 4, ready 5, unacknowledged 6,"
+                        + " message memory 7 of 20 MiB; since last report: published 200, delivered 5,"
+                        + " dropped by length limit 7, connections refused 2");
     }
 
     @Test
-    void shouldLeaveOutWhatHasNotHappened() {
+    void shouldOmitUnchangedRareCounters() {
         line.next(counters(100, 90, 7), refused(3));
         assertThat(line.next(counters(101, 90, 7), refused(3))).endsWith("published 1, delivered 0");
     }
 
     @Test
-    void shouldSayNothingWhenNothingHasChanged() {
+    void shouldReturnNullWhenUnchanged() {
         assertThat(line.next(counters(1, 1, 0), refused(1))).isNotNull();
         assertThat(line.next(counters(1, 1, 0), refused(1))).isNull();
         assertThat(line.next(counters(1, 1, 0), refused(2))).isNotNull();

@@ -69,7 +69,7 @@ class InspectConfigTest {
     private final StringWriter err = new StringWriter();
 
     @Test
-    void shouldFindAValidFileValidAndTouchNothing() throws Exception {
+    void shouldAcceptValidFileWithoutSideEffects() throws Exception {
         int code = InspectConfig.check(options(EXAMPLE), new PrintWriter(out), new PrintWriter(err));
 
         assertThat(code).isZero();
@@ -79,7 +79,7 @@ class InspectConfigTest {
     }
 
     @Test
-    void shouldTellAllThatIsWrongInOnePass() throws Exception {
+    void shouldReportAllErrorsInOnePass() throws Exception {
         ServeOptions options = options("""
                 limits: {heartbeat: soon}
                 listeners: {amqps: {tls: {certificate: none.pem, key: none.key}}}
@@ -92,7 +92,7 @@ class InspectConfigTest {
     }
 
     @Test
-    void shouldRefuseHalfOfAListenersTls() throws Exception {
+    void shouldRejectIncompleteListenerTls() throws Exception {
         ServeOptions options = new ServeOptions(null, folder, null, null, null,
                 List.of("listeners.amqps.tls.certificate=server.pem"), Map.of());
 
@@ -103,7 +103,7 @@ class InspectConfigTest {
     }
 
     @Test
-    void shouldShowAsEffectiveWhatIsReadAsTheSame() throws Exception {
+    void shouldRoundTripEffectiveConfig() throws Exception {
         ServeOptions options = options(EXAMPLE);
         int code = InspectConfig.showEffective(options, new PrintWriter(out), new PrintWriter(err));
 
@@ -118,7 +118,7 @@ class InspectConfigTest {
     }
 
     @Test
-    void shouldShowWhatACommandLineAndTheEnvironmentSay() {
+    void shouldShowCommandLineAndEnvironmentOverrides() {
         ServeOptions options = new ServeOptions(null, null, null, 7, null, List.of("limits.heartbeat=5s"),
                 Map.of("SLUICEMQ__LOOPS", "3"));
 
@@ -132,7 +132,7 @@ class InspectConfigTest {
     }
 
     @Test
-    void shouldShowTheListenerThatIsThereByDefault() throws Exception {
+    void shouldShowDefaultListener() throws Exception {
         InspectConfig.showEffective(options("limits: {heartbeat: 7s}\n"), new PrintWriter(out), new PrintWriter(err));
 
         String text = out.toString();
@@ -149,17 +149,17 @@ class InspectConfigTest {
             assertThat(Explanation.of(key)).as(key).startsWith(key + "\n\n  ");
         }
         assertThat(Explanation.of("limits.heartbeat"))
-                .contains("The time between heartbeats")
+                .contains("Heartbeat interval")
                 .contains("  default   60s\n")
                 .contains("  changes   after a restart\n")
                 .contains("  variable  SLUICEMQ__LIMITS__HEARTBEAT\n");
-        assertThat(Explanation.of("address-settings[orders.#].max-messages")).contains("  changes   at once");
+        assertThat(Explanation.of("address-settings[orders.#].max-messages")).contains("  changes   on sluicemq reload");
         assertThat(Explanation.of("listeners.amqp.port")).contains("SLUICEMQ__LISTENERS__AMQP__PORT");
         assertThat(Explanation.of("")).contains("virtual-hosts");
     }
 
     @Test
-    void shouldNameTheNearestKeyToExplain() {
+    void shouldSuggestClosestKey() {
         int code = InspectConfig.explain("limits.hartbeat", new PrintWriter(out), new PrintWriter(err));
 
         assertThat(code).isEqualTo(2);
@@ -169,22 +169,22 @@ class InspectConfigTest {
     }
 
     @Test
-    void shouldNameTheKeysThatEndInTheOneToExplain() {
+    void shouldSuggestFullKeysForSuffix() {
         assertThat(InspectConfig.explain("max-messages", new PrintWriter(out), new PrintWriter(err))).isEqualTo(2);
-        assertThat(err.toString()).startsWith("sluicemq config explain: no key is called 'max-messages' in full, but ")
-                .contains("address-settings.max-messages and ").contains("virtual-host-limits.max-messages");
+        assertThat(err.toString()).startsWith("sluicemq config explain: incomplete key 'max-messages': use ")
+                .contains("address-settings.max-messages or ").contains("virtual-host-limits.max-messages");
     }
 
     @Test
-    void shouldSayThatNoFileWasNamed() {
+    void shouldReportThatNoFileWasGiven() {
         ServeOptions options = new ServeOptions(null, folder, null, null, null, List.of(), Map.of());
 
         assertThat(InspectConfig.check(options, new PrintWriter(out, true), new PrintWriter(err))).isZero();
-        assertThat(out.toString()).startsWith("No file was named by --config: the defaults");
+        assertThat(out.toString()).startsWith("No --config file given; the defaults");
     }
 
     @Test
-    void shouldHaveASchemaThatTakesWhatTheBrokerTakes() throws Exception {
+    void shouldAcceptValidConfigsInSchema() throws Exception {
         assertThat(violations(EXAMPLE)).isEmpty();
         assertThat(violations(Files.readString(repository().resolve("dist/src/main/conf/sluicemq.yaml")))).isEmpty();
     }
@@ -198,7 +198,7 @@ class InspectConfigTest {
         "users: [{name: a}]",
         "storage: {sync: sometimes}", "address-settings: [{match: a, low-water: 80}]"
     })
-    void shouldHaveASchemaThatRefusesWhatTheBrokerRefuses(String yaml) throws Exception {
+    void shouldRejectInvalidConfigsInSchema(String yaml) throws Exception {
         assertThat(violations(yaml)).isNotEmpty();
         assertThat(InspectConfig.check(options(yaml), new PrintWriter(out), new PrintWriter(err))).isEqualTo(2);
     }

@@ -40,11 +40,11 @@ class InspectLogTest {
 
     private Path data;
     private Path log;
-    /** The log may have records of its own before them. */
+    /** Record positions; internal records may precede them. */
     private long first;
     private long second;
 
-    /** Begins each test with a data folder that has a log of two records. */
+    /** Creates a data directory whose journal has two records. */
     @BeforeEach
     void write() throws Exception {
         data = temp.resolve("data");
@@ -58,30 +58,30 @@ class InspectLogTest {
     }
 
     @Test
-    void shouldVerifyTheLogOfADataFolder() throws Exception {
+    void shouldVerifyJournalOfDataDirectory() throws Exception {
         var before = contents(data);
 
         assertThat(verify(data)).isZero();
 
-        assertThat(out.toString()).contains(FIRST_SEGMENT + ": ", "the end of the log is at offset")
-                .endsWith("whole\n");
+        assertThat(out.toString()).contains(FIRST_SEGMENT + ": ", "the journal ends at offset")
+                .endsWith("intact\n");
         assertThat(err.toString()).isEmpty();
         assertThat(contents(data)).isEqualTo(before);
     }
 
     @Test
-    void shouldDumpWhatItIsAskedFor() {
+    void shouldDumpRequestedRecords() {
         assertThat(dump(data, 0, true)).isZero();
         assertThat(out.toString()).containsPattern(first + " type 1, 5 bytes, .*: 6669727374\n")
                 .containsPattern(second + " type 1, 6 bytes, .*: 7365636f6e64\n");
 
         out.getBuffer().setLength(0);
         assertThat(dump(data, second, false)).isZero();
-        assertThat(out.toString()).contains(second + " type 1, 6 bytes, can't be read").doesNotContain(first + " type");
+        assertThat(out.toString()).contains(second + " type 1, 6 bytes, malformed").doesNotContain(first + " type");
     }
 
     @Test
-    void shouldTakeAFolderWithSegmentsToo() throws Exception {
+    void shouldAcceptSegmentDirectory() throws Exception {
         Path copy = Files.createDirectory(temp.resolve("copy"));
         Files.copy(log.resolve(FIRST_SEGMENT), copy.resolve(FIRST_SEGMENT));
 
@@ -91,18 +91,18 @@ class InspectLogTest {
     }
 
     @Test
-    void shouldNameWhatIsDamaged() throws IOException {
+    void shouldLocateCorruption() throws IOException {
         byte[] bytes = Files.readAllBytes(log.resolve(FIRST_SEGMENT));
         bytes[4096 + 13] ^= 1;
         Files.write(log.resolve(FIRST_SEGMENT), bytes);
 
         assertThat(verify(data)).isEqualTo(1);
 
-        assertThat(out.toString()).contains("DAMAGED " + FIRST_SEGMENT + " at offset 4096: ").endsWith("1 damaged\n");
+        assertThat(out.toString()).contains("CORRUPT " + FIRST_SEGMENT + " at offset 4096: ").endsWith("1 corrupt\n");
     }
 
     @Test
-    void shouldRefuseWhatARunningBrokerHasOpen() throws Exception {
+    void shouldRejectDirectoryLockedByAnotherProcess() throws Exception {
         try (JavaProcess broker = JavaProcess.start(temp, DataFolderHolder.class, data.toString())) {
             assertThat(broker.nextLine()).isEqualTo("open " + data);
 
@@ -112,24 +112,24 @@ class InspectLogTest {
             assertThat(out.toString()).isEmpty();
             assertThat(err.toString().lines())
                     .containsExactly(
-                            "sluicemq: data folder " + data + " is in use by process " + broker.pid()
+                            "sluicemq: data directory " + data + " is in use by process " + broker.pid()
                                     + ": stop the broker first",
-                            "sluicemq: data folder " + log.toRealPath().getParent() + " is in use by process "
+                            "sluicemq: data directory " + log.toRealPath().getParent() + " is in use by process "
                                     + broker.pid() + ": stop the broker first");
         }
     }
 
     @Test
-    void shouldRefuseWhatABrokerOfThisProcessHasOpen() throws Exception {
+    void shouldRejectDirectoryLockedByThisProcess() throws Exception {
         try (DataFolder folder = DataFolder.open(data)) {
             assertThat(verify(folder.path())).isEqualTo(2);
-            assertThat(err.toString()).contains("is in use by this process");
+            assertThat(err.toString()).contains("is already in use by this process");
         }
         assertThat(verify(data)).isZero();
     }
 
     @Test
-    void shouldSayWhyThereIsNothingToRead() throws Exception {
+    void shouldExplainUnreadableJournal() throws Exception {
         Path none = temp.resolve("none");
         Path empty = Files.createDirectory(temp.resolve("empty"));
         Path fresh = temp.resolve("fresh");
@@ -146,12 +146,12 @@ class InspectLogTest {
 
         assertThat(err.toString().lines())
                 .containsExactly(
-                        "sluicemq: there is no folder " + none,
-                        "sluicemq: no log in " + empty + ": it holds no folder 'log' and no .log file",
-                        "sluicemq: no log in " + fresh + ": it holds no folder 'log' and no .log file",
-                        "sluicemq: no log in " + begun.resolve("log") + ": it holds no .log file",
-                        "sluicemq: data folder " + later
-                                + " has format 2, but this version of SluiceMQ knows format 1 only");
+                        "sluicemq: no such directory: " + none,
+                        "sluicemq: no journal in " + empty + ": found no directory 'log' and no .log file",
+                        "sluicemq: no journal in " + fresh + ": found no directory 'log' and no .log file",
+                        "sluicemq: no journal in " + begun.resolve("log") + ": no .log file found",
+                        "sluicemq: data directory " + later
+                                + " has format 2, but this version of SluiceMQ supports only format 1");
         assertThat(none).doesNotExist();
         assertThat(empty).isEmptyDirectory();
     }
@@ -174,7 +174,6 @@ class InspectLogTest {
         return contents;
     }
 
-    /** A log that records are written to. */
     private static final class Records implements LogVisitor, LogListener, AutoCloseable {
 
         private final ManualLoop loop = new ManualLoops(1).get(0);

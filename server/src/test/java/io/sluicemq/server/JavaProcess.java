@@ -11,7 +11,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
-/** Another JVM, as this one and with its class path, that ends with the test. Its streams are read as they come. */
+/** A child JVM with this JVM's class path, killed on close. Its output is read as it arrives. */
 public final class JavaProcess implements AutoCloseable {
 
     private static final long LIMIT_SECONDS = 60;
@@ -29,7 +29,6 @@ public final class JavaProcess implements AutoCloseable {
                         .start(task));
     }
 
-    /** Starts {@code mainClass} in {@code workingFolder}. */
     public static JavaProcess start(Path workingFolder, Class<?> mainClass, String... args) throws IOException {
         List<String> command = new ArrayList<>(List.of(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
@@ -46,7 +45,7 @@ public final class JavaProcess implements AutoCloseable {
                 new ProcessBuilder(command).directory(workingFolder.toFile()).start());
     }
 
-    /** Waits for the next line of its standard output; null at the end. */
+    /** Waits for the next line of standard output; null at end of stream. */
     public String nextLine() throws IOException {
         return out.readLine();
     }
@@ -55,17 +54,17 @@ public final class JavaProcess implements AutoCloseable {
         return process.pid();
     }
 
-    /** SIGTERM. (By its handle: to destroy the process itself would close its streams, too.) */
+    /** Sends SIGTERM through the handle, because {@link Process#destroy} would also close the streams. */
     public void terminate() {
         process.toHandle().destroy();
     }
 
-    /** SIGKILL: it has no say. */
+    /** Sends SIGKILL. */
     public void kill() {
         process.toHandle().destroyForcibly();
     }
 
-    /** Waits for its end and returns its exit code. */
+    /** Waits for the process to exit. */
     public int exitCode() throws InterruptedException, TimeoutException {
         if (!process.waitFor(LIMIT_SECONDS, TimeUnit.SECONDS)) {
             throw new TimeoutException("process " + process.pid() + " is still there after " + LIMIT_SECONDS + " s");
@@ -73,7 +72,7 @@ public final class JavaProcess implements AutoCloseable {
         return process.exitValue();
     }
 
-    /** All of its standard error output; waits for its end. */
+    /** Waits for the process to exit and returns its standard error. */
     public String err() {
         return err.join();
     }
@@ -83,7 +82,7 @@ public final class JavaProcess implements AutoCloseable {
         process.destroyForcibly();
     }
 
-    /** Waits until its standard error output has a text. */
+    /** Waits until standard error contains the text. */
     public void awaitErr(String text) throws InterruptedException, TimeoutException {
         long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(LIMIT_SECONDS);
         synchronized (soFar) {

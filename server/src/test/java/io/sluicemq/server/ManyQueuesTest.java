@@ -42,7 +42,7 @@ import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
-/** Lists and pictures of an engine that has a hundred thousand queues, and no client that publishes: what is shown, and how much is looked at for it. */
+/** Checks the results and scan cost of queue listings and the flow map with 100,000 idle queues. */
 class ManyQueuesTest {
 
     private static final int QUEUES = 100_000;
@@ -51,7 +51,6 @@ class ManyQueuesTest {
 
     private static NettyLoops loops;
     private static HttpApi api;
-    /** How many queues were looked at. */
     private static final AtomicLong LOOKED = new AtomicLong();
     private static final AtomicLong MOST_AT_A_TIME = new AtomicLong();
 
@@ -79,7 +78,7 @@ class ManyQueuesTest {
         loops.close();
     }
 
-    /** One after the other, and as many at a time as a turn has room for. */
+    /** Declares queues sequentially, one batch per loop iteration. */
     private static void declareNext(Client client, int from, CompletableFuture<Void> end) {
         int to = Math.min(QUEUES, from + 1000);
         for (int i = from; i < to; i++) {
@@ -110,7 +109,6 @@ class ManyQueuesTest {
         };
     }
 
-    /** Nobody tells it anything. */
     private static final class Quiet implements ClientEvents {
 
         @Override
@@ -164,7 +162,7 @@ class ManyQueuesTest {
     }
 
     @Test
-    void shouldLookAtNoMoreThanAPageByName() {
+    void shouldScanOnlyOnePageWhenSortedByName() {
         long before = LOOKED.get();
         JsonNode page = get("/api/queues", Map.of("page", "500", "page_size", "100"));
 
@@ -174,9 +172,9 @@ class ManyQueuesTest {
         assertThat(LOOKED.get() - before).isEqualTo(100);
     }
 
-    /** Whoever asks next gets what the first has found: a second later at the earliest, all are looked at again. */
+    /** Later requests reuse the first scan for at least one second. */
     @Test
-    void shouldLookAtAllOnceForAllWhoSortByWhatChangesAndForThePicture() {
+    void shouldShareOneFullScanBetweenSortedListsAndFlowMap() {
         long before = LOOKED.get();
         Map<String, String> longest =
                 Map.of("page", "1", "page_size", "50", "sort", "messages", "sort_reverse", "true");

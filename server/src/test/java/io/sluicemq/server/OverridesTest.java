@@ -36,7 +36,7 @@ class OverridesTest {
     }
 
     @Test
-    void shouldChangeTheElementOfAListThatIsMeantAndAddOneThatIsNotThere() {
+    void shouldUpdateOrAddListElements() {
         read("address-settings: [{match: orders.#, max-messages: 5, low-water: 50%}]");
 
         commandLine("address-settings[orders.#].max-messages=6", "address-settings[a=b].max-messages=7");
@@ -64,7 +64,7 @@ class OverridesTest {
     }
 
     @Test
-    void shouldFindListenersByTheNamesOfVariables() {
+    void shouldMatchListenerNamesFromVariables() {
         read("listeners: {Outside.TLS: {port: 1}}");
 
         environment("SLUICEMQ__LISTENERS__OUTSIDE_TLS__PORT", "2");
@@ -81,17 +81,17 @@ class OverridesTest {
             limits.heartbeat | expected KEY=VALUE, such as limits.heartbeat=30s
             limits.heartbeet=1s | unknown key 'heartbeet' in limits: did you mean 'heartbeat'?
             limits.heartbeat=fast | limits.heartbeat is 'fast': expected a duration in whole seconds such as 60s or 5m, from 0s to 65535s
-            limits.heartbeat.x=1 | limits.heartbeat is a single value: there is nothing below it
-            listeners.amqp=1 | listeners.amqp is a section: expected one of its keys behind it, host, port, tls
-            users.ann.loopback-only=true | users is a list: expected an element of it in brackets, users[name].KEY
-            users[ann].password=x | users[ann].password is secret, and every user of the machine can see a command line: it may stand in the file, or in an environment variable
-            users=[] | users is secret, and every user of the machine can see a command line: it may stand in the file, or in an environment variable
-            limits..heartbeat=1s | 'limits..heartbeat' is no key: expected a key such as limits.heartbeat or address-settings[orders.#].max-messages
-            limits.=1s | 'limits.' is no key: expected a key that does not end with a dot
-            [a]=1s | '[a]' is no key: expected a key such as limits.heartbeat or address-settings[orders.#].max-messages
-            limits={ | this is not YAML: expected the node content, but found '<stream end>'
+            limits.heartbeat.x=1 | limits.heartbeat is a single value and has no nested keys
+            listeners.amqp=1 | listeners.amqp is a section: append one of its keys: host, port, tls
+            users.ann.loopback-only=true | users is a list: select an element with users[name].KEY
+            users[ann].password=x | users[ann].password is secret and command lines are visible to all local users: set it in the configuration file or an environment variable
+            users=[] | users is secret and command lines are visible to all local users: set it in the configuration file or an environment variable
+            limits..heartbeat=1s | invalid key 'limits..heartbeat': expected a key such as limits.heartbeat or address-settings[orders.#].max-messages
+            limits.=1s | invalid key 'limits.': expected a key that does not end with a dot
+            [a]=1s | invalid key '[a]': expected a key such as limits.heartbeat or address-settings[orders.#].max-messages
+            limits={ | invalid YAML: expected the node content, but found '<stream end>'
             """)
-    void shouldTellWhatIsWrong(String assignment, String problem) {
+    void shouldReportInvalidAssignment(String assignment, String problem) {
         commandLine(assignment);
 
         assertThat(problems).singleElement().satisfies(each -> {
@@ -101,7 +101,7 @@ class OverridesTest {
     }
 
     @Test
-    void shouldNameTheVariableThatIsWrong() {
+    void shouldNameInvalidVariable() {
         environment("SLUICEMQ__LIMITS__HEARTBEET", "1s");
 
         assertThat(problems).singleElement().asString()
@@ -109,7 +109,7 @@ class OverridesTest {
     }
 
     @Test
-    void shouldLeaveOtherVariablesAlone() {
+    void shouldIgnoreUnrelatedVariables() {
         environment("SLUICEMQ_PORT_5672_TCP_ADDR", "10.0.0.1");
 
         assertThat(problems).isEmpty();

@@ -22,7 +22,7 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
-/** What can be asked and changed while a broker runs, in this JVM and by its socket. */
+/** Reload and runtime changes, through the embedding API and the admin socket. */
 class ReloadTest {
 
     private static final JsonMapper JSON = JsonMapper.builder().build();
@@ -31,7 +31,7 @@ class ReloadTest {
     Path folder;
 
     @Test
-    void shouldTakeWhatCanChangeAndNameWhatCannot() throws Exception {
+    void shouldApplyReloadableKeysAndListTheRest() throws Exception {
         Path file = Files.writeString(folder.resolve("a.yaml"), "limits: {heartbeat: 60s}\n");
         try (SluiceMQ broker = SluiceMQ.builder().config(file).port(0).start()) {
             assertThat(broker.reload()).isEqualTo(new Reload(file, List.of(), List.of()));
@@ -43,11 +43,11 @@ class ReloadTest {
                     """);
             assertThat(broker.reload())
                     .isEqualTo(new Reload(file, List.of("users", "address-settings"), List.of("limits.heartbeat")));
-            // What holds already is no change; what needs a restart still does.
+            // Applied keys are not reported again; keys that need a restart are.
             assertThat(broker.reload())
                     .isEqualTo(new Reload(file, List.of(), List.of("limits.heartbeat")))
                     .hasToString(
-                            "read " + file + " again: nothing to change; needs a restart: limits.heartbeat");
+                            "Reloaded " + file + ": no changes applied; restart required for: limits.heartbeat");
 
             Files.writeString(file, "virtual-host-limits: [{name: /, max-messages: 10}]");
             assertThat(broker.reload())
@@ -57,7 +57,7 @@ class ReloadTest {
     }
 
     @Test
-    void shouldSayWhichLimitsSetAtRunTimeItUndoes() throws Exception {
+    void shouldReportRevertedRuntimeLimits() throws Exception {
         Path file = Files.writeString(folder.resolve("a.yaml"),
                 "address-settings: [{match: orders, max-messages: 10, address-full-policy: block}]\n");
         try (SluiceMQ broker = SluiceMQ.builder().config(file).port(0).start()) {
@@ -67,9 +67,9 @@ class ReloadTest {
             assertThat(broker.limitsSetAtRunTime()).isEqualTo(
                     Map.of("orders", Map.of("max-messages", "40"), "bills", Map.of("max-size-bytes", "1MiB")));
 
-            assertThat(broker.reload()).hasToString("read " + file + " again: changed address-settings of orders"
-                    + " (undone: max-messages=40, set at run time), address-settings of bills (undone:"
-                    + " max-size-bytes=1MiB, set at run time), virtual-host-limits of / (undone: max-queues=5, set at"
+            assertThat(broker.reload()).hasToString("Reloaded " + file + ": changed address-settings of orders"
+                    + " (reverted: max-messages=40, set at run time), address-settings of bills (reverted:"
+                    + " max-size-bytes=1MiB, set at run time), virtual-host-limits of / (reverted: max-queues=5, set at"
                     + " run time)");
             assertThat(broker.limitsSetAtRunTime()).isEmpty();
             assertThat(broker.hostLimits().all().get("/")).isEmpty();
@@ -77,17 +77,17 @@ class ReloadTest {
             broker.limitAddresses("orders", Map.of("max-messages", "20"));
             Files.writeString(file,
                     "address-settings: [{match: orders, max-messages: 20, address-full-policy: block}]\n");
-            assertThat(broker.reload().applied()).as("what the file says now, too, is not undone")
+            assertThat(broker.reload().applied()).as("an override that matches the file is not reverted")
                     .containsExactly("address-settings");
 
             broker.addressSettings(List.of(AddressSetting.match("b").maxSizeBytes(5)));
             assertThat(broker.reload().applied())
-                    .containsExactly("address-settings (undone: what the embedding program has set)");
+                    .containsExactly("address-settings (reverted: settings of the embedding application)");
         }
     }
 
     @Test
-    void shouldChangeNothingByAFileThatIsNotValid() throws Exception {
+    void shouldChangeNothingForInvalidFile() throws Exception {
         Path file = Files.writeString(folder.resolve("a.yaml"), "loops: 1\n");
         try (SluiceMQ broker = SluiceMQ.builder().config(file).port(0).data(folder.resolve("d")).start()) {
             Files.writeString(file, "loops: 1\naddress-settings: [{match: a*, max-messages: 1}, {match: b}]");
@@ -106,7 +106,7 @@ class ReloadTest {
     }
 
     @Test
-    void shouldNotReadAgainWhatWasNeverThere() {
+    void shouldRejectReloadWithoutFile() {
         try (SluiceMQ broker = SluiceMQ.builder().port(0).data(folder.resolve("d")).start()) {
             assertThatThrownBy(broker::reload)
                     .isInstanceOf(IllegalStateException.class)
@@ -118,7 +118,7 @@ class ReloadTest {
     }
 
     @Test
-    void shouldTakeAddressSettingsFromTheApplication() {
+    void shouldApplyAddressSettingsFromApplication() {
         AddressSetting one = AddressSetting.match("a.#")
                 .maxSizeBytes(1 << 20)
                 .maxMessages(10)
@@ -141,7 +141,7 @@ class ReloadTest {
     }
 
     @Test
-    void shouldConfigureWhatTheBuilderSays() throws Exception {
+    void shouldApplyBuilderSettings() throws Exception {
         var config = SluiceMQ.builder()
                 .virtualHosts("/", "orders")
                 .addressSettings(AddressSetting.match("a.#").maxSizeBytes(7).fullPolicy(FullPolicy.FAIL))
@@ -156,7 +156,7 @@ class ReloadTest {
     }
 
     @Test
-    void shouldAnswerByItsSocketAsLongAsItRuns() throws Exception {
+    void shouldServeAdminSocketWhileRunning() throws Exception {
         Path data = folder.resolve("d");
         try (SluiceMQ broker = SluiceMQ.builder().port(0).data(data).start()) {
             assertThat(ask("{\"command\": \"why\"}"))
@@ -166,14 +166,14 @@ class ReloadTest {
             assertThat(broker.addressStates()).isEmpty();
             assertThatThrownBy(() -> ask("{\"command\": \"dance\"}"))
                     .isInstanceOf(AdminRefused.class)
-                    .hasMessage("there is no command 'dance': expected one of why, addresses, reload, users");
+                    .hasMessage("unknown command 'dance': expected one of why, addresses, reload, users");
             assertThatThrownBy(() -> ask("{}")).isInstanceOf(AdminRefused.class);
         }
         assertThat(data.resolve(AdminSocket.FILE)).doesNotExist();
     }
 
     @Test
-    void shouldRunWithoutASocketWhereItsPathIsTooLong() throws Exception {
+    void shouldRunWithoutSocketIfPathIsTooLong() throws Exception {
         Path deep = folder;
         while (deep.toString().length() < 120) {
             deep = deep.resolve("a-rather-long-name");
@@ -186,25 +186,25 @@ class ReloadTest {
     }
 
     @Test
-    void shouldReadAgainUponHangUp() throws Exception {
+    void shouldReloadOnSighup() throws Exception {
         Path file = Files.writeString(folder.resolve("a.yaml"), "loops: 1\n");
         try (JavaProcess process = JavaProcess.start(folder, ServeMain.class, "port=0", "config=" + file)) {
             assertThat(process.nextLine()).startsWith("SluiceMQ ready");
             Files.writeString(file, "loops: none\n");
 
             assertThat(new ProcessBuilder("kill", "-HUP", Long.toString(process.pid())).start().waitFor()).isZero();
-            // The file is not valid, so its mistake is logged. The end of the process ends its log.
+            // The file is invalid, so the error is logged. The log is complete once the process exits.
             String problem = file + ":1:8: loops is 'none'";
             process.awaitErr(problem);
 
             process.terminate();
             assertThat(process.exitCode()).isZero();
-            assertThat(process.err()).contains("the configuration is not valid, so nothing of it has changed:");
+            assertThat(process.err()).contains("Configuration is invalid; reload applied no changes:");
         }
     }
 
     @Test
-    void shouldAnswerWhyWithThoseThatWaitOrAreFull() {
+    void shouldSelectBlockingOrFullAddressesForWhy() {
         AddressState empty = state("empty", 0, FullPolicy.BLOCK);
         AddressState nearlyFull = state("ring", 96, FullPolicy.RING);
         AddressState paged = state("paged", 200, FullPolicy.PAGE);

@@ -7,7 +7,7 @@ import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** What the command line does, as a process: arguments such as {@code port=0}. */
+/** Runs a standalone broker with arguments such as {@code port=0}. */
 final class ServeMain {
 
     private ServeMain() {}

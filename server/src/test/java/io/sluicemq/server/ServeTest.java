@@ -33,7 +33,7 @@ class ServeTest {
     Path folder;
 
     @Test
-    void shouldServeUntilItIsToldToStop() throws Exception {
+    void shouldServeUntilTerminated() throws Exception {
         try (JavaProcess process = JavaProcess.start(folder, ServeMain.class, "port=0")) {
             String line = process.nextLine();
             assertThat(line).matches(READY);
@@ -59,7 +59,7 @@ class ServeTest {
     }
 
     @Test
-    void shouldStopInTimeWhenAPeerDoesNotAnswer() throws Exception {
+    void shouldStopInTimeWithUnresponsivePeer() throws Exception {
         try (JavaProcess process = JavaProcess.start(folder, ServeMain.class, "port=0")) {
             Matcher ready = READY.matcher(process.nextLine());
             assertThat(ready.matches()).isTrue();
@@ -77,7 +77,7 @@ class ServeTest {
     }
 
     @Test
-    void shouldEndWithOneLineWhenThePortIsInUse() throws Exception {
+    void shouldExitWithOneLineIfPortIsInUse() throws Exception {
         try (ServerSocket other = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
                 JavaProcess process =
                         JavaProcess.start(folder, ServeMain.class, "host=127.0.0.1", "port=" + other.getLocalPort())) {
@@ -88,27 +88,27 @@ class ServeTest {
                     .asString()
                     .startsWith(
                             "sluicemq: cannot listen on 127.0.0.1:" + other.getLocalPort() + ": ")
-                    .endsWith("Address already in use (--port or listeners.amqp.port takes another)");
+                    .endsWith("Address already in use (change --port or listeners.amqp.port)");
             assertThat(process.nextLine()).isNull();
         }
     }
 
     @Test
-    void shouldEndWithOneLineWhenTheDataFolderIsInUse() throws Exception {
+    void shouldExitWithOneLineIfDataDirectoryIsInUse() throws Exception {
         try (JavaProcess first = JavaProcess.start(folder, ServeMain.class, "port=0", "data=d")) {
             assertThat(first.nextLine()).endsWith("(data in ./d)");
 
             try (JavaProcess second = JavaProcess.start(folder, ServeMain.class, "port=0", "data=d")) {
                 assertThat(second.exitCode()).isEqualTo(1);
                 assertThat(second.err())
-                        .isEqualToIgnoringNewLines("sluicemq: data folder d is in use by process "
-                                + first.pid() + " (--data names another)");
+                        .isEqualToIgnoringNewLines("sluicemq: data directory d is in use by process "
+                                + first.pid() + " (choose another with --data)");
             }
         }
     }
 
     @Test
-    void shouldTellAllThatIsWrongAndTouchNothing() throws Exception {
+    void shouldReportAllErrorsWithoutSideEffects() throws Exception {
         Path file = Files.writeString(folder.resolve("broker.yaml"), "loops: none\nlistners: {}\n");
         StringWriter err = new StringWriter();
         StringWriter out = new StringWriter();
@@ -129,7 +129,7 @@ class ServeTest {
     }
 
     @Test
-    void shouldTakeTheCommandLineBeforeTheFile() throws Exception {
+    void shouldPreferCommandLineToFile() throws Exception {
         Path file = Files.writeString(folder.resolve("broker.yaml"), """
                 data: from-file
                 loops: 2
@@ -149,7 +149,7 @@ class ServeTest {
     }
 
     @Test
-    void shouldTakeTheEnvironmentBeforeTheFileAndTheCommandLineBeforeBoth() throws Exception {
+    void shouldPreferCommandLineThenEnvironmentThenFile() throws Exception {
         Path file = Files.writeString(folder.resolve("broker.yaml"), """
                 loops: 2
                 listeners: {outside: {host: 0.0.0.0, port: 1}}
@@ -172,7 +172,7 @@ class ServeTest {
     }
 
     @Test
-    void shouldAskWhichListenerAPortIsFor() throws Exception {
+    void shouldRejectPortForAmbiguousListener() throws Exception {
         Path file = Files.writeString(folder.resolve("broker.yaml"), "listeners: {a: {port: 1}, b: {port: 2}}");
         StringWriter err = new StringWriter();
 
@@ -182,12 +182,12 @@ class ServeTest {
 
         assertThat(code).isEqualTo(2);
         assertThat(err.toString())
-                .isEqualToIgnoringNewLines("sluicemq: --host and --port are meant for one listener, but the file has a,"
+                .isEqualToIgnoringNewLines("sluicemq: --host and --port are ambiguous: the file defines listeners a,"
                         + " b and none is named amqp");
     }
 
     @Test
-    void shouldRefuseAnEmptyDataFolder() {
+    void shouldRejectEmptyDataPath() {
         StringWriter err = new StringWriter();
 
         int code = Serve.run(
@@ -200,7 +200,7 @@ class ServeTest {
     }
 
     @Test
-    void shouldSayWhatItIsAndWhatItMayTake() throws ConfigException {
+    void shouldLogVersionAndResourcesAtStartup() throws ConfigException {
         ServerConfig config = SluiceMQ.builder()
                 .loops(3)
                 .virtualHosts("/", "orders")
@@ -208,7 +208,7 @@ class ServeTest {
                 .limit(LimitsSection.MESSAGE_MEMORY, 20L << 20)
                 .toConfig();
         assertThat(Serve.startLine(config, List.of("ann")))
-                .startsWith("SluiceMQ " + Version.ofProduct() + " on Java " + Runtime.version() + ": loops 3, heap ")
+                .startsWith("SluiceMQ " + Version.ofProduct() + " on Java " + Runtime.version() + ": I/O threads 3, heap ")
                 .endsWith(" MiB, message memory 20 MiB, virtual hosts /, orders, users ann");
     }
 

@@ -54,7 +54,7 @@ class SluiceMQTest {
     }
 
     @Test
-    void shouldRunSeveralInOneProcessThatShareNothing() throws Exception {
+    void shouldIsolateBrokersInOneProcess() throws Exception {
         try (SluiceMQ one = SluiceMQ.builder().port(0).data(folder.resolve("one")).loops(1).start();
                 SluiceMQ two = SluiceMQ.builder().port(0).data(folder.resolve("two")).loops(2).start();
                 Connection toTwo = connect(two.amqpUri())) {
@@ -68,7 +68,7 @@ class SluiceMQTest {
     }
 
     @Test
-    void shouldLetOnlyItsUsersIn() throws Exception {
+    void shouldAuthenticateOnlyConfiguredUsers() throws Exception {
         try (SluiceMQ broker = SluiceMQ.builder()
                 .port(0)
                 .virtualHosts("/", "orders & more")
@@ -86,7 +86,7 @@ class SluiceMQTest {
     }
 
     @Test
-    void shouldKeepToItsLimits() throws Exception {
+    void shouldEnforceLimits() throws Exception {
         try (SluiceMQ broker = SluiceMQ.builder()
                 .port(0)
                 .limit(LimitsSection.MAX_CONNECTIONS, 1)
@@ -110,7 +110,7 @@ class SluiceMQTest {
     }
 
     @Test
-    void shouldCloseAPeerThatDoesNotSpeakInTime() throws Exception {
+    void shouldCloseSilentPeerAfterHandshakeTimeout() throws Exception {
         try (SluiceMQ broker = SluiceMQ.builder()
                 .port(0)
                 .limit(LimitsSection.HANDSHAKE_TIME_LIMIT, Duration.ofMillis(200))
@@ -140,45 +140,45 @@ class SluiceMQTest {
                     .containsExactly(1L, 1L);
             assertThatThrownBy(() -> broker.port("third"))
                     .isInstanceOf(IllegalArgumentException.class)
-                    .hasMessage("there is no listener third, only first, second");
+                    .hasMessage("unknown listener third: expected one of first, second");
         }
     }
 
     @Test
-    void shouldSayThatThePortIsInUseAndGiveTheFolderUp() throws Exception {
+    void shouldReportPortInUseAndUnlockDataDirectory() throws Exception {
         try (ServerSocket other = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             SluiceMQBuilder builder = SluiceMQ.builder().port(other.getLocalPort()).data(folder);
 
             assertThatThrownBy(builder::start)
                     .isInstanceOf(StartFailure.class)
                     .hasMessageStartingWith("cannot listen on 127.0.0.1:" + other.getLocalPort() + ": ")
-                    .hasMessageEndingWith("Address already in use (--port or listeners.amqp.port takes another)");
+                    .hasMessageEndingWith("Address already in use (change --port or listeners.amqp.port)");
 
             builder.port(0).start().stop();
         }
     }
 
     @Test
-    void shouldSayThatTheHostIsUnknown() {
+    void shouldReportUnknownHost() {
         assertThatThrownBy(() -> SluiceMQ.builder().port(0).host("no-such-host.invalid").start())
                 .isInstanceOf(StartFailure.class)
-                .hasMessage("cannot listen on no-such-host.invalid:0: the host name is unknown");
+                .hasMessage("cannot listen on no-such-host.invalid:0: unknown host name");
     }
 
     @Test
-    void shouldSayThatTheDataFolderIsInUse() {
+    void shouldReportDataDirectoryInUse() {
         try (SluiceMQ broker = SluiceMQ.builder().port(0).data(folder).start()) {
             assertThat(broker.data()).contains(folder);
             assertThatThrownBy(() -> SluiceMQ.builder().port(0).data(folder).start())
                     .isInstanceOf(StartFailure.class)
-                    .hasMessage("data folder " + folder + " is in use by this process ("
-                            + ProcessHandle.current().pid() + ") already (--data names another)");
+                    .hasMessage("data directory " + folder + " is already in use by this process ("
+                            + ProcessHandle.current().pid() + ") (choose another with --data)");
         }
         SluiceMQ.builder().port(0).data(folder).start().stop();
     }
 
     @Test
-    void shouldSayWhichOptionsAreWrongInOneLine() {
+    void shouldReportInvalidOptionsInOneLine() {
         SluiceMQBuilder builder = SluiceMQ.builder()
                 .port(-1)
                 .loops(0)
@@ -190,19 +190,19 @@ class SluiceMQTest {
                 .isInstanceOf(StartFailure.class)
                 .hasMessage("the builder: port is '-1': expected a whole number from 0 to 65535;"
                         + " the builder: loops is '0': expected a whole number from 1 to 1024;"
-                        + " the builder: a user's name is '': expected a name of 1 to 255 bytes without control characters;"
+                        + " the builder: user name is '': expected a name of 1 to 255 bytes without control characters;"
                         + " the builder: frame-max is '1': expected a size such as 64KiB, 10MiB or a plain number of bytes,"
                         + " from 4KiB to 16MiB;"
-                        + " the builder: the password of ann is not valid: expected a password of at least one character, none of them NUL");
+                        + " the builder: the password of ann is not valid: expected a non-empty password without NUL characters");
     }
 
     @Test
-    void shouldWarnOnceThatNobodyCanLogInFromTheNetwork() {
+    void shouldWarnOnceThatRemoteClientsCannotLogIn() {
         try (LogCapture log = new LogCapture()) {
             SluiceMQ.builder().port(0).host("0.0.0.0").start().stop();
             assertThat(log.messages(Level.WARN))
-                    .containsExactly("others can connect from the network, but nobody can log in from there: guest may"
-                            + " from this machine only, and no users are configured");
+                    .containsExactly("Remote clients cannot log in: no users are configured and guest is restricted to"
+                            + " loopback");
         }
         try (LogCapture log = new LogCapture()) {
             SluiceMQ.builder().port(0).start().stop();
@@ -212,16 +212,16 @@ class SluiceMQTest {
     }
 
     @Test
-    void shouldRefuseAUserWhoIsThereAlready() throws Exception {
+    void shouldRejectDuplicateUser() throws Exception {
         Path file = Files.writeString(folder.resolve("broker.yaml"), "users: [{name: ann, password: one}]");
 
         assertThatThrownBy(() -> SluiceMQ.builder().config(file).user("ann", "two").start())
                 .isInstanceOf(StartFailure.class)
-                .hasMessage("the builder: there are two users named 'ann'");
+                .hasMessage("the builder: duplicate user 'ann'");
     }
 
     @Test
-    void shouldLetAnybodyInWithoutANameIfThatIsAllowed() throws Exception {
+    void shouldAllowAnonymousLoginIfEnabled() throws Exception {
         ConnectionFactory factory = new ConnectionFactory();
         factory.setSaslConfig(mechanisms -> List.of(mechanisms).contains("ANONYMOUS") ? new Anonymous() : null);
 
@@ -248,14 +248,14 @@ class SluiceMQTest {
     }
 
     @Test
-    void shouldRefuseALimitThatIsNone() {
+    void shouldRejectOptionOfAnotherSection() {
         assertThatThrownBy(() -> SluiceMQ.builder().limit(ServerOptions.LOOPS, 1))
                 .isInstanceOf(IllegalArgumentException.class)
-                .hasMessage("loops is no limit");
+                .hasMessage("loops is not an option of section limits");
     }
 
     @Test
-    void shouldSayGoodbyeAndFreeThePortWhenItStops() throws Exception {
+    void shouldCloseConnectionsAndReleasePortOnStop() throws Exception {
         SluiceMQ broker = SluiceMQ.builder().port(0).start();
         int port = broker.amqpPort();
         CompletableFuture<String> goodbye = new CompletableFuture<>();
@@ -272,7 +272,7 @@ class SluiceMQTest {
     }
 
     @Test
-    void shouldLeaveNoThreadBehind() throws Exception {
+    void shouldNotLeakThreads() throws Exception {
         Set<Thread> before = Thread.getAllStackTraces().keySet();
 
         try (SluiceMQ broker = SluiceMQ.builder().port(0).start();

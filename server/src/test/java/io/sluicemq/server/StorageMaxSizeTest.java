@@ -20,7 +20,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A broker whose log may have so much of a disk that has more, and what its clients see. */
+/** Client-visible behaviour when the journal reaches {@code storage.max-size}. */
 class StorageMaxSizeTest {
 
     private static final int MESSAGES = 1_000;
@@ -30,7 +30,7 @@ class StorageMaxSizeTest {
     Path folder;
 
     @Test
-    void shouldHoldPublishersAtTheLargestSizeUntilConsumersHaveMadeRoom() throws Exception {
+    void shouldBlockProducersAtMaxSizeUntilSpaceIsReclaimed() throws Exception {
         try (SluiceMQ broker = SluiceMQ.builder()
                 .port(0)
                 .data(folder)
@@ -63,7 +63,7 @@ class StorageMaxSizeTest {
 
             assertThat(confirmed).succeedsWithin(30, TimeUnit.SECONDS);
             assertThat(states.poll(30, TimeUnit.SECONDS)).isEqualTo("unblocked");
-            // What leads to less may take a segment of the usual size more.
+            // Records that free space may use one extra segment.
             assertThat(largest).isLessThanOrEqualTo(MAX_BYTES + (1 << 20));
         }
     }

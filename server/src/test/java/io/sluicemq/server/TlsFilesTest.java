@@ -27,7 +27,6 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The files that a configuration names for TLS. */
 class TlsFilesTest {
 
     @TempDir
@@ -52,20 +51,20 @@ class TlsFilesTest {
     }
 
     @Test
-    void shouldTellTheLineThatNamesAFileThatIsNoGood() throws IOException {
+    void shouldReportConfigLineOfInvalidTlsFile() throws IOException {
         Path missing = Path.of("/missing.pem");
         Path text = Files.writeString(folder.resolve("t"), "text");
         Path config = config(missing, certificates.key("server"));
         assertProblem(
                 config,
                 config + ":5:20: listeners.amqp.tls.certificate is '/missing.pem': expected a file with the listener's"
-                        + " certificate (there is no such file)");
+                        + " certificate (no such file)");
         Path other = config(certificates.certificate("server"), text);
         assertThatThrownBy(() -> SluiceMQ.builder().config(other).source().read())
                 .isInstanceOf(ConfigException.class)
                 .hasMessageStartingWith(other + ":6:12: listeners.amqp.tls.key is '")
                 .hasMessageEndingWith(
-                        "': expected a file with the certificate's key (it holds no PRIVATE KEY in PEM form)");
+                        "': expected a file with the certificate's private key (file contains no PRIVATE KEY in PEM format)");
     }
 
     private static HttpRequest whoami(SluiceMQ broker) {
@@ -75,7 +74,7 @@ class TlsFilesTest {
     }
 
     @Test
-    void shouldServeOperatorsByTls() throws Exception {
+    void shouldServeHttpOverTls() throws Exception {
         Path certificate = Files.copy(certificates.certificate("server"), folder.resolve("http.pem"));
         Path key = Files.copy(certificates.key("server"), folder.resolve("http.key"));
         Path config = Files.writeString(folder.resolve("http.yaml"), """
@@ -95,7 +94,7 @@ class TlsFilesTest {
             assertThat(broker.httpUri()).hasValueSatisfying(uri -> assertThat(uri).startsWith("https://127.0.0.1:"));
             assertThat(client.send(whoami(broker), HttpResponse.BodyHandlers.ofString()).body()).contains("guest");
             assertThat(peer(broker, "TLSv1.2")).isEqualTo("CN=localhost");
-            shouldKeepAConnectionThatIsUsed(broker);
+            assertActiveConnectionStaysOpen(broker);
 
             certificates.add("renewed", "CN=renewed", "ca", "-ext", "san=ip:127.0.0.1");
             Files.copy(certificates.certificate("renewed"), certificate, StandardCopyOption.REPLACE_EXISTING);
@@ -116,7 +115,7 @@ class TlsFilesTest {
         }
     }
 
-    /** Whose certificate it shows to somebody who speaks this version. */
+    /** Returns the subject of the certificate presented for this TLS version. */
     private static String peer(SluiceMQ broker, String version) throws IOException {
         URI uri = URI.create(broker.httpUri().orElseThrow());
         try (SSLSocket socket = (SSLSocket) certificates.client("server").getSocketFactory()
@@ -127,8 +126,8 @@ class TlsFilesTest {
         }
     }
 
-    /** The limit of time is each request's, and not the connection's. */
-    private static void shouldKeepAConnectionThatIsUsed(SluiceMQ broker) throws IOException {
+    /** The timeout applies to each request, not to the connection. */
+    private static void assertActiveConnectionStaysOpen(SluiceMQ broker) throws IOException {
         URI uri = URI.create(broker.httpUri().orElseThrow());
         try (Socket socket = certificates.client("server").getSocketFactory()
                 .createSocket(uri.getHost(), uri.getPort())) {
@@ -150,13 +149,13 @@ class TlsFilesTest {
     }
 
     @Test
-    void shouldWarnOfAKeyThatEverybodyMayRead() throws IOException {
+    void shouldWarnAboutWorldReadableKey() throws IOException {
         Path key = certificates.key("server");
         Path config = config(certificates.certificate("server"), key);
         Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-r--r--"));
         try (var log = new LogCapture(); SluiceMQ broker = SluiceMQ.builder().config(config).start()) {
             assertThat(log.messages(Level.WARN))
-                    .containsExactly(key + ", the key of listener amqp, can be read by every user of this machine");
+                    .containsExactly("TLS private key " + key + " of listener amqp is world-readable");
             assertThat(broker.amqpUri()).isEqualTo("amqps://127.0.0.1:" + broker.amqpPort());
             assertThat(broker.amqpUri("a", "b", "/")).startsWith("amqps://a:b@127.0.0.1:");
             assertThat(broker.uris()).containsExactly(broker.amqpUri());

@@ -6,16 +6,15 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
 /**
- * A stretch of the log in memory that records are claimed in and written from. Any thread claims, by one atomic add; the
- * writer alone reads what is complete and hands the memory back. Each use of a piece of memory has an object of its own, so that
- * a thread that was held up at an old one can't claim in the new.
+ * An in-memory range of the journal. Any thread claims space with one atomic add; only the writer consumes complete
+ * records and recycles the memory. Each reuse gets a new instance, so a thread with a stale reference cannot claim
+ * space in recycled memory.
  *
- * <p>Invariant: {@code memory} is zeros from the last claim on, and a record's length is 0 until the record is complete. Once
- * {@code sealed} is set no claim succeeds.
+ * <p>Invariants: {@code memory} is zero after the last claim, a record's length is 0 until the record is complete, and
+ * no claim succeeds once {@code sealed} is set.
  */
 final class AppendBuffer {
 
-    /** Not sealed: claims may succeed. */
     static final int OPEN = -1;
 
     private static final VarHandle CLAIMED;
@@ -28,7 +27,7 @@ final class AppendBuffer {
         }
     }
 
-    /** Which piece of memory this is; negative for one that was made for a single long record. */
+    /** Index in the buffer pool; negative for a buffer dedicated to one oversized record. */
     final int slot;
     final ByteBuffer memory;
     final Segment segment;
@@ -37,14 +36,14 @@ final class AppendBuffer {
     final int capacity;
 
     private volatile long claimed;
-    /** Where the last record ends, once that is certain. Written by the one claim that crosses the end. */
+    /** End offset of the last record. Written by the one claim that overflows the buffer. */
     private volatile int sealed = OPEN;
-    /** What follows. Written by whoever turns to it, read by the writer and readers. */
+    /** Written by the thread that rotates buffers; read by the writer and readers. */
     volatile AppendBuffer next;
-    /** The memory may hold something else by now. */
+    /** Set when the memory is recycled and may hold other records. */
     volatile boolean reused;
 
-    /** @param firstClaim bytes of a record that is claimed from the start, at offset 0; 0 if none is */
+    /** @param firstClaim size of the record already claimed at offset 0, or 0 */
     AppendBuffer(int slot, ByteBuffer memory, Segment segment, long base, int capacity, int firstClaim) {
         this.slot = slot;
         this.memory = memory;
@@ -63,7 +62,7 @@ final class AppendBuffer {
                 .order(ByteOrder.LITTLE_ENDIAN);
     }
 
-    /** Claims so many bytes; returns their offset, or -1 if they don't fit any more, after which nothing does. */
+    /** Returns the offset of the claimed bytes, or -1 if they do not fit, in which case all later claims fail too. */
     int claim(int bytes) {
         long offset = (long) CLAIMED.getAndAdd(this, (long) bytes);
         if (offset + bytes <= capacity) {
@@ -75,17 +74,17 @@ final class AppendBuffer {
         return -1;
     }
 
-    /** Where the last record ends; {@link #OPEN} if that isn't known. */
+    /** Returns the end offset of the last record, or {@link #OPEN} if the buffer is not sealed. */
     int sealed() {
         return sealed;
     }
 
-    /** A claim has crossed the end, and is about to say where the last record ends. */
+    /** Whether a claim has overflowed the buffer but has not yet published the end offset. */
     boolean isBeingSealed() {
         return claimed > capacity && sealed == OPEN;
     }
 
-    /** Where the next claim would begin: an upper bound of what there is to write. */
+    /** An upper bound on the bytes to write; claimed records may still be incomplete. */
     int claimedBytes() {
         int end = sealed;
         return end != OPEN ? end : (int) Math.min(claimed, capacity);

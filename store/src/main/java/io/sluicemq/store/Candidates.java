@@ -3,18 +3,12 @@ package io.sluicemq.store;
 import java.nio.ByteBuffer;
 
 /**
- * Records of a sparse segment, and which of them are still needed. Several loops may call {@link #keep} at once for different
- * records; one of them calls {@link #answer} when all have.
+ * A batch of records from a segment being compacted. Event loops may call {@link #keep} concurrently for different
+ * records; one of them then calls {@link #answer}.
  */
 public final class Candidates {
 
-    /**
-     * A record.
-     *
-     * @param position where it is now
-     * @param type the owner's, moved before or not
-     * @param payload little-endian, until the answer
-     */
+    /** A record at its current position. The payload is little-endian and valid until the batch completes. */
     public record Candidate(long position, int type, ByteBuffer payload) {}
 
     private final Candidate[] records;
@@ -36,12 +30,12 @@ public final class Candidates {
         return records[index];
     }
 
-    /** Says that a record is needed. */
+    /** Marks a record as live. */
     public void keep(int index) {
         kept[index] = true;
     }
 
-    /** Says that all was said. The {@link #keep} calls must have happened before. */
+    /** Completes the batch. All {@link #keep} calls must happen before this call. */
     public void answer() {
         answered = true;
         wake.run();

@@ -6,20 +6,17 @@ import java.nio.ByteBuffer;
 import java.util.function.Consumer;
 
 /**
- * A checkpoint that is being written: pieces, then {@link #commit} or {@link #abandon}. Calls may come from any thread, one after
- * the other; the writing is done by a thread of the log.
+ * A checkpoint in progress: append chunks, then {@link #commit} or {@link #abandon}. Any thread may call, but not
+ * concurrently. The I/O runs on the checkpoint thread.
  */
 public final class Checkpoint {
 
-    /** What the writing thread does next. */
+    /** A work item for the checkpoint thread. */
     sealed interface Task {
-        /** Bytes to add. */
         record Piece(ByteBuffer bytes) implements Task {}
 
-        /** The end; whom to tell how it went. */
         record Commit(Loop loop, Consumer<IOException> listener) implements Task {}
 
-        /** Not to be. */
         record Abandon() implements Task {}
     }
 
@@ -27,7 +24,7 @@ public final class Checkpoint {
     final long position;
     final long replayFrom;
     private boolean closed;
-    /** What the pieces tell of is below this: it must be on the disk before they are. */
+    /** The chunks may reflect records up to this position, so the journal must be synced this far first. */
     volatile long told;
 
     Checkpoint(Checkpointer checkpointer, long position, long replayFrom) {
@@ -40,29 +37,25 @@ public final class Checkpoint {
         return position;
     }
 
-    /**
-     * Adds a piece: the remaining bytes, which must not change any more. At recovery the same pieces come back in this order.
-     *
-     * @param piece not empty
-     */
+    /** Appends a non-empty chunk, which must not be modified afterwards. Recovery replays chunks in order. */
     public void append(ByteBuffer piece) {
         checkOpen();
         if (!piece.hasRemaining()) {
-            throw new IllegalArgumentException("an empty piece");
+            throw new IllegalArgumentException("checkpoint chunk is empty");
         }
         checkpointer.add(new Task.Piece(piece.duplicate()));
     }
 
-    /** Bytes that were appended and are not written yet: whoever makes the pieces may want to wait when it is many. */
+    /** Bytes appended but not yet written. Callers use this for backpressure. */
     public long pendingBytes() {
         return checkpointer.pendingBytes();
     }
 
     /**
-     * Makes the checkpoint the last one. The two last are kept.
+     * Makes this the latest checkpoint. The two latest are retained.
      *
-     * @param listener told on {@code loop}: null when it is done, or why it could not be; the log goes on then with the
-     *     checkpoint it had
+     * @param listener called on {@code loop} with null on success, or with the failure, in which case the previous
+     *     checkpoint remains in use
      */
     public void commit(Loop loop, Consumer<IOException> listener) {
         checkOpen();
@@ -71,7 +64,6 @@ public final class Checkpoint {
         checkpointer.add(new Task.Commit(loop, listener));
     }
 
-    /** Drops it. */
     public void abandon() {
         checkOpen();
         closed = true;
@@ -80,7 +72,7 @@ public final class Checkpoint {
 
     private void checkOpen() {
         if (closed) {
-            throw new IllegalStateException("the checkpoint is committed or abandoned");
+            throw new IllegalStateException("checkpoint is already committed or abandoned");
         }
     }
 }

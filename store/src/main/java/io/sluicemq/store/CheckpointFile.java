@@ -11,23 +11,23 @@ import java.util.function.Consumer;
 import java.util.zip.CRC32C;
 
 /**
- * A checkpoint on disk; numbers little-endian. The file is named {@code checkpoint-} and its position in 16 hexadecimal digits. It
- * is written under another name ({@code .new} behind), synced and renamed, so one that has its name is whole.
+ * The checkpoint file format, little-endian. The name is {@code checkpoint-} plus the position in 16 hex digits. The
+  * file is written with the suffix {@code .new}, synced and renamed, so a file with its final name is complete.
  *
  * <pre>
  *  0            8        12     16         24            32      48        52     64
  *  +------------+--------+------+----------+-------------+-------+---------+------+
  *  | "SLUICCKP" | format | 64   | position | replay from | UUID  | CRC-32C | 0    |  header
  *  +------------+--------+------+----------+-------------+-------+---------+------+
- *  | length (4, above 0) | checksum (4) | bytes                                   |  a piece, as often as there are
+ *  | length (4, above 0) | checksum (4) | bytes                                   |  chunk, repeated
  *  +---------------------+--------------+-----------------------------------------+
- *  | 0 (4)               | checksum (4) | number of pieces (8)  | their bytes (8) |  the end
+ *  | 0 (4)               | checksum (4) | number of chunks (8)  | total bytes (8) |  trailer
  *  +---------------------+--------------+-----------------------+-----------------+
  *
- *  position     what the checkpoint holds is true up to here; records from here on follow
- *  replay from  position, or less: there are moves between the two that the checkpoint may not know
+ *  position     the checkpoint covers all records below this position
+ *  replay from  position, or lower if compaction moved records that the checkpoint may not reflect
  *  CRC-32C      over bytes 0 to 48
- *  checksum     CRC-32C over the bytes, plus the number of the piece, from 0; at the end over the 16 bytes behind it
+ *  checksum     CRC-32C of the chunk plus its zero-based index; in the trailer, CRC-32C of the last 16 bytes
  * </pre>
  */
 record CheckpointFile(String name, long position, long replayFrom, UUID log, long pieces, long sizeBytes) {
@@ -79,11 +79,9 @@ record CheckpointFile(String name, long position, long replayFrom, UUID log, lon
     }
 
     /**
-     * Reads a whole checkpoint and checks all of it.
+     * Reads and verifies a checkpoint, passing each chunk to the consumer. Returns null if the file is corrupt.
      *
-     * @param each gets the pieces
-     * @return what it is; null if it is not whole
-     * @throws ForeignLog if it is of another format
+     * @throws ForeignLog if the format version is unsupported
      */
     static CheckpointFile read(Disk disk, String name, Consumer<ByteBuffer> each) throws IOException {
         try (DiskFile file = disk.openReadOnly(name)) {
@@ -107,7 +105,7 @@ record CheckpointFile(String name, long position, long replayFrom, UUID log, lon
             }
             if (format != FORMAT) {
                 throw new ForeignLog(disk.location(), name + " has format " + format
-                        + ", but this version of SluiceMQ knows format " + FORMAT + " only");
+                        + ", but this version of SluiceMQ supports only format " + FORMAT);
             }
             long pieces = 0;
             long bytes = 0;
@@ -135,7 +133,6 @@ record CheckpointFile(String name, long position, long replayFrom, UUID log, lon
         }
     }
 
-    /** Reads a file through a window. */
     private static final class Input {
 
         private final DiskFile file;
@@ -148,7 +145,7 @@ record CheckpointFile(String name, long position, long replayFrom, UUID log, lon
             this.size = size;
         }
 
-        /** The next bytes, until the call after this; null if the file has fewer. */
+        /** Returns the next bytes, valid until the next call, or null if the file is too short. */
         ByteBuffer take(int bytes) throws IOException {
             if (window.remaining() < bytes) {
                 offset -= window.remaining();

@@ -12,13 +12,13 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Writes checkpoints, one at a time, on a thread of its own. What others hand it comes by a queue.
+ * Writes checkpoints one at a time on a dedicated thread.
  *
- * <p>Invariant: a file with a checkpoint's name is whole, its position is synced in the log, and the two last ones are kept.
+ * <p>Invariant: a file with a checkpoint's final name is complete, and the journal is synced up to its position.
  */
 final class Checkpointer implements Workers.Step {
 
-    /** How many checkpoints are kept, so that there is one if the last can't be read. */
+    /** The older checkpoint is the fallback if the latest is corrupt. */
     static final int KEPT = 2;
 
     private static final int BUFFER_BYTES = 256 << 10;
@@ -58,7 +58,7 @@ final class Checkpointer implements Workers.Step {
         worker = own;
     }
 
-    /** Records below this position are needed for no recovery, unless they are retained. */
+    /** Recovery never needs records below this position unless they are retained. */
     long oldestNeeded() {
         return oldestNeeded;
     }
@@ -69,7 +69,7 @@ final class Checkpointer implements Workers.Step {
 
     Checkpoint begin(long position, long replayFrom) {
         if (!busy.compareAndSet(false, true)) {
-            throw new IllegalStateException("another checkpoint is being written");
+            throw new IllegalStateException("another checkpoint is in progress");
         }
         Checkpoint checkpoint = new Checkpoint(this, position, replayFrom);
         current = checkpoint;
@@ -111,7 +111,7 @@ final class Checkpointer implements Workers.Step {
             }
             case Checkpoint.Task.Commit commit -> {
                 if (failure == null && !log.state().isFinal() && log.synced() < checkpoint.told) {
-                    // Pieces were made after the position was chosen: what they tell must not be lost when they are kept.
+                    // Chunks may reflect records after the checkpoint position; those must be synced first.
                     log.wantSync(checkpoint.told);
                     return Workers.UNTIL_WOKEN;
                 }
@@ -123,19 +123,17 @@ final class Checkpointer implements Workers.Step {
             }
             case Checkpoint.Task.Abandon() -> {
                 tasks.poll();
-                failure = failure == null ? new IOException("abandoned") : failure;
+                failure = failure == null ? new IOException("checkpoint abandoned") : failure;
                 reset();
             }
         }
         return 0;
     }
 
-    /** The end of all that was claimed so far. */
     long end() {
         return log.end();
     }
 
-    /** Part of the work, that may fail. */
     private interface Attempt {
         void run() throws IOException;
     }
@@ -152,8 +150,8 @@ final class Checkpointer implements Workers.Step {
         } catch (IOException e) {
             failure = e;
         } catch (RuntimeException | Error e) {
-            // Checkpoints that end with their thread would let the log grow for ever.
-            failure = new IOException("the checkpoint could not be written by a defect: " + e, e);
+            // The thread must survive: without checkpoints the journal would grow forever.
+            failure = new IOException("internal error while writing the checkpoint: " + e, e);
         }
     }
 
@@ -225,18 +223,18 @@ final class Checkpointer implements Workers.Step {
         try {
             disk.delete(name);
         } catch (IOException e) {
-            log.tell(LogEvent.FILE_NOT_DELETED, "the old " + name + " could not be deleted", e);
+            log.tell(LogEvent.FILE_NOT_DELETED, "Failed to delete obsolete " + name, e);
         }
     }
 
-    /** Puts away what is left of one that did not come to be, and is ready for another. */
+    /** Deletes the partial file, if any, and prepares for the next checkpoint. */
     private void reset() {
         if (file != null) {
             try {
                 file.close();
                 disk.delete(newName(current));
             } catch (IOException e) {
-                log.tell(LogEvent.FILE_NOT_DELETED, "what is left of a checkpoint could not be deleted", e);
+                log.tell(LogEvent.FILE_NOT_DELETED, "Failed to delete an incomplete checkpoint", e);
             }
         }
         file = null;

@@ -4,10 +4,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.zip.CRC32C;
 
-/**
- * Bytes that one thread has claimed and is about to fill. Owned by that thread, and used again for its next record, so that
- * nothing is allocated for one.
- */
+/** Buffer space claimed for one record. Owned by one thread and reused to avoid allocation. */
 final class Claim {
 
     private final CRC32C crc = new CRC32C();
@@ -36,14 +33,14 @@ final class Claim {
         return views[slot];
     }
 
-    /** Where the payload goes: from the buffer's position to its limit. */
+    /** Returns a view whose position and limit delimit the payload. */
     ByteBuffer payload(int payloadBytes) {
         int start = offset + RecordFormat.HEADER_BYTES;
         view.limit(start + payloadBytes).position(start);
         return view;
     }
 
-    /** Makes the record whole, for the writer to see. */
+    /** Publishes the record to the writer. */
     void complete(int payloadBytes, int type, long synced, long logId) {
         long position = buffer.base + offset;
         RecordFormat.complete(view, offset, payloadBytes, type, position, Math.min(synced, position), logId, crc);

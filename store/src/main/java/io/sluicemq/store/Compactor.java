@@ -9,21 +9,21 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Empties sparse segments: asks the owner which records are needed, copies those to the tail, tells where they are now. One
- * batch of records at a time, at a bounded rate. Runs on the housekeeping thread.
+ * Compacts sparse segments: asks the listener which records are live, copies them to the tail and reports their new
+ * positions. Processes one batch at a time, rate-limited, on the housekeeping thread.
  *
- * <p>Invariant: from before the first copy of a batch is claimed until the owner has applied the batch, {@code unapplied} is
- * at or below all of the batch's new positions. So a checkpoint that may not know of them can be replayed from there.
+ * <p>Invariant: from before a batch's first copy is claimed until the listener has applied the batch, {@code unapplied}
+ * is at or below all its new positions. Recovery replays from there, because a concurrent checkpoint may miss the
+ * moves.
  */
 final class Compactor {
 
     private static final int BATCH_BYTES = 256 << 10;
     private static final int BATCH_RECORDS = 1024;
-    /** To go over bytes that nobody needs costs less than to copy and sync them; so much more of them is read in a second. */
+    /** Scanning is cheaper than copying and syncing, so its rate limit is higher by this factor. */
     private static final int SCAN_FACTOR = 16;
     private static final long NO_ROOM_NANOS = 10_000_000;
 
-    /** What is waited for. */
     private enum Phase {
         LOOK, SCAN, ANSWER, COPY, SYNC, APPLIED
     }
@@ -68,17 +68,16 @@ final class Compactor {
         this.wake = wake;
     }
 
-    /** The lowest position of a copy that the owner may not know yet; {@link Long#MAX_VALUE} if there is none. Any thread. */
+    /** The lowest position of a copy not yet applied, or {@link Long#MAX_VALUE}. Thread-safe. */
     long unapplied() {
         return unapplied;
     }
 
-    /** Whether files of this segment are in use here. */
     boolean isAt(Segment other) {
         return segment == other;
     }
 
-    /** Does the next bit; returns nanoseconds to wait. */
+    /** Advances the state machine and returns the nanoseconds to wait before the next step. */
     long step(long now, long oldestNeeded) throws IOException {
         switch (phase) {
             case LOOK -> {
@@ -176,9 +175,9 @@ final class Compactor {
         }
         if (found == RecordScanner.Found.NOTHING) {
             throw new DamagedLog(disk.location(), segment.fileName(), scanner.position() - segment.start,
-                    "there is no whole record");
+                    "invalid record");
         }
-        // The scanner must not be asked for what comes behind the end.
+        // The scanner must not be advanced past the seal.
         sealed = found == RecordScanner.Found.SEAL;
         notBefore = now + nanosFor(bytes) / SCAN_FACTOR;
         if (!batch.isEmpty()) {
@@ -207,7 +206,7 @@ final class Compactor {
         return ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
     }
 
-    /** The segment was gone over. If it is not empty now, another look is of use only when less of it is retained. */
+    /** A segment that is still in use after a full scan is retried only once its retained bytes have decreased. */
     private long leave(long now) throws IOException {
         if (!segment.isIdle()) {
             fruitless.put(segment, segment.retainedBytes());
@@ -230,7 +229,7 @@ final class Compactor {
 
     private long copy(long now) {
         if (now < noRoomUntil) {
-            return noRoomUntil - now; // a claim that finds no room wakes this thread, which must not claim again at once
+            return noRoomUntil - now; // a failed claim wakes this thread; avoid a busy loop
         }
         for (; copied < candidates.size(); copied++) {
             if (!candidates.isKept(copied)) {
@@ -275,7 +274,7 @@ final class Compactor {
         return (long) (bytes * 1e9 / options.compactionBytesPerSecond());
     }
 
-    /** Gives the segment at hand up, which can't be read; it is not tried again. */
+    /** Abandons the current, unreadable segment and excludes it from further compaction. */
     void giveUp() throws IOException {
         if (segment != null) {
             fruitless.put(segment, 0L);
@@ -284,7 +283,6 @@ final class Compactor {
         phase = Phase.LOOK;
     }
 
-    /** Lets go of the segment at hand. */
     void close() throws IOException {
         if (file != null) {
             file.close();
@@ -294,7 +292,6 @@ final class Compactor {
         scanner = null;
     }
 
-    /** Bytes of all copies made so far. */
     long bytesCopied() {
         return bytesCopied;
     }

@@ -2,7 +2,7 @@ package io.sluicemq.store;
 
 import java.io.IOException;
 
-/** A part of the log that had been synced does not hold what was written there. Nothing has been changed. */
+/** Thrown when synced journal data is missing or corrupt. No file has been modified. */
 public final class DamagedLog extends IOException {
 
     private static final long serialVersionUID = 1L;
@@ -12,24 +12,23 @@ public final class DamagedLog extends IOException {
     private final String what;
 
     DamagedLog(String folder, String file, long offset, String what) {
-        super("the log in " + folder + " is damaged: " + file + " at offset " + offset + ": " + what
-                + "; inspect it with 'sluicemq log verify " + folder + "'");
+        super("the journal in " + folder + " is corrupt: " + file + " at offset " + offset + ": " + what
+                + "; inspect it with 'sluicemq journal verify " + folder + "'");
         this.file = file;
         this.offset = offset;
         this.what = what;
     }
 
-    /** The name of the damaged file; of a missing one, its name too. */
+    /** The name of the corrupt or missing file. */
     public String file() {
         return file;
     }
 
-    /** Where in the file, in bytes. */
+    /** The byte offset in the file. */
     public long offset() {
         return offset;
     }
 
-    /** What is wrong there, without the words around it. */
     String what() {
         return what;
     }

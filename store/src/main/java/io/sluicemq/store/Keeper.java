@@ -7,19 +7,18 @@ import io.sluicemq.store.disk.DiskFull;
 import java.io.IOException;
 
 /**
- * Keeps the house: has the next segment ready, watches the room on the disk, deletes segments that nobody needs, and empties
- * sparse ones. Runs on the housekeeping thread.
+ * Preallocates the next segment, monitors disk space, deletes unused segments and drives compaction.
  *
- * <p>Invariant: while the log is open there is a spare segment, or one is being made; when one can't be made, or the disk has
- * less room than the floor, the log is full until that has changed, which is looked at twice a second. It is full, too, while
- * no further segment fits into the largest size of all; what is full then still gets its next segment of the usual size, so that
- * what leads to less always finds room.
+ * <p>Invariant: while the journal is open, a spare segment exists or is being allocated. The journal is full while
+ * allocation fails, free space is below the limit (checked twice per second), or another segment would exceed the
+ * maximum size. In the last case a regular spare is still allocated, so that acknowledgements and deletions can always
+ * be written.
  */
 final class Keeper implements Workers.Step {
 
     private static final long SPACE_LOOK_NANOS = 500_000_000;
     private static final long DELETE_AGAIN_NANOS = 10_000_000_000L;
-    /** How long a segment for a long record is tried for, and the log is full, until shorter records may have what room there is. */
+    /** How long a failing allocation for an oversized record keeps the journal full for smaller records. */
     private static final long UNMET_NANOS = 10_000_000_000L;
     private static final int ALLOCATE_BYTES = 4 << 20;
     private static final String NEW_SUFFIX = CheckpointFile.NEW_SUFFIX;
@@ -87,10 +86,10 @@ final class Keeper implements Workers.Step {
         try {
             long now = workers.nanoTime();
             long pause = Math.min(prepareSpare(now), watchFloor(now));
-            pause = Math.min(pause, tellRoom()); // after a segment was begun, and before it is offered: then nobody is admitted to one that is too many
+            pause = Math.min(pause, tellRoom()); // before the new spare is offered, so the size limit holds
             return Math.min(Math.min(pause, deleteIdle(now)), compact(now));
         } catch (IOException | RuntimeException | Error e) {
-            log.fail("the log's folder could not be kept: " + e, e);
+            log.fail("journal segment maintenance failed: " + e, e);
             return Workers.UNTIL_WOKEN;
         }
     }
@@ -102,7 +101,7 @@ final class Keeper implements Workers.Step {
         try {
             return compactor.step(now, checkpointer.oldestNeeded());
         } catch (DamagedLog e) {
-            log.tell(LogEvent.SEGMENT_NOT_EMPTIED, "a segment can't be emptied", e);
+            log.tell(LogEvent.SEGMENT_NOT_EMPTIED, "Failed to compact a journal segment", e);
             compactor.giveUp();
             return 0;
         }
@@ -121,7 +120,7 @@ final class Keeper implements Workers.Step {
                 return spareNotBefore - now;
             }
         }
-        // With it there must be room for another one of the usual size: else it would be there, and nobody admitted to it.
+        // A regular segment must fit as well, or the journal would be full as soon as the oversized one exists.
         String tooMuch = making != null || wantedBytes <= options.segmentBytes()
                 ? null
                 : beyondLargest(wantedBytes + options.segmentBytes() - (spare == null ? 0 : spare.sizeBytes()));
@@ -145,7 +144,7 @@ final class Keeper implements Workers.Step {
             noSpare = null;
             return 0;
         } catch (DiskFull e) {
-            noSpare = "there is no room on the disk of " + disk.location() + " for the next segment of "
+            noSpare = "not enough disk space in " + disk.location() + " for the next segment of "
                     + Math.max(options.segmentBytes(), wantedBytes) + " bytes" + aboveFloor();
             drop();
             return waitForRoom(wantedBytes, now);
@@ -159,12 +158,12 @@ final class Keeper implements Workers.Step {
         return SPACE_LOOK_NANOS;
     }
 
-    /** Why so many bytes more would be too many for the largest size of all segments; null if they are not. */
+    /** Returns the reason if adding {@code bytes} would exceed the maximum journal size, otherwise null. */
     private String beyondLargest(long bytes) {
         if (options.maxBytes() == 0) {
             return null;
         }
-        Segment spare = tail.spare(); // before the others: it is among them when it is no more here
+        Segment spare = tail.spare(); // read first: a spare is added to the index before it is cleared
         long total = making == null ? 0 : making.sizeBytes();
         boolean spareInUse = spare == null;
         for (Segment segment : segments.all()) {
@@ -174,14 +173,11 @@ final class Keeper implements Workers.Step {
         total += spareInUse ? 0 : spare.sizeBytes();
         return total + bytes <= options.maxBytes()
                 ? null
-                : "the log in " + disk.location() + " takes " + total + " bytes, " + bytes
-                        + " more would be beyond storage.max-size, " + options.maxBytes();
+                : "the journal in " + disk.location() + " uses " + total + " bytes; another " + bytes
+                        + " would exceed storage.max-size " + options.maxBytes();
     }
 
-    /**
-     * A spare segment that is too short for a record is no room: else the log would be full and not, by turns, as long as somebody
-     * waits with a long record.
-     */
+    /** A spare too small for a waiting record must not count as capacity, or the full state would flap. */
     private void rememberUnmet(long wantedBytes, long now) {
         if (tail.spare() == null || unmetBytes > 0 && now - unmetSince >= UNMET_NANOS) {
             unmetBytes = 0;
@@ -194,14 +190,14 @@ final class Keeper implements Workers.Step {
     }
 
     private String aboveFloor() {
-        return options.freeSpaceFloorBytes() == 0 ? "" : " above the floor of " + options.freeSpaceFloorBytes();
+        return options.freeSpaceFloorBytes() == 0 ? "" : " above the disk-free-limit of " + options.freeSpaceFloorBytes();
     }
 
-    /** Begins a spare segment, or makes the one there is larger. */
+    /** Starts allocating a spare segment, replacing the existing one if it is too small. */
     private void begin(Segment spare, long bytes) throws IOException {
         long freedBytes = spare == null ? 0 : spare.sizeBytes();
         if (disk.usableBytes() + freedBytes - bytes < options.freeSpaceFloorBytes()) {
-            throw new DiskFull("the next segment would leave less than the floor", null);
+            throw new DiskFull("the next segment would reduce free space below disk-free-limit", null);
         }
         long start;
         if (spare == null) {
@@ -210,7 +206,7 @@ final class Keeper implements Workers.Step {
             start = spare.start;
             disk.delete(spare.fileName());
         } else {
-            return; // it is in use by now; the next look finds no spare
+            return; // the spare was just taken; the next step allocates a new one
         }
         Segment next = new Segment(start, start + bytes);
         fileName = next.fileName() + NEW_SUFFIX;
@@ -231,7 +227,6 @@ final class Keeper implements Workers.Step {
         tail.offerSpare(null, ready);
     }
 
-    /** Puts away what was begun, so that its room is there for others. */
     private void drop() throws IOException {
         if (file != null) {
             file.close();
@@ -249,7 +244,7 @@ final class Keeper implements Workers.Step {
             long usable = disk.usableBytes();
             belowFloor = usable >= options.freeSpaceFloorBytes()
                     ? null
-                    : "the disk of " + disk.location() + " has " + usable + " bytes left, the floor is "
+                    : "the disk of " + disk.location() + " has " + usable + " bytes free, below the disk-free-limit of "
                             + options.freeSpaceFloorBytes();
             floorNotBefore = now + SPACE_LOOK_NANOS;
         }
@@ -277,13 +272,13 @@ final class Keeper implements Workers.Step {
             }
             segment.deleted = true;
             if (!segment.isIdle()) {
-                segment.deleted = false; // a read has begun before it could see that
+                segment.deleted = false; // a read started before it could see the flag
                 continue;
             }
             try {
                 disk.delete(segment.fileName());
             } catch (IOException e) {
-                log.tell(LogEvent.FILE_NOT_DELETED, "a segment that nobody needs could not be deleted", e);
+                log.tell(LogEvent.FILE_NOT_DELETED, "Failed to delete an unused journal segment", e);
                 deleteNotBefore = now + DELETE_AGAIN_NANOS;
                 segment.deleted = false;
                 return DELETE_AGAIN_NANOS;
@@ -294,7 +289,7 @@ final class Keeper implements Workers.Step {
         if (any) {
             spareNotBefore = now;
             segmentDeleted.run();
-            return 0; // there may be room now
+            return 0; // disk space may be available now
         }
         return Workers.UNTIL_WOKEN;
     }
@@ -306,7 +301,7 @@ final class Keeper implements Workers.Step {
                 compactor.close();
             }
         } catch (IOException e) {
-            log.tell(LogEvent.FILE_NOT_DELETED, "what is left of an unfinished segment could not be deleted", e);
+            log.tell(LogEvent.FILE_NOT_DELETED, "Failed to delete a partially allocated journal segment", e);
         }
         return Workers.ENDED;
     }

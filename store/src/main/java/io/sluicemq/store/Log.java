@@ -17,29 +17,25 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The log of one folder. {@link #open} reads what is there; then every loop is {@link #attach attached}, what is still needed is
- * {@link #retain retained}, and {@link #start} sets the log's threads going: one that writes and syncs, one that keeps house,
- * one for checkpoints, and a few that read.
+ * An append-only journal in one directory, to which the caller must guarantee exclusive access. To use it,
+ * {@link #open} it, {@link #attach} each event loop, {@link #retain} the recovered records that are still live, and
+ * {@link #start} the writer, housekeeping, checkpoint and reader threads.
  *
- * <p>A record's position is a byte position in the log: it grows from record to record, over all segments and restarts, and is
- * the record's identity. Only records that were never durable can lose their position to others, in a crash.
+ * <p>A record is identified by its byte position, which increases across segments and restarts. A position is reused
+ * only if a crash lost the record before it was durable.
  *
- * <p>The folder must belong to this process alone: whoever opens the log sees to that.
- *
- * <p>Methods may be called from any thread unless they say otherwise. The state is the one thing that several threads change;
- * it goes from open to full and back, and from either to a final one.
+ * <p>Thread-safe unless noted. The state alternates between open and full until it becomes failed or closed.
  */
 public final class Log {
 
     private static final String FAILED_LINE =
-            "the log has failed and takes nothing any more, what was confirmed is on the disk: {}";
+            "Journal I/O failed; rejecting further writes. Confirmed messages are on disk. Cause: {}";
 
     private static final Logger LOG = LoggerFactory.getLogger(Log.class);
 
-    /** The least time between two lines that say that the log is full. */
     private static final long FULL_LINE_NANOS = 10_000_000_000L;
 
-    /** So many lines of one event there are in so long, at most. */
+    /** Per event type and interval. */
     private static final int LINES = 5;
     private static final long LINES_NANOS = 10_000_000_000L;
 
@@ -59,7 +55,7 @@ public final class Log {
     private final AtomicReference<LogState> state = new AtomicReference<>(LogState.OPEN);
     private volatile long durable;
     private Compactor compactor;
-    /** Of the housekeeping thread, as are the next two: whether it is in the log that this is full. */
+    /** This field and the next two are confined to the housekeeping thread. */
     private boolean fullIsLogged;
     private int fullNotLogged;
     private long nextFullLineNanos;
@@ -91,38 +87,36 @@ public final class Log {
     }
 
     /**
-     * Opens the log of a folder, or begins one in an empty folder. Takes as long as it takes to read the last checkpoint and the
-     * records behind it.
+     * Opens the journal, or creates one in an empty directory. Blocks while it replays the latest checkpoint and the
+     * subsequent records to the visitor.
      *
-     * @param visitor is given what there is
-     * @throws DamagedLog if something is missing that had been synced; nothing was changed
-     * @throws ForeignLog if the folder has anything else in it, or a log of a format that is not known; nothing was changed
+     * @throws DamagedLog if synced data is missing or corrupt
+     * @throws ForeignLog if the directory holds foreign files or an unsupported format
      */
     public static Log open(Disk disk, LogOptions options, Workers workers, LogVisitor visitor) throws IOException {
         return open(disk, options, workers, visitor, UUID.randomUUID());
     }
 
-    /** As {@link #open(Disk, LogOptions, Workers, LogVisitor)}, with the id that a new log gets. */
+    /** Opens the journal, using the given ID if it has to be created. */
     public static Log open(Disk disk, LogOptions options, Workers workers, LogVisitor visitor, UUID freshId)
             throws IOException {
         Recovery recovery = new Recovery(disk, visitor);
         recovery.read();
         for (String bad : recovery.badCheckpoints()) {
             LogEvent.CHECKPOINT_DAMAGED.log(LOG,
-                    "{} in {} is not whole; an older checkpoint, or the whole log, stands for it", bad,
+                    "Ignoring corrupt {} in {}; recovering from an older checkpoint or the full journal", bad,
                     disk.location());
         }
         RecoveryReport report = recovery.report();
         if (report.cutBytes() > 0) {
             LogEvent.LOG_CUT.log(LOG,
-                    "cut {} bytes of unfinished writing off the log, at offset {} of {} in {}", report.cutBytes(),
+                    "Truncated {} bytes of incomplete journal writes at offset {} of {} in {}", report.cutBytes(),
                     report.cutOffset(), report.cutFile(), disk.location());
         }
         recovery.prepare(options, freshId);
         return new Log(disk, options, workers, recovery);
     }
 
-    /** What opening has found. */
     public RecoveryReport recovery() {
         return report;
     }
@@ -135,7 +129,7 @@ public final class Log {
         return options;
     }
 
-    /** Gives a loop its access. Before {@link #start}, or on that loop. */
+    /** Creates the client for an event loop. Call before {@link #start} or on that loop. */
     public LogPort attach(Loop loop, LogListener listener) {
         LogPort port = new LogPort(this, loop, listener);
         ports.add(port);
@@ -143,9 +137,9 @@ public final class Log {
     }
 
     /**
-     * Sets the log going. What was recovered and is still needed must be retained by now.
+     * Starts the background threads. Live recovered records must already be retained.
      *
-     * @param liveness asked when segments are sparse; null if they are never to be emptied
+     * @param liveness null to disable compaction
      */
     public void start(Liveness liveness) {
         if (liveness != null && options.sparseBelow() > 0) {
@@ -154,19 +148,19 @@ public final class Log {
         keeper = new Keeper(this, disk, segments, tail, options, workers, checkpointer, compactor,
                 () -> readers.forEach(Reader::wake));
         for (int i = 0; i < readers.size(); i++) {
-            Workers.Worker worker = workers.start("log-reader-" + i, readers.get(i));
+            Workers.Worker worker = workers.start("journal-reader-" + i, readers.get(i));
             readers.get(i).runBy(worker);
             readerWorkers.add(worker);
         }
-        checkpointWorker = workers.start("log-checkpoints", checkpointer);
+        checkpointWorker = workers.start("journal-checkpoints", checkpointer);
         checkpointer.runBy(checkpointWorker);
-        keeperWorker = workers.start("log-keeper", keeper);
-        writerWorker = workers.start("log-writer", writer);
+        keeperWorker = workers.start("journal-housekeeper", keeper);
+        writerWorker = workers.start("journal-writer", writer);
     }
 
     /**
-     * Ends the log: writes and syncs what was committed, then ends its threads. Loops must be there until it returns, for they are
-     * told what became durable; one that still claims finds no room. Waits for the disk, so not for loops.
+     * Syncs all committed records and stops the threads; later claims fail. Blocks, so it must not run on an event
+     * loop. The loops must stay alive until it returns, to receive durability events.
      */
     public void close() {
         LogState before = state.getAndUpdate(now -> now.isFinal() ? now : LogState.CLOSED);
@@ -188,52 +182,45 @@ public final class Log {
         worker.awaitEnd();
     }
 
-    /** What the log takes. */
     public LogState state() {
         return state.get();
     }
 
-    /**
-     * The end of what is durable: every record at a lower position is. What durable means says the {@link SyncMode}. Never goes
-     * back.
-     */
+    /** Every record below the returned position is durable as defined by the {@link SyncMode}. Monotonic. */
     public long durable() {
         return durable;
     }
 
-    /** The end of all that was claimed so far: a record that is claimed later has this position or a higher one. */
+    /** The end of all claims so far. Later records have this position or a higher one. */
     public long end() {
         return tail.claimedEnd();
     }
 
     /**
-     * Says that records are needed until they are {@link #release released}: their segment stays, or they are moved. Records that
-     * are never retained are needed for recovery only, and go with the checkpoints. Cheap: a search in an array and two atomic
-     * adds.
+     * Marks records as live until they are {@link #release released}. Records that are never retained are deleted once
+     * checkpoints cover them. Costs a binary search and two atomic adds.
      *
-     * @param position of the record; of any of them if there are several in one segment
-     * @param payloadBytes the length of the payloads together
-     * @param records how many
+     * @param position the position of any of the records, which must share a segment
+     * @param payloadBytes their total payload size
      */
     public void retain(long position, long payloadBytes, long records) {
         Segment segment = segments.find(position);
         if (segment == null) {
-            throw new IllegalArgumentException("the log has no position " + position);
+            throw new IllegalArgumentException("no journal segment contains position " + position);
         }
         segment.retain(payloadBytes, records);
     }
 
     /**
-     * The counterpart of {@link #retain}. The record must not be read after this, and it may be gone at once: a record that a
-     * checkpoint may hold is released when the record that settles it is durable, and not before. Else a crash in between brings
-     * back a position that the log has no segment for.
+     * Reverses {@link #retain}; the record may be deleted immediately. If a checkpoint may reference the record,
+     * release it only after its removal is durable, or a crash could recover a position whose segment is gone.
      *
-     * @return whether its segment holds nothing now that is needed
+     * @return whether the segment has no live records left
      */
     public boolean release(long position, long payloadBytes, long records) {
         Segment segment = segments.find(position);
         if (segment == null) {
-            throw new IllegalArgumentException("the log has no position " + position);
+            throw new IllegalArgumentException("no journal segment contains position " + position);
         }
         long left = segment.retain(-payloadBytes, -records);
         double sparse = options.sparseBelow() * segment.sizeBytes();
@@ -245,34 +232,32 @@ public final class Log {
         return isEmptyNow;
     }
 
-    /** Whether the log has the segment that a position is in. */
     public boolean contains(long position) {
         return segments.find(position) != null;
     }
 
     /**
-     * Begins a checkpoint. To be called when the position is chosen, before anything is collected for it.
+     * Begins a checkpoint. Call as soon as the position is chosen, before collecting any state.
      *
-     * @param position a record's position or {@link #end}: the checkpoint will hold what all records below it have led to
-     * @throws IllegalStateException if another one is being written
+     * @param position a record position or {@link #end()}; the checkpoint covers all records below it
+     * @throws IllegalStateException if another checkpoint is in progress
      */
     public Checkpoint beginCheckpoint(long position) {
         if (position > end() || !contains(position)) {
-            throw new IllegalArgumentException("the log has no position " + position);
+            throw new IllegalArgumentException("checkpoint position " + position + " is outside the journal");
         }
         long moves = compactor == null ? Long.MAX_VALUE : compactor.unapplied();
         return checkpointer.begin(position, Math.min(position, moves));
     }
 
-    /** Whether a checkpoint is begun and neither done nor dropped. */
     public boolean isCheckpointing() {
         return checkpointer.isBusy();
     }
 
-    /** How a segment is used. */
+    /** The position range and live data of a segment. */
     public record SegmentUse(long start, long end, long retainedBytes, long retainedRecords) {}
 
-    /** The segments there are, in the order of their positions, without the spare one. */
+    /** Returns all segments except the spare, ordered by position. */
     public List<SegmentUse> segmentUse() {
         List<SegmentUse> uses = new ArrayList<>();
         for (Segment segment : segments.all()) {
@@ -281,7 +266,7 @@ public final class Log {
         return uses;
     }
 
-    /** The bytes of segments that hold nothing that is retained, and are kept until the older of two checkpoints is behind them. */
+    /** The size of segments that have no live records but are not yet covered by the older checkpoint. */
     public long bytesBehindCheckpoints() {
         long oldestNeeded = checkpointer.oldestNeeded();
         long end = end();
@@ -294,17 +279,17 @@ public final class Log {
         return bytes;
     }
 
-    /** How long each of {@link #syncs} took, in nanoseconds. */
+    /** Sync durations in nanoseconds. */
     public Distribution syncNanos() {
         return writer.syncNanos();
     }
 
-    /** How many bytes each of {@link #syncs} made durable. */
+    /** Bytes made durable per sync. */
     public Distribution syncBytes() {
         return writer.syncBytes();
     }
 
-    /** How often the log was synced so far, by what was appended to it. */
+    /** The number of syncs performed by the writer. */
     public long syncs() {
         return writer.syncs();
     }
@@ -356,7 +341,7 @@ public final class Log {
         }
     }
 
-    /** Called by the writer alone. */
+    /** Writer thread only. */
     void publishDurable(long position) {
         if (position > durable) {
             durable = position;
@@ -366,7 +351,7 @@ public final class Log {
         }
     }
 
-    /** Called by the writer: others may wait for the disk itself. */
+    /** Wakes the workers that wait for a physical sync, whatever the sync mode. Writer thread only. */
     void syncedUpTo(long position) {
         if (checkpointer.isBusy()) {
             checkpointWorker.wake();
@@ -383,9 +368,9 @@ public final class Log {
     }
 
     /**
-     * The disk is full for this reason, or no more, if null. Called by the housekeeping thread.
+     * Marks the journal full, or open if the reason is null. Housekeeping thread only.
      *
-     * @return whether it is full, and the line that says so is still to come, by a call in a while
+     * @return whether the warning was rate-limited, so that the caller must call again later
      */
     boolean full(String reason) {
         LogState now = state.get();
@@ -398,13 +383,13 @@ public final class Log {
         }
         LogState next = reason == null ? LogState.OPEN : new LogState(LogState.Kind.FULL, reason);
         if (!state.compareAndSet(now, next)) {
-            return false; // final by now
+            return false; // failed or closed concurrently
         }
         boolean lineToCome = false;
         if (reason != null) {
             lineToCome = !logFull(reason);
         } else if (fullIsLogged) {
-            LogEvent.LOG_HAS_ROOM.log(LOG, "the log takes messages again: there is room on the disk");
+            LogEvent.LOG_HAS_ROOM.log(LOG, "Journal is accepting messages again; disk space is available");
         } else {
             fullNotLogged++;
         }
@@ -416,22 +401,21 @@ public final class Log {
         return lineToCome;
     }
 
-    /** Logs that it is full unless it has just done so: near a limit it may be full and not, by turns, for ever. */
+    /** Rate-limited, because the state can flap near a limit. Returns whether the warning was logged. */
     private boolean logFull(String reason) {
         long now = workers.nanoTime();
         if (nextFullLineNanos != 0 && now - nextFullLineNanos < 0) {
             return false;
         }
         nextFullLineNanos = now + FULL_LINE_NANOS;
-        String more =
-                fullNotLogged == 0 ? "" : " (it was full " + fullNotLogged + " times more since the last such line)";
-        LogEvent.LOG_FULL.log(LOG, "the log takes no more messages: {}{}", reason, more);
+        String more = fullNotLogged == 0 ? "" : " (" + fullNotLogged + " similar messages suppressed)";
+        LogEvent.LOG_FULL.log(LOG, "Journal is full; not accepting messages: {}{}", reason, more);
         fullNotLogged = 0;
         fullIsLogged = true;
         return true;
     }
 
-    /** The end of all writing. */
+    /** Stops all writing permanently. */
     void fail(String reason, Throwable cause) {
         LogState failed = new LogState(LogState.Kind.FAILED, reason);
         LogState before = state.getAndUpdate(now -> now.kind() == LogState.Kind.FAILED ? now : failed);
@@ -451,12 +435,12 @@ public final class Log {
         }
     }
 
-    /** Something went wrong that the log gets along with. */
+    /** Logs a non-fatal I/O error, rate-limited. */
     void tell(LogEvent event, String what, IOException cause) {
         long times = lines.computeIfAbsent(event, each -> new LogLimit(LINES_NANOS, LINES)).take(workers.nanoTime());
         if (times > 0) {
             event.log(LOG, "{} in {}: {}{}", what, disk.location(), cause.toString(),
-                    times == 1 ? "" : " (so it was " + (times - 1) + " more times since the last such line)");
+                    times == 1 ? "" : " (" + (times - 1) + " similar messages suppressed)");
         }
     }
 }

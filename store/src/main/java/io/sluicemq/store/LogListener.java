@@ -1,17 +1,14 @@
 package io.sluicemq.store;
 
-/** What a loop is told by the log, always as an event on that loop. */
+/** Receives journal events on the attached event loop. */
 public interface LogListener {
 
-    /**
-     * The log is durable up to {@code position} (exclusive): every record at a lower position is. Comes once for each {@link
-     * LogPort#await} that returned true, so at most once a sync.
-     */
+    /** All records below {@code position} are durable. Requested by {@link LogPort#await}; at most once per sync. */
     void durable(long position);
 
-    /** A claim that found no room may find it now. Comes once for claims that failed, however many did. */
+    /** A failed claim may now succeed. Called once for any number of failed claims. */
     void room();
 
-    /** What the log takes has changed. After {@code FAILED}, {@link #durable} comes no more. */
+    /** No {@link #durable} call follows the state {@code FAILED}. */
     void stateChanged(LogState state);
 }

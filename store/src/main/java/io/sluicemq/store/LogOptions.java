@@ -1,23 +1,21 @@
 package io.sluicemq.store;
 
 /**
- * The log's measures. They may differ from one start to the next on the same folder.
+ * Journal settings. They may change between runs on the same directory.
  *
- * @param segmentBytes size of a new segment file; a record that is larger gets a segment of its own size
- * @param bufferBytes size of one buffer that records are encoded into
- * @param buffers how many buffers there are at most: the bytes that may be claimed and not yet written, beyond which a claim finds
- *     no room
- * @param maxRecordBytes the longest payload of a record
- * @param sync when written bytes are made durable
- * @param freeSpaceFloorBytes while fewer bytes than this are usable on the disk, nothing is admitted
- * @param readers how many threads read
- * @param readsPerLoop how many batches of reads a loop may have under way
- * @param readBatchBytes payload bytes that one batch of reads brings at most, but for a single record that is longer
- * @param readAheadBytes how much is read at a time
- * @param sparseBelow segments are emptied by copying when less than this part of them is retained; 0 for never
- * @param compactionBytesPerSecond how much is copied out of sparse segments in a second at most; sixteen times as much is read
- * @param maxBytes how much all segments may take together, the spare one included, before nothing is admitted any more; 0 for no
- *     limit
+ * @param segmentBytes size of a new segment file; a larger record gets a segment sized to fit
+ * @param bufferBytes size of one append buffer
+ * @param buffers maximum number of append buffers; claims fail while all are waiting to be written
+ * @param maxRecordBytes maximum payload size
+ * @param sync when written data is synced
+ * @param freeSpaceFloorBytes the journal is full while free disk space is below this value
+ * @param readers number of reader threads
+ * @param readsPerLoop maximum read batches in flight per event loop
+ * @param readBatchBytes maximum payload bytes per read batch; a single record may exceed it
+ * @param readAheadBytes size of the read-ahead buffer
+ * @param sparseBelow live fraction below which a segment is compacted; 0 disables compaction
+ * @param compactionBytesPerSecond maximum copy rate; scanning may be 16 times faster
+ * @param maxBytes maximum total size of all segments, including the spare; 0 for no limit
  */
 public record LogOptions(
         int segmentBytes,
@@ -35,22 +33,21 @@ public record LogOptions(
         long maxBytes) {
 
     public LogOptions {
-        check(segmentBytes >= 2 * SegmentHeader.BYTES, "segments of " + segmentBytes + " bytes");
-        check(segmentBytes % SegmentHeader.BYTES == 0,
-                "segments of " + segmentBytes + " bytes: not a multiple of 4096");
-        check(bufferBytes >= 256 && bufferBytes % RecordFormat.ALIGNMENT == 0, "buffers of " + bufferBytes + " bytes");
-        check(buffers >= 2 && buffers <= 1024, buffers + " buffers");
+        check(segmentBytes >= 2 * SegmentHeader.BYTES, "segment size " + segmentBytes);
+        check(segmentBytes % SegmentHeader.BYTES == 0, "segment size " + segmentBytes + " is not a multiple of 4096");
+        check(bufferBytes >= 256 && bufferBytes % RecordFormat.ALIGNMENT == 0, "buffer size " + bufferBytes);
+        check(buffers >= 2 && buffers <= 1024, "buffer count " + buffers);
         check(maxRecordBytes > 0 && maxRecordBytes <= RecordFormat.MAX_PAYLOAD_BYTES,
-                "records of " + maxRecordBytes + " bytes");
-        check(freeSpaceFloorBytes >= 0, "a floor of " + freeSpaceFloorBytes + " bytes");
-        check(readers >= 1, readers + " readers");
-        check(readsPerLoop >= 1, readsPerLoop + " reads a loop");
-        check(readBatchBytes >= 1, "read batches of " + readBatchBytes + " bytes");
-        check(readAheadBytes >= 64, "a read-ahead of " + readAheadBytes + " bytes");
-        check(sparseBelow >= 0 && sparseBelow <= 1, "sparse below " + sparseBelow);
-        check(compactionBytesPerSecond >= 1, compactionBytesPerSecond + " bytes a second");
+        "maximum record size " + maxRecordBytes);
+        check(freeSpaceFloorBytes >= 0, "disk free limit " + freeSpaceFloorBytes);
+        check(readers >= 1, "reader count " + readers);
+        check(readsPerLoop >= 1, "reads per event loop " + readsPerLoop);
+        check(readBatchBytes >= 1, "read batch size " + readBatchBytes);
+        check(readAheadBytes >= 64, "read-ahead size " + readAheadBytes);
+        check(sparseBelow >= 0 && sparseBelow <= 1, "compaction threshold " + sparseBelow);
+        check(compactionBytesPerSecond >= 1, "compaction rate " + compactionBytesPerSecond);
         check(maxBytes == 0 || maxBytes >= 4L * segmentBytes,
-                maxBytes + " bytes at most in segments of " + segmentBytes);
+        "maximum size " + maxBytes + " is less than four segments of " + segmentBytes + " bytes");
     }
 
     /** 64 MiB segments, 8 buffers of 4 MiB, every confirm synced. */
@@ -107,7 +104,7 @@ public record LogOptions(
 
     private static void check(boolean good, String what) {
         if (!good) {
-            throw new IllegalArgumentException("a log can't have " + what);
+            throw new IllegalArgumentException("invalid journal option: " + what);
         }
     }
 }

@@ -6,19 +6,16 @@ import java.nio.ByteBuffer;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * One loop's access to the log. Call on that loop only; the few fields that the log's threads look at are named so.
+ * One event loop's handle for appending to and reading from the journal.
  *
- * <p>A record is written in three steps within one turn: {@link #claim}, fill {@link #payload}, {@link #commit} (or {@link
- * #abort}). A claim that is left open stops the whole log, so nothing that may throw belongs between claim and commit without a
- * {@code finally}. What was committed during a turn reaches the writer at its end, by one wake-up.
- *
- * <p>Invariant: {@code awaited} is the lowest position this loop waits for that the writer has not sent an event for, or
- * {@link Long#MAX_VALUE}.
+ * <p>To append, {@link #claim}, fill {@link #payload}, then {@link #commit} or {@link #abort}, all in one loop
+ * iteration. An open claim stalls the whole journal, so guard code that may throw with {@code finally}. The writer is
+ * woken once, at the end of the iteration.
  */
 @LoopOwned
 public final class LogPort {
 
-    /** What {@link #claim} returns when it found no room. */
+    /** Returned by a failed {@link #claim}. */
     public static final long NO_ROOM = -1;
 
     private static final int NO_CLAIM = -1;
@@ -31,9 +28,9 @@ public final class LogPort {
     private final Runnable durableEvent;
     private final Runnable roomEvent;
 
-    /** Shared with the writer. */
+    /** The lowest awaited position not yet signalled, or {@link Long#MAX_VALUE}. Shared with the writer. */
     private final AtomicLong awaited = new AtomicLong(Long.MAX_VALUE);
-    /** Shared with whoever makes room. */
+    /** Shared with the threads that free capacity. */
     private volatile boolean wantsRoom;
 
     private int claimedPayload = NO_CLAIM;
@@ -53,72 +50,64 @@ public final class LogPort {
     }
 
     /**
-     * Claims room for a record.
+     * Claims space for a record with exactly this payload size.
      *
-     * @param payloadBytes the exact length of what will be written
-     * @return the record's position, which is above 0, divisible by 8, and its identity; or {@link #NO_ROOM}: all buffers are
-     *     full, or the log doesn't admit records. Unless the log's state is final, {@link LogListener#room} follows.
-     * @throws IllegalArgumentException if the record is longer than the log's longest
+     * @return the position, a positive multiple of 8; or {@link #NO_ROOM} if the buffers are full or the journal is not
+     *     open, in which case {@link LogListener#room} follows unless the state is final
+     * @throws IllegalArgumentException if the payload exceeds the maximum record size
      */
     public long claim(int payloadBytes) {
         return claim(payloadBytes, false);
     }
 
     /**
-     * As {@link #claim}, for records that lead to less in the log: settlements, deletions. They are taken on a full disk, too,
-     * as long as the segments last that the log has in reserve.
+     * Like {@link #claim}, for records that free space, such as acknowledgements and deletions. Succeeds on a full disk
+     * as long as the preallocated segments last.
      */
     public long claimReserved(int payloadBytes) {
         return claim(payloadBytes, true);
     }
 
     private long claim(int payloadBytes, boolean reserved) {
-        assert loop.isCurrent() : "a loop's port is used on that loop";
+        assert loop.isCurrent() : "journal client used outside its event loop";
         if (claimedPayload != NO_CLAIM) {
-            throw new IllegalStateException("the record claimed before is neither committed nor aborted");
+            throw new IllegalStateException("the previous journal record was neither committed nor aborted");
         }
         if (payloadBytes < 0 || payloadBytes > log.options().maxRecordBytes()) {
             throw new IllegalArgumentException(
-                    "a record of " + payloadBytes + " bytes; at most " + log.options().maxRecordBytes());
+                    "journal record size " + payloadBytes + " is outside 0.." + log.options().maxRecordBytes());
         }
         int bytes = RecordFormat.recordBytes(payloadBytes);
         long position = log.claim(bytes, claim, reserved);
         if (position == NO_ROOM) {
-            // Room that appears between the look and the wish would be told to nobody: so look again.
+            // Retry after setting the flag, so that capacity freed in between is not missed.
             wantsRoom = true;
             position = log.claim(bytes, claim, reserved);
             if (position == NO_ROOM) {
                 return NO_ROOM;
             }
-            // The wish stays: others of this loop may have found no room before, and wait for that event.
+            // Leave the flag set: earlier failed claims on this loop may still be waiting for the event.
         }
         claimedPayload = payloadBytes;
         return position;
     }
 
-    /**
-     * Where the payload of the claimed record goes: from the buffer's position to its limit, little-endian. It must not be
-     * used after {@link #commit}.
-     */
+    /** Returns the little-endian buffer to fill, from position to limit. Invalid after {@link #commit}. */
     public ByteBuffer payload() {
         checkClaimed();
         return claim.payload(claimedPayload);
     }
 
-    /**
-     * Completes the claimed record.
-     *
-     * @param type from 1 to {@value RecordFormat#MAX_USER_TYPE}; what it means is the caller's
-     */
+    /** Completes the claimed record with a caller-defined type from 1 to {@value RecordFormat#MAX_USER_TYPE}. */
     public void commit(int type) {
         checkClaimed();
         if (type < 1 || type > RecordFormat.MAX_USER_TYPE) {
-            throw new IllegalArgumentException("a record of type " + type);
+            throw new IllegalArgumentException("invalid journal record type " + type);
         }
         complete(type);
     }
 
-    /** Takes the claim back: its bytes stay in the log and mean nothing. */
+    /** Cancels the claim; its bytes become padding. */
     public void abort() {
         checkClaimed();
         complete(RecordFormat.PAD);
@@ -135,19 +124,18 @@ public final class LogPort {
 
     private void checkClaimed() {
         if (claimedPayload == NO_CLAIM) {
-            throw new IllegalStateException("no record is claimed");
+            throw new IllegalStateException("no journal record is claimed");
         }
     }
 
     /**
-     * Asks for one {@link LogListener#durable} when the record at {@code position} is durable. To be called for the lowest
-     * position that the loop waits for: when the wait begins, and again in the event for what is left. A call for a higher
-     * position than one that is under way does nothing.
+     * Requests one {@link LogListener#durable} event for the record at {@code position}. Pass the lowest position the
+     * loop waits for, and call again from the event for the rest. Positions above a pending request are ignored.
      *
-     * @return false if the record is durable already; no event comes then
+     * @return false if the record is already durable, in which case no event follows
      */
     public boolean await(long position) {
-        assert loop.isCurrent() : "a loop's port is used on that loop";
+        assert loop.isCurrent() : "journal client used outside its event loop";
         if (position < log.durable()) {
             return false;
         }
@@ -156,10 +144,10 @@ public final class LogPort {
             return true;
         }
         if (!awaited.compareAndSet(before, position)) {
-            awaited.set(position); // the writer has just sent the event for the one before
+            awaited.set(position); // the writer has just signalled the previous position
         }
         if (position < log.durable() && awaited.compareAndSet(position, Long.MAX_VALUE)) {
-            // The writer had looked before it could see this.
+            // The writer advanced before it could see this request.
             if (before == Long.MAX_VALUE) {
                 return false;
             }
@@ -169,16 +157,14 @@ public final class LogPort {
     }
 
     /**
-     * Reads records, off this loop, and hands them to {@code batch} on it. Batches come back in the order of the calls. A record
-     * that is moved, and its old position released, while a read of that is under way, may come back as a failure: it is to be
-     * read again from its new position.
+     * Reads records asynchronously. Callbacks run on this loop in request order. A read may fail if compaction moves
+     * the record concurrently; retry it at the new position.
      *
-     * @param positions of records that were committed and are retained, best in ascending order; not to be changed until the
-     *     batch is done
-     * @return false if as many batches as {@link LogOptions#readsPerLoop} are under way: ask again when one is done
+     * @param positions committed, retained records, ideally ascending; must not change until the read completes
+     * @return false if {@link LogOptions#readsPerLoop} reads are already in flight
      */
     public boolean read(long[] positions, int from, int count, ReadBatch batch) {
-        assert loop.isCurrent() : "a loop's port is used on that loop";
+        assert loop.isCurrent() : "journal client used outside its event loop";
         java.util.Objects.checkFromIndexSize(from, count, positions.length);
         if (readsUnderWay >= log.options().readsPerLoop()) {
             return false;
@@ -204,7 +190,7 @@ public final class LogPort {
         }
     }
 
-    /** Called by whoever makes room. */
+    /** Called from any thread. */
     void roomAppeared() {
         if (wantsRoom) {
             wantsRoom = false;
@@ -212,7 +198,7 @@ public final class LogPort {
         }
     }
 
-    /** Called by the log's threads. */
+    /** Called by the journal's threads. */
     void stateChanged(LogState state) {
         loop.execute(() -> listener.stateChanged(state));
     }

@@ -13,9 +13,8 @@ import java.util.UUID;
 import java.util.function.BiFunction;
 
 /**
- * Looks at the log of a stopped broker, and changes nothing: {@link #verify} checks every record of every segment and every
- * checkpoint, {@link #dump} prints the records. It goes on behind damage where it can. Runs on the caller's thread, who sees to
- * it that no broker writes meanwhile.
+ * Verifies or dumps a journal read-only, continuing past corruption where possible. The caller must ensure that no
+ * broker is writing to it.
  */
 public final class LogTool {
 
@@ -40,26 +39,23 @@ public final class LogTool {
     }
 
     /**
-     * Checks every record and every checkpoint, and what a start would say to them; prints a line for each file, and for each
-     * damage the file and the offset in it.
+     * Verifies all records and checkpoints and simulates recovery. Prints one line per file and per corruption.
      *
-     * @param folder with the segment files
-     * @return whether all of it is whole
-     * @throws IOException if the folder can't be read or holds no log
+     * @return whether the journal is intact
+     * @throws IOException if the directory is unreadable or holds no journal
      */
     public static boolean verify(Path folder, PrintWriter out) throws IOException {
         return new LogTool(out, new FolderDisk(folder), false, false, 0, null).run();
     }
 
     /**
-     * Prints a line for each record: position, type, length.
+     * Prints the position, type and length of each record.
      *
-     * @param folder with the segment files
-     * @param from the first position to print; segments that end before it are not read
-     * @param payloads whether to print the payloads, too, in hexadecimal
-     * @param words says what a record of a type with that payload means
-     * @return whether all that was read is whole
-     * @throws IOException if the folder can't be read or holds no log
+     * @param from the first position to print; earlier segments are skipped
+     * @param payloads whether to print payloads in hexadecimal
+     * @param words describes a record, given its type and payload
+     * @return whether the data read is intact
+     * @throws IOException if the directory is unreadable or holds no journal
      */
     public static boolean dump(
             Path folder, long from, boolean payloads, BiFunction<Integer, ByteBuffer, String> words, PrintWriter out)
@@ -67,7 +63,6 @@ public final class LogTool {
         return new LogTool(out, new FolderDisk(folder), true, payloads, from, words).run();
     }
 
-    /** Whether a folder has a file that is named as a segment. */
     public static boolean hasSegments(Path folder) throws IOException {
         return new FolderDisk(folder).list().stream().anyMatch(each -> SegmentHeader.startOf(each.name()) >= 0);
     }
@@ -81,11 +76,11 @@ public final class LogTool {
             } else if (CheckpointFile.isName(entry.name())) {
                 checkpoints.add(entry.name());
             } else {
-                out.println(entry.name() + ": no part of a log, or left unfinished");
+                out.println(entry.name() + ": temporary file or not a journal file");
             }
         }
         if (segments.isEmpty()) {
-            throw new IOException("no log in " + disk.location() + ": it holds no .log file");
+            throw new IOException("no journal in " + disk.location() + ": no .log file found");
         }
         int lastUsed = lastUsed(segments);
         for (int i = 0; i < segments.size(); i++) {
@@ -101,11 +96,11 @@ public final class LogTool {
         if (!dump && problems == 0) {
             start();
         }
-        out.println(problems == 0 ? "whole" : problems + " damaged");
+        out.println(problems == 0 ? "intact" : problems + " corrupt");
         return problems == 0;
     }
 
-    /** What a start would say: all files may be whole, and one be missing. */
+    /** Detects missing files, which the per-file checks cannot. */
     private void start() throws IOException {
         try {
             new Recovery(disk, new Unread()).read();
@@ -113,11 +108,10 @@ public final class LogTool {
             problem(e.file(), e.offset(), e.what());
         } catch (ForeignLog e) {
             problems++;
-            out.println("REFUSED " + e.getMessage());
+            out.println("UNSUPPORTED " + e.getMessage());
         }
     }
 
-    /** Takes what recovery reads, and does nothing with it. */
     private static final class Unread implements LogVisitor {
         @Override
         public void checkpoint(long position, ByteBuffer piece) {}
@@ -129,7 +123,7 @@ public final class LogTool {
         public void moved(long from, long to, int type, ByteBuffer payload) {}
     }
 
-    /** The last segment that was written to; those behind it were made ready and not used. */
+    /** Returns the index of the last written segment; later ones are spares. */
     private int lastUsed(List<Disk.Entry> segments) {
         for (int i = segments.size() - 1; i > 0; i--) {
             try (DiskFile file = disk.openReadOnly(segments.get(i).name())) {
@@ -139,7 +133,7 @@ public final class LogTool {
                     return i;
                 }
             } catch (IOException e) {
-                return i; // what is wrong with it is told in its turn
+                return i; // the error is reported when the segment is checked
             }
         }
         return 0;
@@ -157,7 +151,7 @@ public final class LogTool {
             if (log == null) {
                 log = header.log();
             } else if (!log.equals(header.log())) {
-                problem(entry.name(), 0, "it is of another log");
+                problem(entry.name(), 0, "the file belongs to another journal");
                 return;
             }
             Segment segment = new Segment(header.start(), header.start() + entry.sizeBytes());
@@ -197,18 +191,17 @@ public final class LogTool {
         long offset = scanner.position() - segment.start;
         RecordScanner.Leftover leftover = scanner.leftover();
         if (mustBeSealed) {
-            problem(file.name(), offset, "no whole record, and later segments go on after it");
+            problem(file.name(), offset, "invalid record, followed by later segments");
         } else if (leftover.provenBy() >= 0) {
-            problem(file.name(), offset, "no whole record, but one at offset " + (leftover.provenBy() - segment.start)
-                    + " that was written when this was synced");
+            problem(file.name(), offset, "invalid record, although the record at offset "
+                    + (leftover.provenBy() - segment.start) + " shows that it was synced");
         } else if (isSpare) {
-            out.println(file.name() + ": ready for use");
+            out.println(file.name() + ": preallocated, unused");
         } else {
-            out.println(file.name() + ": " + records + " records, the end of the log is at offset " + offset
+            out.println(file.name() + ": " + records + " records, the journal ends at offset " + offset
                     + (leftover.bytes() == 0
-                            ? ""
-                            : "; a start would cut off " + leftover.bytes()
-                                    + " bytes of unfinished writing"));
+                    ? ""
+                    : "; recovery will truncate " + leftover.bytes() + " bytes of incomplete writes"));
         }
     }
 
@@ -243,17 +236,16 @@ public final class LogTool {
     private void checkpoint(String name) throws IOException {
         CheckpointFile checkpoint = CheckpointFile.read(disk, name, piece -> {});
         if (checkpoint == null) {
-            problem(name, 0, "the checkpoint is not whole");
+            problem(name, 0, "invalid checkpoint");
         } else if (log != null && !checkpoint.log().equals(log)) {
-            problem(name, 0, "it is of another log");
+            problem(name, 0, "the file belongs to another journal");
         } else {
-            out.println(name + ": " + checkpoint.pieces() + " pieces, records from " + checkpoint.replayFrom()
-                    + " on follow");
+            out.println(name + ": " + checkpoint.pieces() + " chunks, replay starts at " + checkpoint.replayFrom());
         }
     }
 
     private void problem(String file, long offset, String what) {
         problems++;
-        out.println("DAMAGED " + file + " at offset " + offset + ": " + what);
+        out.println("CORRUPT " + file + " at offset " + offset + ": " + what);
     }
 }

@@ -3,7 +3,7 @@ package io.sluicemq.store;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
-/** The payload of a {@link RecordFormat#MOVED} record: where the record was, its type and its payload. */
+/** The payload of a {@link RecordFormat#MOVED} record: the original position, type and payload. */
 record MovedRecord(long from, int type, ByteBuffer payload) {
 
     static MovedRecord decode(ByteBuffer moved) {

@@ -1,6 +1,6 @@
 package io.sluicemq.store;
 
-/** Records that were copied from one position to another. */
+/** The old and new positions of a batch of records copied by compaction. */
 public final class Moves {
 
     private final long[] from;
@@ -30,12 +30,12 @@ public final class Moves {
         return to[index];
     }
 
-    /** The length of the record's own payload, the same at both places. */
+    /** The original payload size, excluding the relocation prefix. */
     public int payloadBytes(int index) {
         return payloadBytes[index];
     }
 
-    /** Says that nothing refers to the old positions any more. */
+    /** Signals that the old positions are no longer referenced. */
     public void applied() {
         applied = true;
         wake.run();

@@ -6,26 +6,23 @@ import java.nio.ByteBuffer;
 import java.util.zip.CRC32C;
 
 /**
- * Checksums (CRC-32C) of any ranges of a file, each in about the same short time however long the range is, after one pass over
- * the file. Who looks for records among bytes that may be anything, a client's even, must not read 64 MiB for each 8 of them.
- * Owned by one thread.
+ * Computes the CRC-32C of any range of a file in near-constant time after one pass. Recovery searches client-controlled
+ * bytes for records and must not read up to 64 MiB for every 8-byte candidate. Not thread-safe.
  *
- * <p>It rests on CRC being linear: the sum of a range follows from the sums of what lies before its end and before its
- * beginning, the latter shifted by the range's length, which is a multiplication of polynomials modulo that of the CRC.
- *
- * <p>Invariant: {@code sums[i]} is the sum of the first {@code i * GRAIN_BYTES} bytes from {@code start} on.
+ * <p>CRC is linear: a range's checksum follows from the prefix checksums at its two ends, with the first shifted by the
+ * range's length (a polynomial multiplication). {@code sums[i]} covers the first {@code i} blocks from {@code start}.
  */
 final class RangeSums {
 
     private static final int GRAIN_BYTES = 256;
     private static final int PIECE_BYTES = 1 << 20;
 
-    /** CRC-32C's polynomial, the lowest power in the highest bit. */
+    /** The CRC-32C polynomial, bit-reversed. */
     private static final int POLYNOMIAL = 0x82F63B78;
 
     private static final int ONE = 1 << 31;
     private static final int POWERS = 48;
-    /** x to the power of 2 to the power of the index. */
+    /** Element i is x^(2^i). */
     private static final int[] X_TO_2_TO = new int[POWERS];
 
     static {
@@ -42,7 +39,7 @@ final class RangeSums {
     private final CRC32C crc = new CRC32C();
     private final ByteBuffer rest = ByteBuffer.allocate(GRAIN_BYTES);
 
-    /** Reads the file from {@code start} to {@code end}, or to its own end if that comes first. */
+    /** Reads the file from {@code start} to {@code end} or end of file. */
     RangeSums(DiskFile file, long start, long end) throws IOException {
         this.file = file;
         this.start = start;
@@ -65,12 +62,11 @@ final class RangeSums {
         this.end = at;
     }
 
-    /** Whether the bytes from {@code from} to {@code to} were there to be read. */
     boolean covers(long from, long to) {
         return from >= start && from <= to && to <= end;
     }
 
-    /** The CRC-32C of the bytes from {@code from} to {@code to}, offsets in the file. */
+    /** Returns the CRC-32C of the bytes between two file offsets. */
     int of(long from, long to) throws IOException {
         return sumBefore(to) ^ shifted(sumBefore(from), to - from);
     }
@@ -84,17 +80,17 @@ final class RangeSums {
         }
         rest.clear().limit(restBytes);
         if (file.read(rest, at) < restBytes) {
-            throw new IOException(file.name() + " became shorter while it was read");
+            throw new IOException(file.name() + " was truncated while being read");
         }
         crc.reset();
         crc.update(rest.array(), 0, restBytes);
         return shifted(sums[grain], restBytes) ^ (int) crc.getValue();
     }
 
-    /** What a sum adds to that of a range that goes on for so many bytes. */
+    /** Returns the contribution of a prefix checksum after {@code bytes} more bytes. */
     private static int shifted(int sum, long bytes) {
         int power = ONE;
-        int index = 3; // a byte is 2 to the power of 3 bits
+        int index = 3; // 2^3 bits per byte
         for (long left = bytes; left != 0; left >>>= 1) {
             if ((left & 1) != 0) {
                 power = product(X_TO_2_TO[index], power);
@@ -104,7 +100,7 @@ final class RangeSums {
         return product(power, sum);
     }
 
-    /** The product of two polynomials modulo the CRC's. */
+    /** Multiplies two polynomials modulo the CRC polynomial. */
     private static int product(int a, int b) {
         int result = 0;
         int shifting = b;

@@ -3,22 +3,18 @@ package io.sluicemq.store;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 
-/** Takes the records of one {@link LogPort#read}, all in one event on the loop that asked. */
+/** Receives the result of one {@link LogPort#read} in a single event on the requesting loop. */
 public interface ReadBatch {
 
-    /**
-     * A record, in the order asked for.
-     *
-     * @param payload little-endian, from its position to its limit; its bytes are for this call only
-     */
+    /** Called in request order. The payload is little-endian and valid only during the call. */
     void record(long position, int type, ByteBuffer payload);
 
     /**
-     * The end of the batch.
+     * Called after the last record.
      *
-     * @param records how many of those asked for were handed over, from the first on; fewer than asked for when the batch had
-     *     its fill of bytes, or at a failure. At least one, unless that failed.
-     * @param failure why the next record could not be read; null if none failed
+     * @param records how many were delivered: at least one unless the first failed, and fewer than requested after a
+     *     failure or at the batch size limit
+     * @param failure why the next record could not be read, or null
      */
     void done(int records, IOException failure);
 }

@@ -6,15 +6,11 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
 /**
- * A batch of reads on its way: filled by a reader thread, then run as an event on the loop that asked. One thread has it at a
- * time.
- *
- * <p>What is large lies outside the heap until the loop has read it: a heap that has room for a large message need not have room
- * for two of it.
+ * A batch of reads, filled by a reader thread and then handed to the requesting loop. Large batches are buffered
+ * off-heap, so that the heap need not hold two copies of a large message.
  */
 final class ReadRequest implements Runnable {
 
-    /** Bytes beyond which they are kept outside the heap. */
     private static final int LARGE = 4 << 20;
 
     private static final ByteBuffer NOTHING = ByteBuffer.allocate(0);
@@ -28,7 +24,7 @@ final class ReadRequest implements Runnable {
     private final int[] types;
     private final int[] ends;
     private ByteBuffer bytes = NOTHING;
-    /** Of {@link #bytes}, if they lie outside the heap. */
+    /** Owns {@link #bytes} if they are off-heap. */
     private Arena outside;
     private int size;
     private int read;
@@ -48,7 +44,6 @@ final class ReadRequest implements Runnable {
         return size;
     }
 
-    /** Copies a payload, from the buffer's position to its limit. */
     void add(int type, ByteBuffer payload) {
         int length = payload.remaining();
         if (bytes.capacity() - size < length) {
@@ -81,7 +76,6 @@ final class ReadRequest implements Runnable {
         failure = reason;
     }
 
-    /** Sends the batch to its loop. */
     void send() {
         port.loop().execute(this);
     }

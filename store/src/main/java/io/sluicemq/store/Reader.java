@@ -14,17 +14,15 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.zip.CRC32C;
 
 /**
- * Reads records for the loops that are assigned to it, in the order they ask. Runs on its own thread; requests come by a queue,
- * which the loops' own limits bound. A stretch of the log that was read stays in {@code window}, so that the records that
- * follow closely need no read of their own; those of many queues lie scattered, and are read one by one.
+ * Serves the reads of its assigned event loops in order, on a dedicated thread. The per-loop limits bound its request
+ * queue. Nearby records are fetched together into {@code window}; scattered records are read individually.
  */
 final class Reader implements Workers.Step {
 
     private static final int MAX_OPEN_FILES = 16;
 
-    /** What is read for a record of which nothing is known yet. */
     private static final int FIRST_BYTES = 4 << 10;
-    /** To read so many bytes that nobody wants costs about as much as another read. */
+    /** Reading through a gap of this size costs about as much as a separate read. */
     private static final int CLOSE_BYTES = 16 << 10;
 
     private final Log log;
@@ -40,7 +38,6 @@ final class Reader implements Workers.Step {
     private Segment windowSegment;
     private long windowStart;
     private int windowBytes;
-    /** How much is worth reading from the record at hand on. */
     private int wanted;
 
     Reader(Log log, Disk disk, Segments segments, LogOptions options) {
@@ -55,13 +52,13 @@ final class Reader implements Workers.Step {
         worker = own;
     }
 
-    /** From any loop. */
+    /** Thread-safe. */
     void add(ReadRequest request) {
         requests.add(request);
         worker.wake();
     }
 
-    /** Has this reader let go of files that are deleted. */
+    /** Wakes the reader so that it closes deleted files. */
     void wake() {
         worker.wake();
     }
@@ -106,7 +103,7 @@ final class Reader implements Workers.Step {
                 request.fail(e);
                 return;
             } catch (RuntimeException | OutOfMemoryError e) {
-                request.fail(new IOException("the record at " + position + " could not be read", e));
+                request.fail(new IOException("failed to read the journal record at position " + position, e));
                 return;
             } finally {
                 segment.readEnds();
@@ -114,7 +111,7 @@ final class Reader implements Workers.Step {
         }
     }
 
-    /** How many bytes from a record on bring those that are asked for next, as far as they are close to each other. */
+    /** Returns the read size that covers this record and the nearby records requested after it. */
     private int wantedFrom(ReadRequest request, int index) {
         long start = request.positions[request.from + index];
         long end = start;
@@ -129,7 +126,7 @@ final class Reader implements Workers.Step {
     }
 
     private static IOException gone(long position) {
-        return new IOException("there is no record at " + position + " any more: its segment was given back");
+        return new IOException("cannot read journal position " + position + ": its segment was deleted");
     }
 
     private boolean read(Segment segment, long position, ReadRequest request) throws IOException {
@@ -137,7 +134,7 @@ final class Reader implements Workers.Step {
             return true;
         }
         if (position >= log.written()) {
-            throw new IOException("there is no complete record at " + position);
+            throw new IOException("no complete record at journal position " + position);
         }
         ByteBuffer in = window;
         int offset = load(segment, position, RecordFormat.HEADER_BYTES);
@@ -175,16 +172,16 @@ final class Reader implements Workers.Step {
         } else if (type <= RecordFormat.MAX_USER_TYPE) {
             request.add(type, payload);
         } else {
-            throw new IOException("what is at " + position + " is the log's own");
+            throw new IOException("the record at journal position " + position + " is an internal control record");
         }
     }
 
     private DamagedLog damaged(Segment segment, long position) {
         return new DamagedLog(disk.location(), segment.fileName(), position - segment.start,
-                "there is no whole record");
+                "invalid record");
     }
 
-    /** Has so many bytes from a position on in the window; returns where. */
+    /** Ensures that the range is in the window and returns its offset there. */
     private int load(Segment segment, long position, int bytes) throws IOException {
         if (segment != windowSegment || position < windowStart || position + bytes > windowStart + windowBytes) {
             long available = Math.min(log.written(), segment.end) - position;
@@ -202,7 +199,7 @@ final class Reader implements Workers.Step {
         return (int) (position - windowStart);
     }
 
-    /** Reads what may not be written yet; false if it is by now. */
+    /** Reads a record from the append buffers; returns false if it has been written out in the meantime. */
     private boolean readFromMemory(long position, ReadRequest request) throws IOException {
         for (AppendBuffer buffer = log.oldestBuffer(); buffer != null; buffer = buffer.next) {
             int offset = (int) Math.min(Integer.MAX_VALUE, position - buffer.base);
@@ -256,7 +253,7 @@ final class Reader implements Workers.Step {
         try {
             file.close();
         } catch (IOException e) {
-            log.tell(LogEvent.FILE_NOT_CLOSED, "a segment that was read could not be closed", e);
+            log.tell(LogEvent.FILE_NOT_CLOSED, "Failed to close a journal segment after reading", e);
         }
     }
 }

@@ -7,7 +7,7 @@ import java.nio.ByteOrder;
 import java.util.zip.CRC32C;
 
 /**
- * The layout of a record; all numbers little-endian, the record's first byte at a position divisible by 8.
+ * The record layout: little-endian, aligned to 8 bytes.
  *
  * <pre>
  *  0          4          8      9            12
@@ -15,19 +15,17 @@ import java.util.zip.CRC32C;
  *  |  length  | checksum | type | syncedBack | payload                 | 0..7 zeros   |
  *  +----------+----------+------+------------+---------------- - - - --+--------------+
  *
- *  length      from the first byte to the end of the payload, so 12 or more. 0: no record here.
- *  checksum    CRC-32C over bytes 8 to length, exclusive-or a {@link #mask} of the record's position, its length and the log's
- *              id: bytes of another place, another log or another length are no record here.
- *  type        1 to {@value #MAX_USER_TYPE}: the owner's. Beyond: the log's own.
- *  syncedBack  when this record was written, the log was synced up to position - 8 * syncedBack; 0xFFFFFF: not known.
- * </pre>
- *
- * <p>{@code syncedBack} is evidence. After a loss of power the disk may have kept a later part of what was never synced, and
- * not an earlier one: that is a torn tail, which nobody was promised. But if a record behind a hole says that the hole had
- * been synced, then something that was promised is gone. So the two can be told apart.
- *
- * <p>The length is written last and with release semantics, when all else is in place: in a buffer a length of 0 is a record
- * that is claimed and not yet complete.
+ *  length      header plus payload, at least 12; 0 means no record
+  *  checksum    CRC-32C of bytes 8 to length, XOR a {@link #mask} of the position, length and journal ID
+  *  type        1 to {@value #MAX_USER_TYPE}: caller-defined; higher values are internal
+  *  syncedBack  the journal was synced up to position - 8 * syncedBack when this was written; 0xFFFFFF: unknown
+  * </pre>
+  *
+  * <p>{@code syncedBack} distinguishes a torn tail from corruption. After a power loss the disk may keep later unsynced
+  * data and lose earlier data, which is harmless. If a record after the gap shows that the gap was synced, confirmed
+  * data was lost.
+  *
+  * <p>The length is written last, with release semantics: in a buffer, 0 marks a claimed but incomplete record.
  */
 final class RecordFormat {
 
@@ -36,13 +34,13 @@ final class RecordFormat {
     static final int MAX_PAYLOAD_BYTES = 1 << 30;
     static final int MAX_USER_TYPE = 239;
 
-    /** Bytes that mean nothing: a claim that was taken back. */
+    /** Padding left by an aborted claim. */
     static final int PAD = 255;
-    /** The segment ends here. Payload: the position where the next one starts (8 bytes). */
+    /** Ends a segment. Payload: the start position of the next segment (8 bytes). */
     static final int SEAL = 254;
-    /** Nothing but the evidence in its header. */
+    /** An empty record, written only for its {@code syncedBack}. */
     static final int MARK = 253;
-    /** A record that was copied. Payload: the position it had (8 bytes), its type (1), 3 zeros, its payload. */
+    /** A compaction copy. Payload: old position (8 bytes), original type (1), 3 zeros, original payload. */
     static final int MOVED = 252;
 
     static final int SEAL_PAYLOAD_BYTES = 8;
@@ -54,7 +52,6 @@ final class RecordFormat {
     private static final int CHECKSUM_AT = 4;
     private static final int TYPE_AT = 8;
 
-    /** The first byte of a record that its checksum is over. */
     static final int SUMMED_FROM = TYPE_AT;
 
     private static final VarHandle INT =
@@ -66,12 +63,11 @@ final class RecordFormat {
         return (length + ALIGNMENT - 1) & -ALIGNMENT;
     }
 
-    /** The bytes that a record with such a payload takes in the log. */
     static int recordBytes(int payloadBytes) {
         return aligned(HEADER_BYTES + payloadBytes);
     }
 
-    /** What the checksum of a record is masked with, so that it is good in one place of one log only. */
+    /** The checksum mask, which makes a record valid at only one position of one journal. */
     static int mask(long logId, long position, int length) {
         long x = (position ^ logId) + length * 0x9E3779B97F4A7C15L;
         x = (x ^ x >>> 32) * 0xD6E8FEB86659FD93L;
@@ -79,11 +75,10 @@ final class RecordFormat {
     }
 
     /**
-     * Completes a record whose payload is in place.
+     * Writes the header of a record whose payload is in place.
      *
-     * @param buffer its limit is moved; direct and aligned where other threads wait for the length
-     * @param offset where the record begins in the buffer
-     * @param synced up to where the log is known to be synced; beyond {@code position} never
+     * @param buffer must be direct and aligned if other threads poll the length; its limit is changed
+     * @param synced the known synced position, at most {@code position}
      */
     static void complete(
             ByteBuffer buffer, int offset, int payloadBytes, int type, long position, long synced, long logId,
@@ -97,7 +92,7 @@ final class RecordFormat {
         INT.setRelease(buffer, offset, length);
     }
 
-    /** The length of the record at {@code offset}, 0 if it is not complete; what the record holds is seen after it. */
+    /** Returns the record length, or 0 if it is incomplete. A non-zero result makes the contents visible. */
     static int lengthAcquire(ByteBuffer buffer, int offset) {
         return (int) INT.getAcquire(buffer, offset);
     }
@@ -110,13 +105,13 @@ final class RecordFormat {
         return buffer.get(offset + TYPE_AT) & 0xFF;
     }
 
-    /** Up to where the log was synced when the record at {@code offset} was written; -1 if it doesn't say. */
+    /** Returns the synced position at the time the record was written, or -1 if unknown. */
     static long syncedBefore(ByteBuffer buffer, int offset, long position) {
         int back = buffer.getInt(offset + TYPE_AT) >>> 8;
         return back == SYNCED_UNKNOWN ? -1 : position - (long) back * ALIGNMENT;
     }
 
-    /** Whether there is a whole record at {@code offset}, all of it within the buffer's capacity. Moves the buffer's limit. */
+    /** Whether the buffer holds an intact record at {@code offset}. Changes the buffer's limit. */
     static boolean isValid(ByteBuffer buffer, int offset, int length, long position, long logId, CRC32C crc) {
         return length >= HEADER_BYTES
                 && length <= buffer.capacity() - offset
@@ -124,7 +119,7 @@ final class RecordFormat {
                 && buffer.getInt(offset + CHECKSUM_AT) == checksum(buffer, offset, length, position, logId, crc);
     }
 
-    /** As {@link #isValid}, for a record of which only the header is in the buffer, by the sum of the bytes from {@link #SUMMED_FROM} on. */
+    /** Validates a header against a precomputed checksum of the bytes from {@link #SUMMED_FROM}. */
     static boolean isValid(ByteBuffer buffer, int offset, int length, long position, long logId, int sum) {
         return type(buffer, offset) != 0
                 && buffer.getInt(offset + CHECKSUM_AT) == (sum ^ mask(logId, position, length));

@@ -6,21 +6,18 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.zip.CRC32C;
 
-/** Goes over the records of one segment file, first to last. Owned by one thread; nothing is written. */
+/** Iterates over the records of one segment file. Read-only; not thread-safe. */
 final class RecordScanner {
 
     private static final int WINDOW_BYTES = 1 << 20;
 
-    /** Up to this length what may be evidence is simply read. */
+    /** Longer candidate records are verified through {@link RangeSums}. */
     private static final int SHORT_BYTES = 4096;
 
-    /** What is at a position. */
     enum Found {
-        /** A whole record that is the owner's, or one of the log's own that means something to it. */
         RECORD,
-        /** The segment's regular end. */
         SEAL,
-        /** No whole record. */
+        /** No intact record: the end of the data, or corruption. */
         NOTHING
     }
 
@@ -33,7 +30,7 @@ final class RecordScanner {
     private long next;
     private long position;
     private int length;
-    /** Made when there is a long record that may be evidence. */
+    /** Created lazily. */
     private RangeSums sums;
 
     RecordScanner(DiskFile file, Segment segment, long logId, long from) {
@@ -48,7 +45,6 @@ final class RecordScanner {
         return ByteBuffer.allocate(bytes).order(ByteOrder.LITTLE_ENDIAN);
     }
 
-    /** Looks at what follows the last record that was found. */
     Found next() throws IOException {
         position = next;
         if (!isRecordAt(position)) {
@@ -69,10 +65,7 @@ final class RecordScanner {
                 && RecordFormat.isValid(window, (int) (at - windowStart), length, at, logId, crc);
     }
 
-    /**
-     * Whether the segment begins with zeros, as one does that was made ready and never used: its first mebibyte, so that a
-     * start need not read a whole spare segment. A first record that is damaged is no zeros.
-     */
+    /** Whether the segment is an unused spare. Checks only the first MiB for zeros, to keep startup fast. */
     boolean isUnused() throws IOException {
         long at = segment.firstRecord();
         int bytes = (int) Math.min(WINDOW_BYTES, segment.end - at);
@@ -85,7 +78,7 @@ final class RecordScanner {
         return true;
     }
 
-    /** Has so many bytes in the window; false if the file does not. */
+    /** Loads the range into the window; returns false if the file is too short. */
     private boolean load(long at, int bytes) throws IOException {
         if (at >= windowStart && at + bytes <= windowStart + window.limit()) {
             return true;
@@ -106,12 +99,10 @@ final class RecordScanner {
         return count >= bytes;
     }
 
-    /** Where the look was last. */
     long position() {
         return position;
     }
 
-    /** The position behind the record. */
     long endPosition() {
         return next;
     }
@@ -120,7 +111,7 @@ final class RecordScanner {
         return RecordFormat.type(window, offset());
     }
 
-    /** The payload as written, moves with their prefix. Until the next call of {@link #next}. */
+    /** The raw payload, including any relocation prefix. Valid until {@link #next()}. */
     ByteBuffer payload() {
         return window.slice(offset() + RecordFormat.HEADER_BYTES, length - RecordFormat.HEADER_BYTES)
                 .order(ByteOrder.LITTLE_ENDIAN);
@@ -130,7 +121,7 @@ final class RecordScanner {
         return length - RecordFormat.HEADER_BYTES;
     }
 
-    /** Up to where the log was synced when the record was written; -1 if it doesn't say. */
+    /** Returns the synced position at the time the record was written, or -1 if unknown. */
     long syncedBefore() {
         return RecordFormat.syncedBefore(window, offset(), position);
     }
@@ -140,21 +131,21 @@ final class RecordScanner {
     }
 
     /**
-     * What lies behind the last whole record, where there is none at {@link #position}.
+     * The data after the last intact record.
      *
-     * @param bytes from there to the last byte that is not zero
-     * @param provenBy the position of a whole record that says that there was one here, and synced; -1 if there is none
+     * @param bytes its length up to the last non-zero byte
+     * @param provenBy the position of a record proving that the gap was synced, or -1
      */
     record Leftover(long bytes, long provenBy) {}
 
-    /** Looks at all that is behind {@link #position}. The scan can't go on after it. */
+    /** Examines the rest of the segment. The scan cannot continue afterwards. */
     Leftover leftover() throws IOException {
         long hole = position;
         long lastByte = -1;
         long provenBy = -1;
         for (long at = hole; at < segment.end; at += RecordFormat.ALIGNMENT) {
             if (!load(at, (int) Math.min(RecordFormat.ALIGNMENT, segment.end - at))) {
-                break; // the file is shorter than it was
+                break; // the file was truncated
             }
             long word = wordAt(at);
             if (word == 0) {
@@ -173,7 +164,7 @@ final class RecordScanner {
         if (segment.end - at >= RecordFormat.ALIGNMENT) {
             return window.getLong(offset);
         }
-        long word = 0; // the rest of a file that was cut short
+        long word = 0; // partial word at the end of a truncated file
         for (int i = 0; i < segment.end - at; i++) {
             word |= (window.get(offset + i) & 0xFFL) << 8 * i;
         }
@@ -181,8 +172,8 @@ final class RecordScanner {
     }
 
     /**
-     * Whether there is a whole record that says that the hole was synced. What is there may be any bytes, a client's even: so cheap
-     * looks come first, and a long one costs no more than a short one.
+     * Whether an intact record at {@code at} shows that the hole was synced. The bytes may be client-controlled, so
+     * cheap checks come first and the cost is independent of the claimed length.
      */
     private boolean isEvidence(long at, long hole) throws IOException {
         if (at + RecordFormat.HEADER_BYTES > segment.end || !load(at, RecordFormat.HEADER_BYTES)) {

@@ -11,9 +11,8 @@ import java.util.Set;
 import java.util.UUID;
 
 /**
- * Finds out what a folder holds. First it only reads: the last whole checkpoint, then the records behind it to the end; what
- * is damaged or foreign ends it, and nothing has been touched. Then {@link #prepare} brings the folder into the state to write
- * in. Run by the thread that opens the log.
+ * Recovers a journal in two phases. {@link #read} replays the latest intact checkpoint and the later records without
+ * modifying any file. Only if that succeeds does {@link #prepare} make the directory ready for writing.
  */
 final class Recovery {
 
@@ -45,12 +44,11 @@ final class Recovery {
         this.visitor = visitor;
     }
 
-    /** Reads everything there is to know, and hands it to the visitor. */
     void read() throws IOException {
         list();
         if (segments.isEmpty()) {
             if (!checkpointNames.isEmpty()) {
-                throw damaged(checkpointNames.getLast(), 0, "there is a checkpoint, but no segment");
+                throw damaged(checkpointNames.getLast(), 0, "found a checkpoint but no segment");
             }
             return;
         }
@@ -63,12 +61,11 @@ final class Recovery {
             from = segments.getFirst().firstRecord();
         } else {
             throw damaged(segments.getFirst().fileName(), 0,
-                    "the log begins before this segment, and there is no whole checkpoint that could stand for it");
+                    "earlier segments are missing and no intact checkpoint covers them");
         }
         int first = indexOf(from);
         if (first < 0) {
-            throw damaged(checkpoint.name(), 0, "the segment with position " + from
-                    + ", where the records begin that follow on it, is missing");
+            throw damaged(checkpoint.name(), 0, "the segment containing replay position " + from + " is missing");
         }
         for (int i = first; i < segments.size(); i++) {
             totalBytes += segments.get(i).sizeBytes();
@@ -94,7 +91,7 @@ final class Recovery {
             } else if (name.endsWith(NEW_SUFFIX) && isOurs(name.substring(0, name.length() - NEW_SUFFIX.length()))) {
                 leftovers.add(name);
             } else if (!IGNORED.contains(name)) {
-                throw new ForeignLog(disk.location(), "it holds " + name + ", which is no part of a log");
+                throw new ForeignLog(disk.location(), name + " is not a journal file");
             }
         }
     }
@@ -105,10 +102,10 @@ final class Recovery {
 
     private void add(String name, long start, long sizeBytes) throws IOException {
         if (sizeBytes < SegmentHeader.BYTES || start % RecordFormat.ALIGNMENT != 0) {
-            throw damaged(name, 0, "a segment of " + sizeBytes + " bytes");
+            throw damaged(name, 0, "invalid segment size (" + sizeBytes + " bytes) or start position");
         }
         if (!segments.isEmpty() && segments.getLast().end > start) {
-            throw damaged(name, 0, "it overlaps with " + segments.getLast().fileName());
+            throw damaged(name, 0, "the segment overlaps with " + segments.getLast().fileName());
         }
         segments.add(new Segment(start, start + sizeBytes));
     }
@@ -123,7 +120,7 @@ final class Recovery {
             file.read(block, 0);
             SegmentHeader header = SegmentHeader.decode(block.flip(), disk.location(), segment.fileName());
             if (log != null && !header.log().equals(log)) {
-                throw new ForeignLog(disk.location(), segment.fileName() + " is of another log");
+                throw new ForeignLog(disk.location(), segment.fileName() + " belongs to another journal");
             }
             return header;
         }
@@ -136,7 +133,7 @@ final class Recovery {
             if (checkpoint == null) {
                 badCheckpoints.add(name);
             } else if (!checkpoint.log().equals(log)) {
-                throw new ForeignLog(disk.location(), name + " is of another log");
+                throw new ForeignLog(disk.location(), name + " belongs to another journal");
             } else {
                 checkpoints.addFirst(checkpoint);
                 if (chosen == null) {
@@ -156,7 +153,7 @@ final class Recovery {
         return -1;
     }
 
-    /** Goes over segment after segment, each of which must be there and sealed, but for the last. */
+    /** Replays consecutive segments. All must exist, and all but the last must be sealed. */
     private void scan(int first, long from, long snapshot) throws IOException {
         int index = first;
         while (true) {
@@ -223,8 +220,8 @@ final class Recovery {
         String file = segment.fileName();
         RecordScanner.Leftover leftover = scanner.leftover();
         if (leftover.provenBy() >= 0) {
-            throw damaged(file, hole - segment.start, "there is no whole record, but one at offset "
-                    + (leftover.provenBy() - segment.start) + " that was written when this was synced");
+            throw damaged(file, hole - segment.start, "invalid record, although the record at offset "
+                    + (leftover.provenBy() - segment.start) + " shows that it was synced");
         }
         for (Segment later : segments.subList(index + 1, segments.size())) {
             header(later);
@@ -232,8 +229,7 @@ final class Recovery {
                 var laterScanner =
                         new RecordScanner(laterFile, later, SegmentHeader.maskOf(log), later.firstRecord());
                 if (!laterScanner.isUnused()) {
-                    throw damaged(file, hole - segment.start,
-                            "there is no whole record, but " + later.fileName() + " goes on after it");
+                    throw damaged(file, hole - segment.start, "invalid record, followed by " + later.fileName());
                 }
             }
         }
@@ -254,7 +250,7 @@ final class Recovery {
         return new DamagedLog(disk.location(), file, offset, what);
     }
 
-    /** Makes the folder fit to go on in: what was begun and not finished is removed, the torn tail becomes zeros. */
+    /** Deletes temporary files and truncates a torn tail, or creates the first segment. */
     void prepare(LogOptions options, UUID freshId) throws IOException {
         for (String name : leftovers) {
             disk.delete(name);
@@ -273,8 +269,8 @@ final class Recovery {
     }
 
     /**
-     * Zeros over what was cut off, else a later record that is shorter than one of those could leave that one's rest behind it.
-     * And a sync: what was found may be the operating system's only, if it was the process that ended and not the power.
+     * Zeroes the torn tail so that no stale bytes follow new records. Always syncs, because after a process crash the
+     * recovered data may exist only in the page cache.
      */
     private void settleTail() throws IOException {
         try (DiskFile file = disk.open(last.fileName())) {
@@ -287,7 +283,7 @@ final class Recovery {
         }
     }
 
-    /** A file that was cut short has no room for the record that ends a segment; then it is made longer, to a whole block. */
+    /** Extends a truncated segment to a block boundary, with space for the seal record. */
     private void fitLast() throws IOException {
         long blocks = Math.max(last.end - last.start, end + RecordFormat.SEAL_BYTES - last.start)
                 + SegmentHeader.BYTES - 1;
@@ -307,7 +303,7 @@ final class Recovery {
         last = fitting;
     }
 
-    /** Makes a segment file, whole or not at all. */
+    /** Creates a segment file atomically. */
     static void createSegment(Disk disk, UUID log, Segment segment) throws IOException {
         String name = segment.fileName();
         DiskFile file = disk.create(name + NEW_SUFFIX);
@@ -316,7 +312,7 @@ final class Recovery {
             file.write(new SegmentHeader(segment.start, log).encode(), 0);
             file.sync();
         } catch (DiskFull e) {
-            disk.delete(name + NEW_SUFFIX); // the room that there is belongs to others
+            disk.delete(name + NEW_SUFFIX); // free the partial allocation
             throw e;
         }
         disk.rename(name + NEW_SUFFIX, name);
@@ -349,12 +345,11 @@ final class Recovery {
         return end;
     }
 
-    /** The whole checkpoints, oldest first. */
+    /** The intact checkpoints, oldest first. */
     List<CheckpointFile> checkpoints() {
         return checkpoints;
     }
 
-    /** All files that have a checkpoint's name and can't be used. */
     List<String> badCheckpoints() {
         return badCheckpoints;
     }

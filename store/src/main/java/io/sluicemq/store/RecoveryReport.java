@@ -3,16 +3,16 @@ package io.sluicemq.store;
 import java.util.List;
 
 /**
- * What opening a log has found.
+ * The result of journal recovery.
  *
- * @param checkpoint position of the checkpoint that was used; 0 if there was none
- * @param end where the next record goes
- * @param records how many records were handed to the visitor
- * @param scannedBytes bytes of log that were gone over
- * @param cutFile the segment whose torn tail was cut; null if it had none
- * @param cutOffset where it was cut, in the file
- * @param cutBytes how many bytes were set aside there
- * @param badCheckpoints names of newer checkpoints that were not whole
+ * @param checkpoint position of the checkpoint used, or 0
+ * @param end position of the next record
+ * @param records number of records replayed
+ * @param scannedBytes journal bytes scanned
+ * @param cutFile the segment whose torn tail was truncated, or null
+ * @param cutOffset file offset of the truncation
+ * @param cutBytes bytes discarded
+ * @param badCheckpoints names of the checkpoint files that were ignored
  */
 public record RecoveryReport(
         long checkpoint,

@@ -3,12 +3,7 @@ package io.sluicemq.store;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 
-/**
- * A stretch of the log that has a file of its own, and what is known of its use. Safe from any thread: the counters are atomic
- * because the loops that retain and release records are many.
- *
- * <p>Invariant: positions {@code start} to {@code end} are this segment's, and no two segments overlap.
- */
+/** One segment file, covering positions {@code start} to {@code end}, and its usage counters. Thread-safe. */
 final class Segment {
 
     final long start;
@@ -16,7 +11,7 @@ final class Segment {
     private final AtomicLong retainedBytes = new AtomicLong();
     private final AtomicLong retainedRecords = new AtomicLong();
     private final AtomicInteger readsUnderWay = new AtomicInteger();
-    /** Set by the housekeeping thread, before the file goes. */
+    /** Set by the housekeeping thread before it deletes the file. */
     volatile boolean deleted;
 
     Segment(long start, long end) {
@@ -36,7 +31,7 @@ final class Segment {
         return end - start;
     }
 
-    /** Returns how many bytes are retained now. */
+    /** Returns the new total of retained bytes. */
     long retain(long bytes, long records) {
         retainedRecords.addAndGet(records);
         return retainedBytes.addAndGet(bytes);
@@ -58,7 +53,6 @@ final class Segment {
         readsUnderWay.decrementAndGet();
     }
 
-    /** Nothing retained, and nobody reading. */
     boolean isIdle() {
         return retainedRecords.get() == 0 && retainedBytes.get() == 0 && readsUnderWay.get() == 0;
     }

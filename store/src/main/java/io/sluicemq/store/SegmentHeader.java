@@ -7,19 +7,19 @@ import java.util.UUID;
 import java.util.zip.CRC32C;
 
 /**
- * The first block of a segment file; numbers little-endian. The file is named after its start position, 16 hexadecimal digits
- * and {@code .log}. The records begin behind the header; the file is as long as the segment, filled with zeros at first.
+ * The first block of a segment file, little-endian. The file name is the start position in 16 hex digits plus
+  * {@code .log}. The file is preallocated with zeros, and records follow the header.
  *
  * <pre>
  *  0               8         12        16                    24                  40        44          4096
  *  +---------------+---------+---------+---------------------+-------------------+---------+--- - - - --+
- *  | "SLUICLOG"    | format  | 4096    | start position      | the log's UUID    | CRC-32C | zeros      |
+ *  | "SLUICLOG"    | format  | 4096    | start position      | journal UUID      | CRC-32C | zeros      |
  *  +---------------+---------+---------+---------------------+-------------------+---------+--- - - - --+
  *
  *  format   {@value #FORMAT}
- *  4096     bytes of the header: where the first record begins
- *  start    position of the file's first byte in the log; a byte's position less this is its offset in the file
- *  UUID     the same in all files of a log; most significant half first
+ *  4096     header size, and the offset of the first record
+ *  start    journal position of the first byte; file offset = position - start
+ *  UUID     identical in all files of a journal; most significant half first
  *  CRC-32C  over bytes 0 to 40
  * </pre>
  */
@@ -35,7 +35,7 @@ record SegmentHeader(long start, UUID log) {
         return String.format("%016x", start) + SUFFIX;
     }
 
-    /** The start position that a file's name tells; -1 if it is no name of a segment. */
+    /** Parses the start position from a file name; returns -1 if it is not a segment name. */
     static long startOf(String fileName) {
         if (!fileName.matches("[0-7][0-9a-f]{15}\\.log")) {
             return -1;
@@ -43,7 +43,7 @@ record SegmentHeader(long start, UUID log) {
         return Long.parseLong(fileName.substring(0, 16), 16);
     }
 
-    /** The id of a log that checksums are masked with. */
+    /** Folds the UUID into the 64-bit ID used in checksum masks. */
     static long maskOf(UUID log) {
         return log.getMostSignificantBits() ^ log.getLeastSignificantBits();
     }
@@ -59,21 +59,20 @@ record SegmentHeader(long start, UUID log) {
     }
 
     /**
-     * Reads a header.
+     * Decodes the first {@value #BYTES} bytes of a file.
      *
-     * @param block what could be read of the file's first {@value #BYTES} bytes, up to its limit
-     * @throws ForeignLog if this is no segment, or of another format
-     * @throws DamagedLog if it was one
+     * @throws ForeignLog if the magic bytes or the format version are wrong
+     * @throws DamagedLog if the header is truncated or corrupt
      */
     static SegmentHeader decode(ByteBuffer block, String folder, String file) throws ForeignLog, DamagedLog {
         ByteBuffer in = block.duplicate().order(ByteOrder.LITTLE_ENDIAN);
         byte[] magic = new byte[MAGIC.length];
         if (in.remaining() < BYTES) {
-            throw new DamagedLog(folder, file, 0, "the file is shorter than a segment's header");
+            throw new DamagedLog(folder, file, 0, "truncated segment header");
         }
         in.get(magic);
         if (!java.util.Arrays.equals(magic, MAGIC)) {
-            throw new ForeignLog(folder, file + " is not a segment of a SluiceMQ log");
+            throw new ForeignLog(folder, file + " is not a SluiceMQ journal segment");
         }
         int format = in.getInt();
         int headerBytes = in.getInt();
@@ -84,10 +83,10 @@ record SegmentHeader(long start, UUID log) {
         boolean whole = in.getInt() == (int) crc.getValue();
         if (whole && format != FORMAT) {
             throw new ForeignLog(folder, file + " has format " + format
-                    + ", but this version of SluiceMQ knows format " + FORMAT + " only");
+                    + ", but this version of SluiceMQ supports only format " + FORMAT);
         }
         if (!whole || headerBytes != BYTES || start != startOf(file)) {
-            throw new DamagedLog(folder, file, 0, "the header is not what was written");
+            throw new DamagedLog(folder, file, 0, "invalid segment header");
         }
         return new SegmentHeader(start, log);
     }

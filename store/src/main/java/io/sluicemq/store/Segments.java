@@ -3,10 +3,7 @@ package io.sluicemq.store;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 
-/**
- * All segments that have records or are being written, by position. An immutable array that is replaced: any thread finds a
- * segment without a lock; the one that turns to a new segment adds, the housekeeping thread removes.
- */
+/** The segments in use, sorted by position. Copy-on-write, so lookups from any thread are lock-free. */
 final class Segments {
 
     private final AtomicReference<Segment[]> sorted;
@@ -15,7 +12,7 @@ final class Segments {
         sorted = new AtomicReference<>(initial.toArray(Segment[]::new));
     }
 
-    /** The segment that a position is in; null if it is no more. */
+    /** Returns the segment containing the position, or null. */
     Segment find(long position) {
         Segment[] all = sorted.get();
         int low = 0;
@@ -34,7 +31,7 @@ final class Segments {
         return null;
     }
 
-    /** Adds the segment that follows all others. */
+    /** The segment must follow all existing ones. */
     void add(Segment segment) {
         sorted.updateAndGet(all -> {
             Segment[] more = java.util.Arrays.copyOf(all, all.length + 1);
@@ -48,7 +45,7 @@ final class Segments {
                 all -> java.util.Arrays.stream(all).filter(each -> each != segment).toArray(Segment[]::new));
     }
 
-    /** As they are now, in the order of their positions. Not to be changed. */
+    /** Returns a sorted snapshot, which must not be modified. */
     Segment[] all() {
         return sorted.get();
     }

@@ -1,23 +1,20 @@
 package io.sluicemq.store;
 
-/** When what is written is made to survive the loss of power, and when it counts as {@link Log#durable durable}. */
+/** Determines when data is synced to disk and when it counts as {@link Log#durable durable}. */
 public sealed interface SyncMode {
 
-    /** Durable is what was synced: nothing that was confirmed is lost. */
+    /** Data is durable once synced, so a confirmed message survives a power loss. */
     record Always() implements SyncMode {}
 
-    /**
-     * Durable is what the operating system has, so it survives the end of this process; the disk has it at most about {@code
-     * millis} milliseconds later, so the loss of power costs no more than that.
-     */
+    /** Data is durable once written to the OS. A power loss can lose about the last {@code millis} milliseconds. */
     record Interval(long millis) implements SyncMode {
         public Interval {
             if (millis < 1) {
-                throw new IllegalArgumentException("a sync interval of " + millis + " ms");
+                throw new IllegalArgumentException("sync interval must be at least 1 ms, got " + millis);
             }
         }
     }
 
-    /** Durable is what the operating system has, and it alone decides when the disk does, but at the end of a segment. */
+    /** Data is durable once written to the OS, which decides when to flush. Full segments are always synced. */
     record Os() implements SyncMode {}
 }

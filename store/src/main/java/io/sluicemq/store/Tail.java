@@ -5,14 +5,14 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 
 /**
- * The end of the log in memory: where records are claimed. Used by all loops and the log's own threads at once.
+ * The in-memory end of the journal, where all threads claim space concurrently.
  *
- * <p>A claim is one atomic add to the current buffer. The one claim that crosses its end seals it; after that, whoever comes
- * first turns to the next buffer, under {@code turning}, a flag that is tried and never waited for: who doesn't get it is
- * told that there is no room, and by {@code onRoom} as soon as there is. So no thread waits here for another.
+ * <p>A claim is one atomic add on the current buffer. The claim that overflows the buffer seals it, and the first
+ * thread to acquire {@code rotating} installs the next one. No thread blocks on that flag: after a short spin the claim
+ * fails, and {@code onCapacity} signals when to retry.
  *
- * <p>Invariant: positions are handed out once and without gaps within a segment; a segment's last {@link RecordFormat#SEAL_BYTES}
- * are never claimed; at most {@code maxBuffers} pieces of memory and one for a long record are in use.
+ * <p>Invariants: positions are unique and contiguous within a segment; a segment's last {@link RecordFormat#SEAL_BYTES}
+ * are never claimed; at most {@code maxBuffers} buffers plus one oversized buffer are in use.
  */
 final class Tail {
 
@@ -26,13 +26,13 @@ final class Tail {
     private final AtomicBoolean longRecordInUse = new AtomicBoolean();
     private final AtomicReference<Segment> spare = new AtomicReference<>();
     private volatile AppendBuffer current;
-    private int allocated; // owned by who holds `turning`
+    private int allocated; // guarded by `rotating`
     private volatile boolean turnedAway;
     private volatile long wantedSegmentBytes;
     private Runnable onRoom;
     private Runnable onSpareWanted;
 
-    /** @param end where the next record goes, in the last of the segments */
+    /** @param end position of the next record, in the last segment */
     Tail(LogOptions options, Segments segments, Segment last, long end) {
         this.bufferBytes = options.bufferBytes();
         this.maxBuffers = options.buffers();
@@ -43,10 +43,8 @@ final class Tail {
     }
 
     /**
-     * Says whom to tell.
-     *
-     * @param onRoom called when a claim that failed may succeed, on whatever thread
-     * @param onSpareWanted called when the spare segment is gone, or too small
+     * @param onRoom called on any thread when a failed claim may succeed
+     * @param onSpareWanted called when the spare segment is missing or too small
      */
     void tell(Runnable onRoom, Runnable onSpareWanted) {
         this.onRoom = onRoom;
@@ -57,13 +55,7 @@ final class Tail {
         return current;
     }
 
-    /**
-     * Claims bytes for a record.
-     *
-     * @param bytes all of the record, aligned
-     * @param claim told where
-     * @return the position, or {@link LogPort#NO_ROOM}
-     */
+    /** Claims an aligned size, including the header. Returns the position or {@link LogPort#NO_ROOM}. */
     long claim(int bytes, Claim claim) {
         for (int spins = 0; spins < SPINS; spins++) {
             AppendBuffer buffer = current;
@@ -76,7 +68,7 @@ final class Tail {
                 continue;
             }
             if (spins == SPINS - 1) {
-                turnedAway = true; // whoever has the flag looks at this after giving it up
+                turnedAway = true; // the rotating thread checks this after releasing the flag
             }
             if (turning.compareAndSet(false, true)) {
                 AppendBuffer turned;
@@ -102,11 +94,11 @@ final class Tail {
         return LogPort.NO_ROOM;
     }
 
-    /** Turns to the next buffer, in which the first record is the caller's; null if that can't be done. */
+    /** Installs the next buffer with the caller's record claimed at offset 0; returns null if none is available. */
     private AppendBuffer turn(AppendBuffer buffer, int bytes) {
         int sealed = buffer.sealed();
         if (sealed == AppendBuffer.OPEN) {
-            return null; // the claim that crosses the end is about to say where that is
+            return null; // the overflowing claim has not published the end offset yet
         }
         long end = buffer.base + sealed;
         Segment segment = buffer.segment;
@@ -133,7 +125,7 @@ final class Tail {
         buffer.next = next;
         current = next;
         if (newSegment) {
-            spare.set(null); // after `current`: who finds no spare looks there for the last segment
+            spare.set(null); // after `current`, which the housekeeper reads when it finds no spare
             onSpareWanted.run();
         }
         return next;
@@ -151,7 +143,7 @@ final class Tail {
                 return own;
             } finally {
                 if (!done) {
-                    longRecordInUse.set(false); // no memory now; others may find some
+                    longRecordInUse.set(false); // allocation failed; a later attempt may succeed
                 }
             }
         }
@@ -169,7 +161,7 @@ final class Tail {
         return fresh;
     }
 
-    /** Takes back a buffer that was written. Called by the writer, which has filled its memory with zeros. */
+    /** Returns a buffer to the pool. The writer must have zeroed it. */
     void giveBack(AppendBuffer buffer) {
         if (buffer.slot >= 0) {
             free.add(buffer);
@@ -177,53 +169,46 @@ final class Tail {
         onRoom.run();
     }
 
-    /** Says that the one buffer for a long record is written. Called by the writer. */
     void longRecordWritten() {
         longRecordInUse.set(false);
         onRoom.run();
     }
 
-    /** The size of the segment that a claim of so many bytes would need. */
     static long segmentBytesFor(int recordBytes) {
         long bytes = SegmentHeader.BYTES + (long) recordBytes + RecordFormat.SEAL_BYTES;
         return (bytes + SegmentHeader.BYTES - 1) / SegmentHeader.BYTES * SegmentHeader.BYTES;
     }
 
-    /** The size that a claim waits for the spare segment to have; 0 if none does. */
+    /** The spare segment size required by a failed claim, or 0. */
     long wantedSegmentBytes() {
         return wantedSegmentBytes;
     }
 
-    /** The segment that is ready to be written next; null if none is. */
+    /** The preallocated next segment, or null. */
     Segment spare() {
         return spare.get();
     }
 
-    /**
-     * Puts a spare segment in the place of {@code old}; false if that has been taken into use meanwhile. Called by the
-     * housekeeping thread.
-     */
+    /** Replaces the spare; returns false if {@code old} is already in use. Housekeeping thread only. */
     boolean offerSpare(Segment old, Segment fresh) {
         boolean offered = spare.compareAndSet(old, fresh);
         onRoom.run();
         return offered;
     }
 
-    /** The last segment that is in use. */
     Segment lastSegment() {
         return current.segment;
     }
 
-    /** Has no claim wait for a larger segment any more: it can't be made. The claim asks again if it still wants it. */
+    /** Called when allocation fails. A retried claim requests the size again. */
     void forgetWanted() {
         wantedSegmentBytes = 0;
     }
 
-    /** The position behind all that was claimed. */
     long claimedEnd() {
         AppendBuffer buffer = current;
         while (buffer.isBeingSealed()) {
-            Thread.onSpinWait(); // for the one instruction that says where the last record ends
+            Thread.onSpinWait(); // the sealing thread is one store away from publishing the end
         }
         return buffer.base + buffer.claimedBytes();
     }

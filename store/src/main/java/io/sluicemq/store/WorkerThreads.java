@@ -3,12 +3,12 @@ package io.sluicemq.store;
 import java.lang.invoke.VarHandle;
 import java.util.concurrent.locks.LockSupport;
 
-/** Workers with a daemon thread each. Safe from any thread. */
+/** Runs each worker on its own daemon thread. Thread-safe. */
 public final class WorkerThreads implements Workers {
 
     private final String prefix;
 
-    /** @param prefix begins the names of the threads */
+    /** @param prefix the thread name prefix */
     public WorkerThreads(String prefix) {
         this.prefix = prefix;
     }
@@ -26,10 +26,7 @@ public final class WorkerThreads implements Workers {
         return System.nanoTime();
     }
 
-    /**
-     * Runs a step on its thread. A wake is kept in {@code woken} until the pause it ends, and only a thread that is about to
-     * pause is unparked, so that a wake of a busy worker is one write.
-     */
+    /** Only a pausing thread is unparked, so waking a busy worker costs a single volatile write. */
     private static final class ThreadWorker implements Worker, Runnable {
 
         private final Step step;
@@ -45,7 +42,7 @@ public final class WorkerThreads implements Workers {
         public void run() {
             while (true) {
                 woken = false;
-                VarHandle.fullFence(); // what was done before a wake that this has wiped out is seen by the step
+                VarHandle.fullFence(); // the step must see all writes that preceded the wake-up just cleared
                 long pauseNanos = step.run();
                 if (pauseNanos < 0) {
                     return;

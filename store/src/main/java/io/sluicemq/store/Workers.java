@@ -1,30 +1,27 @@
 package io.sluicemq.store;
 
-/**
- * Where the log's own work runs: writing, housekeeping, checkpoints and reads, each a worker with its thread. A simulation
- * puts one thread, virtual time and a random generator in their place.
- */
+/** Runs the journal's background workers. Simulations substitute a single thread and a virtual clock. */
 public interface Workers {
 
-    /** What a step returns to pause until {@link Worker#wake}. */
+    /** Step result: pause until {@link Worker#wake}. */
     long UNTIL_WOKEN = Long.MAX_VALUE;
 
-    /** What a step returns when it must not run again. */
+    /** Step result: stop the worker. */
     long ENDED = -1;
 
-    /** Work in steps, each of them short but for the disk that it waits for. One thread runs it. */
+    /** A short unit of work, run repeatedly by one thread. May block on disk I/O. */
     @FunctionalInterface
     interface Step {
-        /** Does what there is to do; returns how many nanoseconds to wait for more, or 0, {@link #UNTIL_WOKEN}, {@link #ENDED}. */
+        /** Returns the nanoseconds to pause (0 for none), {@link #UNTIL_WOKEN} or {@link #ENDED}. */
         long run();
     }
 
-    /** A step that repeats. */
+    /** A handle to a running worker. */
     interface Worker {
-        /** Ends the pause that the worker is in, or the next one. From any thread; cheap when the worker is busy. */
+        /** Ends the current or next pause. Thread-safe, and cheap if the worker is busy. */
         void wake();
 
-        /** Returns when the step has {@link Workers#ENDED}. Not for loops: it waits. */
+        /** Blocks until the step returns {@link Workers#ENDED}. Must not be called on an event loop. */
         void awaitEnd();
     }
 

@@ -13,20 +13,19 @@ import java.nio.ByteOrder;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Writes what is complete at the tail, in the order of positions, and syncs it; what comes while it syncs is its next batch.
- * Runs on the writer thread alone, but for the volatile fields, which others read.
+ * Writes complete records in position order with group commit: records appended during a sync form the next batch.
+ * Other threads use only the volatile and atomic fields. A step either writes or syncs, so that simulations can crash
+ * between the two.
  *
- * <p>A step either writes or syncs, so that a simulation can let things happen, and crash, between the two.
- *
- * <p>Invariant: {@code synced <= written}; both are ends of whole records, and bytes of a segment are written only when all
- * segments before it are sealed and synced.
+ * <p>Invariants: {@code synced <= written}, both at record boundaries; a segment is written only after all earlier
+ * segments are sealed and synced.
  */
 final class Writer implements Workers.Step {
 
-    /** How long nothing may happen until what was synced last is marked as such. */
+    /** Idle time before a sync marker is written. */
     private static final long MARK_AFTER_NANOS = 20_000_000;
 
-    /** How long a close waits between looks at a record that some loop has claimed and not completed. */
+    /** Poll interval while closing waits for an open claim. */
     private static final long CLOSING_LOOK_NANOS = 1_000_000;
 
     private final Log log;
@@ -75,17 +74,17 @@ final class Writer implements Workers.Step {
         return written;
     }
 
-    /** Up to where the disk has everything; the truth in every sync mode. */
+    /** The physically synced position, regardless of the sync mode. */
     long synced() {
         return synced;
     }
 
-    /** The first buffer whose bytes may not be written yet. */
+    /** The oldest buffer that may hold unwritten records. */
     AppendBuffer oldest() {
         return buffer;
     }
 
-    /** Asks for a sync up to {@code position} at least, in every sync mode. From any thread; the writer is to be woken after. */
+    /** Forces a sync up to {@code position} in any sync mode. Thread-safe; the caller must wake the writer. */
     void wantSync(long position) {
         syncWanted.accumulateAndGet(position, Math::max);
     }
@@ -102,7 +101,7 @@ final class Writer implements Workers.Step {
         try {
             return step();
         } catch (IOException | RuntimeException | Error e) {
-            log.fail("the log could not be written: " + e, e);
+            log.fail("journal write failed: " + e, e);
             return closing ? ended() : Workers.UNTIL_WOKEN;
         }
     }
@@ -131,7 +130,7 @@ final class Writer implements Workers.Step {
         return wrote ? 0 : idle(now);
     }
 
-    /** Whether all is synced but for a mark: who waits for the log's end, of which that is the last, must not wait for more. */
+    /** A marker alone triggers no sync, so it must count as durable or waiters for the journal's end would hang. */
     private boolean onlyMarkUnsynced() {
         return written == markEnd && synced == markEnd - RecordFormat.recordBytes(0);
     }
@@ -164,7 +163,7 @@ final class Writer implements Workers.Step {
         return Workers.UNTIL_WOKEN;
     }
 
-    /** Leaves evidence that all so far is synced, for the day on which something of it is found damaged. */
+    /** Records the synced position, so that recovery can tell later corruption from a torn tail. */
     private boolean mark() {
         long position = tail.claim(RecordFormat.recordBytes(0), claim);
         if (position == LogPort.NO_ROOM) {
@@ -174,11 +173,11 @@ final class Writer implements Workers.Step {
         markedSynced = synced;
         if (position == synced) {
             markEnd = position + RecordFormat.recordBytes(0);
-        } // else a loop has come in between: its record is to be synced, and the mark with it
+        } // otherwise a record was claimed concurrently, and the marker is synced with it
         return true;
     }
 
-    /** Writes what there is, but no more than a batch. */
+    /** Writes at most one batch of complete records; returns whether anything was written. */
     private boolean writeComplete() throws IOException {
         boolean wrote = false;
         long batchEnd = written + batchBytes;
@@ -203,7 +202,7 @@ final class Writer implements Workers.Step {
                 written = buffer.base + end;
                 wrote = true;
                 if (buffer.slot < 0 && end == buffer.capacity) {
-                    tail.longRecordWritten(); // now, for the next buffer may have to be for a long record, too
+                    tail.longRecordWritten(); // before rotating: the next record may be oversized too
                 }
             }
             AppendBuffer next = buffer.next;
@@ -231,7 +230,7 @@ final class Writer implements Workers.Step {
 
     private void giveBack(AppendBuffer done) {
         done.reused = true;
-        VarHandle.fullFence(); // a reader that has copied zeros sees that they are no record
+        VarHandle.fullFence(); // a reader that copies zeroed memory must also see `reused`
         if (done.slot >= 0) {
             MemorySegment.ofBuffer(done.memory.duplicate().position(0).limit(done.sealed())).fill((byte) 0);
         }
@@ -293,24 +292,21 @@ final class Writer implements Workers.Step {
             try {
                 file.close();
             } catch (IOException e) {
-                log.tell(LogEvent.FILE_NOT_CLOSED, "the last segment could not be closed", e);
+                log.tell(LogEvent.FILE_NOT_CLOSED, "Failed to close the last journal segment", e);
             }
             file = null;
         }
         return Workers.ENDED;
     }
 
-    /** How long each sync took, in nanoseconds. Any thread, as the next one. */
     Distribution syncNanos() {
         return syncNanos.snapshot();
     }
 
-    /** How many bytes each sync made durable. */
     Distribution syncBytes() {
         return syncBytes.snapshot();
     }
 
-    /** How often the disk was synced. */
     long syncs() {
         return syncs;
     }

@@ -16,14 +16,13 @@ import net.jqwik.api.lifecycle.AfterTry;
 import net.jqwik.api.lifecycle.BeforeTry;
 
 /**
- * Runs a log through work, faults and crashes from a seed. After each crash: everything that was durable is there, only a first
- * part of what was appended is, and nothing else.
+ * After seeded faults and crashes, recovery must yield a prefix of the appended records that includes all durable ones.
  */
 class CrashProperties {
 
     private LogCapture capture;
 
-    /** The simulated failures are logged as what they are, with their traces. */
+    /** Simulated failures would otherwise log stack traces. */
     @BeforeTry
     void capture() {
         capture = new LogCapture();
@@ -34,12 +33,12 @@ class CrashProperties {
         capture.close();
     }
 
-    /** What the owner of the log knows of it, kept apart from it. */
+    /** An independent model of the journal's contents. */
     private final TreeMap<Long, String> appended = new TreeMap<>();
     private long confirmed;
 
     @Property(tries = 400)
-    void shouldKeepWhatWasConfirmedThroughCrashes(@ForAll long seed) throws IOException {
+    void shouldRecoverDurableRecordsAfterCrashes(@ForAll long seed) throws IOException {
         appended.clear();
         confirmed = 0;
         Random random = new Random(seed);
@@ -63,7 +62,7 @@ class CrashProperties {
             assertThat(each.payload()).isEqualTo(appended.get(each.position()));
         }
         assertThat(found).hasSizeGreaterThanOrEqualTo(appended.headMap(confirmed).size());
-        // What was lost is forgotten: its positions will be given out again.
+        // Drop lost records from the model, because their positions will be reused.
         positions.subList(found.size(), positions.size()).forEach(appended::remove);
     }
 
@@ -95,7 +94,6 @@ class CrashProperties {
         });
     }
 
-    /** The same with checkpoints: what is recovered is a checkpoint's content and what follows it. */
     @Property(tries = 300)
     void shouldRecoverFromCheckpointsThroughCrashes(@ForAll long seed) throws IOException {
         appended.clear();
@@ -116,7 +114,7 @@ class CrashProperties {
         }
     }
 
-    /** A checkpoint here is all positions below its own, eight bytes each, in pieces. */
+    /** The test checkpoint lists all earlier positions, eight bytes each. */
     private void checkpoint(SimulatedLog log, Random random) {
         if (log.log.isCheckpointing() || log.log.state().isFinal()) {
             return;

@@ -28,10 +28,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * A disk that really has no room: a file system of a few megabytes in memory, mounted for the test. Where that is not permitted
- * the tests that need it are skipped, and say so.
- */
+/** Uses a small tmpfs as a real full disk. Tests that need it are skipped if mounting is not permitted. */
 class FullDiskTest {
 
     private static final int MEBIBYTE = 1 << 20;
@@ -63,7 +60,7 @@ class FullDiskTest {
     }
 
     @Test
-    void shouldAdmitSettlementsOnlyOnAFullDiskAndResumeByItself() throws Exception {
+    void shouldAcceptOnlyReservedRecordsOnAFullDiskAndResume() throws Exception {
         mountSmallDisk(8);
         Path ballast = mounted.resolve("ballast");
         fill(ballast, 3 * MEBIBYTE);
@@ -72,12 +69,12 @@ class FullDiskTest {
                 log.append(1, 10_000);
             }
             log.awaitState(LogState.Kind.FULL);
-            assertThat(log.log.state().reason()).contains("there is no room on the disk of " + folder);
+            assertThat(log.log.state().reason()).contains("not enough disk space in " + folder);
             assertThat(log.append(1, 10)).isEqualTo(LogPort.NO_ROOM);
             long settlement = log.appendReserved(2, 100);
             assertThat(settlement).isPositive();
             log.awaitDurable(settlement);
-            // What was begun and has no room takes none.
+            // A failed allocation leaves no temporary file.
             assertThat(namesIn(folder)).noneMatch(name -> name.endsWith(".new"));
 
             Files.delete(ballast);
@@ -92,7 +89,7 @@ class FullDiskTest {
     }
 
     @Test
-    void shouldKeepItsCheckpointsWhenThereIsNoRoomForAnother() throws Exception {
+    void shouldKeepCheckpointsWhenANewOneDoesNotFit() throws Exception {
         mountSmallDisk(8);
         try (Appender log = new Appender(OPTIONS)) {
             long first = log.append(1, 10);
@@ -111,7 +108,7 @@ class FullDiskTest {
     }
 
     @Test
-    void shouldLeaveNothingInAFolderThatHasNoRoomForALog() throws Exception {
+    void shouldLeaveNoFilesWhenTheFirstSegmentDoesNotFit() throws Exception {
         mountSmallDisk(2);
         fill(mounted.resolve("ballast"), 2 * MEBIBYTE - (256 << 10));
 
@@ -122,9 +119,9 @@ class FullDiskTest {
         assertThat(folder).isEmptyDirectory();
     }
 
-    /** Needs no disk of its own: no disk has what this floor asks for. */
+    /** Needs no tmpfs: the limit exceeds the size of any disk. */
     @Test
-    void shouldAdmitNothingBelowTheFloorOfARealDisk() throws Exception {
+    void shouldRejectAppendsBelowTheDiskFreeLimit() throws Exception {
         try (Appender log = new Appender(OPTIONS.withFreeSpaceFloorBytes(Long.MAX_VALUE / 2))) {
             log.awaitState(LogState.Kind.FULL);
             assertThat(log.append(1, 10)).isEqualTo(LogPort.NO_ROOM);
@@ -132,18 +129,17 @@ class FullDiskTest {
             assertThat(capture.messages(ch.qos.logback.classic.Level.WARN))
                     .singleElement()
                     .asString()
-                    .startsWith("the log takes no more messages: ");
+                    .startsWith("Journal is full; not accepting messages: ");
         }
     }
 
-    /** Needs no disk of its own, either. */
     @Test
-    void shouldTakeNoMoreOfARealDiskThanTheLargestSize() throws Exception {
+    void shouldStayWithinTheMaximumSize() throws Exception {
         try (Appender log = new Appender(OPTIONS.withMaxBytes(4 * MEBIBYTE))) {
             while (log.state() == LogState.Kind.OPEN) {
                 log.append(1, 10_000);
             }
-            assertThat(log.log.state().reason()).contains("storage.max-size, 4194304");
+            assertThat(log.log.state().reason()).contains("storage.max-size 4194304");
             assertThat(log.append(1, 10)).isEqualTo(LogPort.NO_ROOM);
             log.awaitDurable(log.appendReserved(2, 10));
         }
@@ -168,14 +164,14 @@ class FullDiskTest {
         folder = Files.createDirectory(point.resolve("log"));
     }
 
-    /** Runs a command; what it says, nothing if it went well. */
+    /** Runs a command and returns its output, which is empty on success. */
     private static String command(String... words) throws IOException, InterruptedException {
         Process process = new ProcessBuilder(words).redirectErrorStream(true).start();
         String said = new String(process.getInputStream().readAllBytes());
         return process.waitFor() == 0 ? "" : "exit code " + process.exitValue() + ": " + said.strip();
     }
 
-    /** Makes a file of so many bytes, or as many as there is room for. */
+    /** Writes a file of this size, or until the disk is full. */
     private static void fill(Path file, long bytes) throws IOException {
         ByteBuffer piece = ByteBuffer.allocate(4096);
         try (FileChannel channel =
@@ -202,7 +198,7 @@ class FullDiskTest {
 
     private final List<Long> appended = new ArrayList<>();
 
-    /** A log on the folder, and the loop that writes to it. */
+    /** A journal and the event loop that writes to it. */
     private final class Appender implements LogListener, AutoCloseable {
 
         private final Log log;
@@ -236,7 +232,7 @@ class FullDiskTest {
             return at;
         }
 
-        /** Writes a checkpoint of one piece; why it failed, null if it did not. */
+        /** Writes a single-chunk checkpoint; returns the failure, or null. */
         IOException checkpoint(int bytes) throws Exception {
             CompletableFuture<IOException> outcome = new CompletableFuture<>();
             Checkpoint checkpoint = log.beginCheckpoint(log.end());

@@ -18,16 +18,15 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A log that was written by format 1 is read for ever, and is what the tool is tried on. */
+/** Checks that format 1 journals stay readable, and runs the inspector on one. */
 class GoldenTest {
 
     @TempDir
     Path folder;
 
-    /** What the tool has printed. */
     private String output;
 
-    /** Writes the folder that is kept as {@code format-1.zip}; run once a format. */
+    /** Generates the contents of {@code format-1.zip}. Run once per format version. */
     static SimulatedDisk writeGolden() throws IOException {
         SimulatedDisk disk = new SimulatedDisk();
         SimulatedLog log = SimulatedLog.started(disk);
@@ -87,7 +86,7 @@ class GoldenTest {
     }
 
     @Test
-    void shouldWriteFormat1AsItWasWritten() throws IOException {
+    void shouldWriteFormat1ByteForByte() throws IOException {
         SimulatedDisk disk = writeGolden();
         for (SimulatedDisk.Entry each : disk.list()) {
             assertThat(folder.resolve(each.name())).hasBinaryContent(disk.content(each.name()));
@@ -100,8 +99,8 @@ class GoldenTest {
     @Test
     void shouldVerifyAndDump() throws IOException {
         assertThat(verify()).isTrue();
-        assertThat(output).contains("ready for use", "the end of the log is at offset", "whole")
-                .contains("2 pieces, records from");
+        assertThat(output).contains("preallocated, unused", "the journal ends at offset", "intact")
+                .contains("2 chunks, replay starts at");
         assertThat(dump(0, true)).isTrue();
         assertThat(output).contains("4096 type 1, 5 bytes: 6669727374", "pad", "seal, next segment: 16384",
                 "mark, synced before: ");
@@ -110,40 +109,40 @@ class GoldenTest {
     }
 
     @Test
-    void shouldNameTheSegmentAndOffsetOfDamageAndChangeNothing() throws IOException {
+    void shouldReportTheLocationOfCorruptionWithoutModifyingFiles() throws IOException {
         Path first = folder.resolve(SegmentHeader.fileName(0));
         byte[] bytes = Files.readAllBytes(first);
         bytes[4096 + 14] ^= 1;
         Files.write(first, bytes);
         assertThat(verify()).isFalse();
-        assertThat(output).contains("DAMAGED " + first.getFileName() + " at offset 4096");
+        assertThat(output).contains("CORRUPT " + first.getFileName() + " at offset 4096");
         assertThat(first).hasBinaryContent(bytes);
     }
 
-    /** Each file that is left is whole. */
+    /** All remaining files are intact. */
     @Test
     void shouldNoticeThatAFileIsMissing() throws IOException {
         Files.delete(folder.resolve(SegmentHeader.fileName(16_384)));
         assertThat(verify()).isFalse();
         assertThat(output)
-                .contains("DAMAGED checkpoint-0000000000005be8 at offset 0: the segment with position 23528, ");
+                .contains("CORRUPT checkpoint-0000000000005be8 at offset 0: the segment containing replay position 23528 ");
     }
 
     @Test
-    void shouldTellWhatAStartWouldRefuse() throws IOException {
+    void shouldReportForeignFiles() throws IOException {
         Files.writeString(folder.resolve("notes.txt"), "mine");
         assertThat(verify()).isFalse();
-        assertThat(output).contains("REFUSED", "it holds notes.txt");
+        assertThat(output).contains("UNSUPPORTED", "notes.txt is not a journal file");
     }
 
     @Test
-    void shouldVerifyNothingWhereThereIsNoLog() throws IOException {
+    void shouldFailToVerifyADirectoryWithoutAJournal() throws IOException {
         assertThat(LogTool.hasSegments(folder)).isTrue();
         Path empty = Files.createDirectory(folder.resolve("empty"));
         assertThat(LogTool.hasSegments(empty)).isFalse();
         assertThatThrownBy(() -> LogTool.verify(empty, new PrintWriter(new StringWriter())))
                 .isInstanceOf(IOException.class)
-                .hasMessage("no log in " + empty + ": it holds no .log file");
+                .hasMessage("no journal in " + empty + ": no .log file found");
     }
 
     private boolean verify() throws IOException {

@@ -21,7 +21,7 @@ class LogTest {
 
     private LogCapture capture;
 
-    /** What is simulated is logged as what it would be, with traces. */
+    /** Simulated failures would otherwise log stack traces. */
     @BeforeEach
     void capture() {
         capture = new LogCapture();
@@ -36,7 +36,7 @@ class LogTest {
     private final Random random = new Random(1);
 
     @Test
-    void shouldBeginAnEmptyLogInAnEmptyFolder() throws IOException {
+    void shouldCreateAJournalInAnEmptyDirectory() throws IOException {
         SimulatedLog log = SimulatedLog.started(disk);
         assertThat(log.recovered.records).isEmpty();
         assertThat(log.log.durable()).isEqualTo(SegmentHeader.BYTES);
@@ -44,7 +44,7 @@ class LogTest {
     }
 
     @Test
-    void shouldGivePositionsThatGrowAndAreDivisibleByEight() throws IOException {
+    void shouldAssignIncreasingAlignedPositions() throws IOException {
         SimulatedLog log = SimulatedLog.started(disk);
         long first = log.append(1, "a");
         long second = log.append(1, "bcdefghijklmnop");
@@ -54,7 +54,7 @@ class LogTest {
     }
 
     @Test
-    void shouldTellOnceASyncThatPositionsAreDurable() throws IOException {
+    void shouldSignalDurabilityOncePerSync() throws IOException {
         SimulatedLog log = SimulatedLog.started(disk);
         long syncs = disk.syncs();
         long last = log.loop.call(() -> {
@@ -78,14 +78,14 @@ class LogTest {
         SimulatedLog log = SimulatedLog.started(disk);
         long position = log.append(1, "x");
         log.loops.runAll();
-        log.workers.step("log-writer"); // writes
+        log.workers.step("journal-writer"); // writes
         assertThat(log.log.durable()).isEqualTo(position);
-        log.workers.step("log-writer"); // syncs
+        log.workers.step("journal-writer"); // syncs
         assertThat(log.log.durable()).isGreaterThan(position);
     }
 
     @Test
-    void shouldRecoverWhatWasDurableAfterAnyCrash() throws IOException {
+    void shouldRecoverDurableRecordsAfterAnyCrash() throws IOException {
         for (SimulatedDisk.Loss loss : SimulatedDisk.Loss.values()) {
             SimulatedDisk fresh = new SimulatedDisk();
             SimulatedLog log = SimulatedLog.started(fresh);
@@ -101,7 +101,7 @@ class LogTest {
     }
 
     @Test
-    void shouldGoOnOverManySegmentsAndRestarts() throws IOException {
+    void shouldAppendAcrossSegmentsAndRestarts() throws IOException {
         List<String> expected = new ArrayList<>();
         for (int round = 0; round < 5; round++) {
             SimulatedLog log = SimulatedLog.started(disk);
@@ -123,7 +123,7 @@ class LogTest {
     }
 
     @Test
-    void shouldTakeRecordsLongerThanABufferAndThanASegment() throws IOException {
+    void shouldAcceptRecordsLargerThanABufferOrSegment() throws IOException {
         SimulatedLog log = SimulatedLog.started(disk);
         log.append(1, "before");
         long inSegment = log.appendSurely(2, "s".repeat(5000));
@@ -137,7 +137,7 @@ class LogTest {
     }
 
     @Test
-    void shouldRefuseAClaimWhenAllBuffersAreFullAndTellWhenThereIsRoom() throws IOException {
+    void shouldFailClaimsWhileBuffersAreFullAndSignalCapacity() throws IOException {
         SimulatedLog log = SimulatedLog.started(disk);
         int claimed = 0;
         while (log.append(1, "x".repeat(1000)) != LogPort.NO_ROOM) {
@@ -151,7 +151,7 @@ class LogTest {
     }
 
     @Test
-    void shouldSkipAClaimThatWasTakenBack() throws IOException {
+    void shouldSkipAbortedClaims() throws IOException {
         SimulatedLog log = SimulatedLog.started(disk);
         log.append(1, "a");
         log.loop.run(() -> {
@@ -166,7 +166,7 @@ class LogTest {
     }
 
     @Test
-    void shouldHoldWhateverComesBehindARecordThatIsNotComplete() throws IOException {
+    void shouldNotWritePastAnIncompleteRecord() throws IOException {
         SimulatedLog log = SimulatedLog.started(disk);
         LogPort other = log.log.attach(log.loops.get(1), Quiet.INSTANCE);
         long open = log.loop.call(() -> log.port.claim(10));
@@ -179,14 +179,14 @@ class LogTest {
     }
 
     @Test
-    void shouldReadFromMemoryWhatIsNotWrittenAndFromDiskWhatIs() throws IOException {
+    void shouldReadFromAppendBuffersAndFromDisk() throws IOException {
         SimulatedLog log = SimulatedLog.started(disk);
         long first = log.append(1, "first");
         log.run();
         long second = log.append(1, "second");
         List<String> seen = new ArrayList<>();
         log.loop.run(() -> assertThat(log.port.read(new long[] {first, second}, 0, 2, collect(seen))).isTrue());
-        log.workers.step("log-reader-0");
+        log.workers.step("journal-reader-0");
         log.loops.runAll();
         assertThat(seen).containsExactly("first", "second", "done 2");
     }
@@ -212,7 +212,7 @@ class LogTest {
     }
 
     @Test
-    void shouldSayWhatIsWrongWithARecordThatCantBeRead() throws IOException {
+    void shouldReportACorruptRecordOnRead() throws IOException {
         SimulatedLog log = SimulatedLog.started(disk);
         long position = log.append(1, "to be damaged");
         log.run();
@@ -224,11 +224,11 @@ class LogTest {
         log.loop.run(() -> log.port.read(new long[] {position}, 0, 1, collect(seen)));
         log.run();
         assertThat(seen).hasSize(1);
-        assertThat(seen.getFirst()).startsWith("done 0").contains(name).contains("sluicemq log verify");
+        assertThat(seen.getFirst()).startsWith("done 0").contains(name).contains("sluicemq journal verify");
     }
 
     @Test
-    void shouldNotSyncInModeOsAndAfterAWhileInModeInterval() throws IOException {
+    void shouldHonourTheOsAndIntervalSyncModes() throws IOException {
         SimulatedLog os = SimulatedLog.started(new SimulatedDisk(),
                 SimulatedLog.SMALL.withSync(new SyncMode.Os()));
         long before = os.disk.syncs();
@@ -253,7 +253,7 @@ class LogTest {
     }
 
     @Test
-    void shouldFailForGoodWhenASyncFails() throws IOException {
+    void shouldFailPermanentlyWhenASyncFails() throws IOException {
         SimulatedLog log = SimulatedLog.started(disk);
         long durable = log.append(1, "durable");
         log.run();
@@ -276,7 +276,7 @@ class LogTest {
     }
 
     @Test
-    void shouldFailForGoodWhenAWriteFails() throws IOException {
+    void shouldFailPermanentlyWhenAWriteFails() throws IOException {
         SimulatedLog log = SimulatedLog.started(disk);
         log.append(1, "x");
         disk.failWrite(1);
@@ -286,7 +286,7 @@ class LogTest {
     }
 
     @Test
-    void shouldAdmitNothingOnAFullDiskButSettlementsAndResumeByItself() throws IOException {
+    void shouldAcceptOnlyReservedRecordsOnAFullDiskAndResume() throws IOException {
         SimulatedLog log = SimulatedLog.started(disk);
         disk.setCapacityBytes(3 * SimulatedLog.SMALL.segmentBytes() + 100);
         while (log.log.state().kind() == LogState.Kind.OPEN) {
@@ -294,7 +294,7 @@ class LogTest {
             log.run();
         }
         assertThat(log.log.state().kind()).isEqualTo(LogState.Kind.FULL);
-        assertThat(log.log.state().reason()).contains("no room on the disk");
+        assertThat(log.log.state().reason()).contains("not enough disk space");
         assertThat(log.append(1, "refused")).isEqualTo(LogPort.NO_ROOM);
         long settled = log.appendReserved(2, "settled");
         assertThat(settled).isPositive();
@@ -314,19 +314,19 @@ class LogTest {
     }
 
     @Test
-    void shouldBeFullBelowTheFloor() throws IOException {
+    void shouldBeFullBelowTheDiskFreeLimit() throws IOException {
         SimulatedLog log = SimulatedLog.started(disk, SimulatedLog.SMALL.withFreeSpaceFloorBytes(1000));
         disk.setCapacityBytes(disk.usedBytes() + 999);
         log.advanceMillis(500);
         assertThat(log.log.state().kind()).isEqualTo(LogState.Kind.FULL);
-        assertThat(log.log.state().reason()).contains("floor is 1000");
+        assertThat(log.log.state().reason()).contains("disk-free-limit of 1000");
         disk.setCapacityBytes(disk.usedBytes() + 1000);
         log.advanceMillis(500);
         assertThat(log.log.state().kind()).isEqualTo(LogState.Kind.OPEN);
     }
 
     @Test
-    void shouldLogThatItIsFullAtABoundedRateAndNeverLeaveItOut() throws IOException {
+    void shouldRateLimitButNeverOmitTheFullWarning() throws IOException {
         SimulatedLog log = SimulatedLog.started(disk, SimulatedLog.SMALL.withFreeSpaceFloorBytes(1000));
         for (int i = 0; i < 5; i++) {
             disk.setCapacityBytes(disk.usedBytes() + 999);
@@ -345,7 +345,7 @@ class LogTest {
         }
         assertThat(capture.messages(Level.WARN)).hasSize(2);
         assertThat(capture.messages(Level.WARN).getLast())
-                .endsWith("the floor is 1000 (it was full 4 times more since the last such line)");
+                .endsWith("the disk-free-limit of 1000 (4 similar messages suppressed)");
     }
 
     @Test
@@ -361,7 +361,7 @@ class LogTest {
     }
 
     @Test
-    void shouldNotBeFullAndOpenByTurnsWhileALongRecordFindsNoRoom() throws IOException {
+    void shouldNotFlapWhileAnOversizedRecordWaits() throws IOException {
         SimulatedLog log = SimulatedLog.started(disk);
         disk.setCapacityBytes(disk.usedBytes() + 20_000);
         for (int i = 0; i < 90; i++) {
@@ -378,7 +378,7 @@ class LogTest {
     }
 
     @Test
-    void shouldCheckHowAPortIsUsed() throws IOException {
+    void shouldRejectInvalidClientCalls() throws IOException {
         SimulatedLog log = SimulatedLog.started(disk);
         log.loop.run(() -> {
             assertThatThrownBy(() -> log.port.commit(1)).isInstanceOf(IllegalStateException.class);
@@ -420,7 +420,7 @@ class LogTest {
         };
     }
 
-    /** Wants to know nothing. */
+    /** Ignores all events. */
     enum Quiet implements LogListener {
         INSTANCE;
 
@@ -435,7 +435,7 @@ class LogTest {
     }
 
     @Test
-    void shouldKeepNoCheckpointThatTellsOfWhatIsNotOnTheDisk() throws IOException {
+    void shouldNotCommitACheckpointThatReferencesUnsyncedRecords() throws IOException {
         SimulatedLog log = SimulatedLog.started(disk);
         log.appendSurely(1, "before");
         log.run();
@@ -445,7 +445,7 @@ class LogTest {
         checkpoint.commit(log.loop, failure -> assertThat(failure).isNull());
 
         for (int i = 0; i < 10; i++) {
-            log.workers.step("log-checkpoints");
+            log.workers.step("journal-checkpoints");
         }
         assertThat(disk.list()).extracting(Disk.Entry::name).noneMatch(CheckpointFile::isName);
 
@@ -454,7 +454,7 @@ class LogTest {
         assertThat(disk.list()).extracting(Disk.Entry::name).filteredOn(CheckpointFile::isName).hasSize(1);
     }
 
-    /** The mark of an idle log is not synced for its own sake; what came just before it is. */
+    /** A marker alone triggers no sync, but a record claimed just before it must. */
     @Test
     void shouldSyncARecordThatComesRightBeforeAMark() throws IOException {
         SimulatedLog log = SimulatedLog.started(disk);
@@ -468,7 +468,7 @@ class LogTest {
             between.add(log.append(1, "between"));
         };
 
-        log.workers.step("log-writer");
+        log.workers.step("journal-writer");
         assertThat(between).hasSize(1);
         log.run();
 

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 class RangeSumsTest {
 
     @Property(tries = 200, edgeCases = EdgeCasesMode.NONE)
-    void shouldSumAnyRangeAsIfItWasRead(
+    void shouldMatchADirectChecksumForAnyRange(
             @ForAll long seed, @ForAll @IntRange(max = 3000) int start, @ForAll @IntRange(max = 100_000) int length)
             throws IOException {
         Random random = new Random(seed);
@@ -38,7 +38,7 @@ class RangeSumsTest {
     }
 
     @Test
-    void shouldNotCoverWhatAFileHasNot() throws IOException {
+    void shouldNotCoverRangesBeyondTheFile() throws IOException {
         SimulatedDisk disk = new SimulatedDisk();
         disk.put("file", new byte[1000]);
         try (DiskFile file = disk.openReadOnly("file")) {

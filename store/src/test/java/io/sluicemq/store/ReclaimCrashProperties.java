@@ -24,10 +24,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /**
- * Runs a log through all that it does from a seed: records come and go, checkpoints are written, sparse segments emptied, idle
- * ones deleted, the disk is full and has room again, a sync fails; in between it crashes. After each crash: what is recovered
- * is exactly what a first part of the operations has led to, that part has all that was durable, and every record that is
- * still needed can be read.
+ * Runs seeded appends, removals, checkpoints, compaction, disk faults and crashes. The recovered state must match a
+ * prefix of the operations that includes all durable ones, and every live record must be readable.
  */
 class ReclaimCrashProperties {
 
@@ -36,7 +34,7 @@ class ReclaimCrashProperties {
 
     private LogCapture capture;
 
-    /** What is simulated is logged as what it would be, with traces. */
+    /** Simulated failures would otherwise log stack traces. */
     @BeforeEach
     @BeforeTry
     void capture() {
@@ -49,7 +47,7 @@ class ReclaimCrashProperties {
         capture.close();
     }
 
-    /** What the log was told, at a position of it. Payloads are unique. */
+    /** An operation and its journal position. Payloads are unique. */
     private sealed interface Operation {
         long position();
 
@@ -58,7 +56,7 @@ class ReclaimCrashProperties {
         record Remove(long position, String payload) implements Operation {}
     }
 
-    /** What has happened in a run, to know that a campaign has met everything. */
+    /** Counts the scenarios exercised, to verify coverage. */
     private static final class Met {
         private int moves;
         private int full;
@@ -71,27 +69,26 @@ class ReclaimCrashProperties {
     }
 
     private final Met met = new Met();
-    /** All that the log was told and has not lost, in the order of positions. */
+    /** All operations not lost in a crash, ordered by position. */
     private final List<Operation> operations = new ArrayList<>();
     private int payloads;
 
     @Property(tries = 300)
-    void shouldRecoverExactlyAFirstPartOfWhatHappened(@ForAll long seed) throws IOException {
+    void shouldRecoverExactlyAPrefixOfTheOperations(@ForAll long seed) throws IOException {
         run(seed, new SyncMode.Always(), List.of(Loss.values()));
     }
 
-    /** A process that is killed loses nothing that was confirmed in the other modes either. */
     @Property(tries = 100)
     void shouldLoseNothingInAnySyncModeWhenTheProcessIsKilled(@ForAll long seed) throws IOException {
         run(seed, lazyMode(seed), List.of(Loss.NONE));
     }
 
     /**
-     * A loss of power takes what was not synced in these modes. It may take a removal whose record has been given back already, but
-     * of no other record does the log know the position and not have the bytes.
+     * In these modes a power loss may lose a removal whose target was already deleted. No other recovered position may
+     * be missing.
      */
     @Property(tries = 100)
-    void shouldKeepWhatWasSyncedInAnySyncModeWhenPowerIsLost(@ForAll long seed) throws IOException {
+    void shouldKeepSyncedRecordsInAnySyncModeAfterPowerLoss(@ForAll long seed) throws IOException {
         run(seed, lazyMode(seed), List.of(Loss.values()));
     }
 
@@ -100,7 +97,7 @@ class ReclaimCrashProperties {
     }
 
     @Test
-    void shouldMeetEverythingWithinAFewSeeds() throws IOException {
+    void shouldCoverAllScenariosWithinAFewSeeds() throws IOException {
         for (long seed = 0; seed < 30; seed++) {
             run(seed, new SyncMode.Always(), List.of(Loss.values()));
         }
@@ -136,7 +133,7 @@ class ReclaimCrashProperties {
         }
     }
 
-    /** Returns positions of records that the log has no segment for any more, for they had been removed. */
+    /** Returns the positions of removed records whose segments were deleted. */
     private List<Long> check(Owner owner, long confirmed) {
         RecoveryReport report = owner.log.log.recovery();
         met.cut += report.cutBytes() > 0 ? 1 : 0;
@@ -164,7 +161,7 @@ class ReclaimCrashProperties {
         return gone;
     }
 
-    /** Reads each record, again from its new place if it was moved, and the old place given back, while the read was under way. */
+    /** Reads each record, retrying at the new position after a concurrent move. */
     private static void checkReads(Owner owner) {
         for (String payload : List.copyOf(owner.records.values())) {
             long position;
@@ -181,7 +178,7 @@ class ReclaimCrashProperties {
         }
     }
 
-    /** The owner of records, on one loop. What it removes it releases when the removal is durable, and not before. */
+    /** Owns records on one loop and releases each only after its removal is durable. */
     private final class Owner implements Liveness {
 
         private record Removed(long by, long position, int payloadBytes) {}
@@ -194,7 +191,7 @@ class ReclaimCrashProperties {
             this.log = log;
         }
 
-        /** What was removed after it was copied, and before that was known here, was removed by its old position. */
+        /** A removal written before a move was applied uses the old position. */
         void recover() {
             for (String piece : log.recovered.checkpoint) {
                 int bar = piece.indexOf('|');
@@ -240,7 +237,7 @@ class ReclaimCrashProperties {
             log.log.start(this);
         }
 
-        /** Removes what the log does not have any more. */
+        /** Drops records whose segments were deleted. */
         void settle(List<Long> gone) {
             for (long position : gone) {
                 long by = log.appendReserved(2, Long.toString(position));
@@ -297,7 +294,7 @@ class ReclaimCrashProperties {
             }
         }
 
-        /** Most go; some stay, so that segments become sparse. */
+        /** Removes most records, so that segments become sparse. */
         private void remove(Random random) {
             for (long position : List.copyOf(records.keySet())) {
                 if (random.nextInt(3) != 0) {

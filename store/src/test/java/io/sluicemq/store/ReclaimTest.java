@@ -17,12 +17,12 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Checkpoints, and giving space back: deletion of segments that nobody needs, emptying of sparse ones. */
+/** Checkpoints, segment deletion and compaction. */
 class ReclaimTest {
 
     private LogCapture capture;
 
-    /** What is simulated is logged as what it would be, with traces. */
+    /** Simulated failures would otherwise log stack traces. */
     @BeforeEach
     void capture() {
         capture = new LogCapture();
@@ -35,7 +35,7 @@ class ReclaimTest {
 
     private final SimulatedDisk disk = new SimulatedDisk();
 
-    /** An owner of records: by position, on one loop. */
+    /** Tracks live records by position on one loop. */
     private static final class Owner implements Liveness {
 
         private final SimulatedLog log;
@@ -116,10 +116,7 @@ class ReclaimTest {
         }
     }
 
-    /**
-     * The owner of what the disk holds. What was removed after it was copied, and before the owner knew of that, was removed by its
-     * old position: so those are remembered.
-     */
+    /** Recovers the owner. Tracks moves, because a removal written before a move was applied uses the old position. */
     private Owner open() throws IOException {
         return open(SimulatedLog.SMALL);
     }
@@ -152,7 +149,7 @@ class ReclaimTest {
     }
 
     @Test
-    void shouldDeleteSegmentsThatNobodyNeedsOnceTwoCheckpointsAreBehindThem() throws IOException {
+    void shouldDeleteUnusedSegmentsCoveredByTwoCheckpoints() throws IOException {
         Owner owner = open();
         owner.start();
         List<Long> added = new ArrayList<>();
@@ -182,7 +179,7 @@ class ReclaimTest {
                 .sum();
     }
 
-    /** Adds records until the log takes no more of them. */
+    /** Appends until the journal is full. */
     private List<Long> fill(Owner owner) {
         List<Long> added = new ArrayList<>();
         while (owner.log.log.state().kind() == LogState.Kind.OPEN) {
@@ -194,15 +191,15 @@ class ReclaimTest {
     }
 
     @Test
-    void shouldAdmitNothingBeyondTheLargestSizeAndResumeWhenSegmentsAreGone() throws IOException {
+    void shouldRejectAppendsAtTheMaximumSizeUntilSegmentsAreDeleted() throws IOException {
         Owner owner = open(BUDGET);
         owner.start();
         List<Long> added = fill(owner);
 
         assertThat(owner.log.log.state().kind()).isEqualTo(LogState.Kind.FULL);
-        assertThat(owner.log.log.state().reason()).contains("storage.max-size, " + FIVE_SEGMENTS);
+        assertThat(owner.log.log.state().reason()).contains("storage.max-size " + FIVE_SEGMENTS);
         assertThat(segmentBytes()).isEqualTo(FIVE_SEGMENTS);
-        // Three are for messages: the rest is in reserve.
+        // Three segments hold messages; the rest are reserved.
         assertThat(added).hasSizeGreaterThan(35);
         owner.log.advanceMillis(60_000);
         assertThat(owner.log.append(1, "refused")).isEqualTo(LogPort.NO_ROOM);
@@ -214,7 +211,7 @@ class ReclaimTest {
         }
         assertThat(owner.log.append(1, "refused")).isEqualTo(LogPort.NO_ROOM);
         owner.checkpoint();
-        owner.log.appendReserved(2, "0"); // no two are of the same position
+        owner.log.appendReserved(2, "0"); // give each checkpoint a distinct position
         owner.checkpoint();
 
         assertThat(owner.log.states).extracting(LogState::kind)
@@ -227,7 +224,7 @@ class ReclaimTest {
     }
 
     @Test
-    void shouldEmptySparseSegmentsAtTheLargestSize() throws IOException {
+    void shouldCompactAtTheMaximumSize() throws IOException {
         Owner owner = open(BUDGET);
         owner.start();
         List<Long> added = fill(owner);
@@ -255,7 +252,7 @@ class ReclaimTest {
     }
 
     @Test
-    void shouldTakeSettlementsWhateverTheLargestSizeIs() throws IOException {
+    void shouldAcceptReservedRecordsBeyondTheMaximumSize() throws IOException {
         Owner owner = open(BUDGET);
         owner.start();
         fill(owner);
@@ -272,7 +269,7 @@ class ReclaimTest {
     }
 
     @Test
-    void shouldBeginFullIfTheLargestSizeIsLessThanThereIs() throws IOException {
+    void shouldStartFullIfAlreadyAboveTheMaximumSize() throws IOException {
         Owner owner = open();
         owner.start();
         for (int i = 0; i < 90; i++) {
@@ -289,7 +286,7 @@ class ReclaimTest {
     }
 
     @Test
-    void shouldNotMakeALongSegmentBeyondTheLargestSize() throws IOException {
+    void shouldNotAllocateAnOversizedSegmentBeyondTheMaximumSize() throws IOException {
         Owner owner = open(BUDGET);
         owner.start();
         assertThat(owner.log.append(1, "l".repeat(60_000))).isEqualTo(LogPort.NO_ROOM);
@@ -297,7 +294,7 @@ class ReclaimTest {
 
         assertThat(owner.log.log.state().reason()).contains("storage.max-size");
         assertThat(segmentBytes()).isLessThanOrEqualTo(FIVE_SEGMENTS);
-        // What is shorter may have what there is, after a while.
+        // Smaller records are accepted again after the timeout.
         owner.log.advanceMillis(10_000);
         owner.log.advanceMillis(500);
         assertThat(owner.log.append(1, "short")).isPositive();
@@ -325,7 +322,7 @@ class ReclaimTest {
             byte[] bytes = good.clone();
             bytes[offset] ^= 16;
             disk.put(last, bytes);
-            // Four bytes of the header mean nothing, behind its checksum.
+            // The header has unused bytes after its checksum.
             boolean noticed = offset < 52 || offset >= 64;
             Owner again = open();
             assertThat(again.log.log.recovery().badCheckpoints()).hasSize(noticed ? 1 : 0);
@@ -338,7 +335,7 @@ class ReclaimTest {
     }
 
     @Test
-    void shouldRefuseToStartWithoutTheCheckpointThatStandsForTheBeginning() throws IOException {
+    void shouldFailRecoveryIfNoCheckpointCoversDeletedSegments() throws IOException {
         Owner owner = open();
         owner.start();
         for (int i = 0; i < 40; i++) {
@@ -353,11 +350,11 @@ class ReclaimTest {
                 disk.put(each.name(), new byte[100]);
             }
         }
-        assertThatThrownBy(this::open).isInstanceOf(DamagedLog.class).hasMessageContaining("no whole checkpoint");
+        assertThatThrownBy(this::open).isInstanceOf(DamagedLog.class).hasMessageContaining("no intact checkpoint");
     }
 
     @Test
-    void shouldKeepTheOldCheckpointsWhenThereIsNoRoomForAnother() throws IOException {
+    void shouldKeepCheckpointsWhenANewOneDoesNotFit() throws IOException {
         Owner owner = open();
         owner.start();
         owner.add("one");
@@ -380,9 +377,9 @@ class ReclaimTest {
         assertThat(open().records.values()).containsExactly("one", "two");
     }
 
-    /** One record in a thousand stays for ever: what the disk holds stays within twice that and a few segments. */
+    /** One record in a thousand stays live. Disk usage must stay within twice their size plus a few segments. */
     @Test
-    void shouldGiveSpaceBackAlthoughSomeRecordsStay() throws IOException {
+    void shouldReclaimSpaceDespiteLongLivedRecords() throws IOException {
         Owner owner = open();
         owner.start();
         List<Long> window = new ArrayList<>();
@@ -422,9 +419,8 @@ class ReclaimTest {
         assertThat(retained).isEqualTo(owner.records.size());
     }
 
-    /** A checkpoint that was begun before its owner had applied a move must lead to the moved record all the same. */
     @Test
-    void shouldReplayMovesThatACheckpointMayNotKnow() throws IOException {
+    void shouldReplayMovesAppliedAfterACheckpointBegan() throws IOException {
         Owner owner = open();
         owner.start();
         owner.add("stays");
@@ -453,7 +449,7 @@ class ReclaimTest {
         owner.checkpoint();
         assertThat(owner.log.log.contains(SegmentHeader.BYTES)).isFalse();
         owner.log.crash(new Random(1), SimulatedDisk.Loss.ALL);
-        // The newest is lost, so that the one that knew the old position is used.
+        // Lose the newest checkpoint, so that recovery uses the one with the old position.
         String newest = disk.list().stream().map(SimulatedDisk.Entry::name)
                 .filter(name -> name.startsWith("checkpoint-")).max(String::compareTo).orElseThrow();
         disk.put(newest, new byte[10]);

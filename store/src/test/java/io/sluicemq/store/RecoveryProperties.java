@@ -19,8 +19,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * What is recovered from a log whose last stretch was cut, zeroed or changed, at every place of it. The log has batches that
- * were synced one after the other, a last one that was synced, and nothing behind it that would say so.
+ * Truncates, zeroes or corrupts the journal's tail at every offset. All batches were synced, but no later record proves
+ * this for the last one.
  */
 class RecoveryProperties {
 
@@ -32,14 +32,14 @@ class RecoveryProperties {
     private String name;
     private byte[] good;
     private long end;
-    /** Records before this place in {@code written} were synced before records behind them were written. */
+    /** Later records prove that the records before this index were synced. */
     private int lastBatch;
-    /** For each record, the number of the first one that was synced with it. */
+    /** For each record, the index of the first record in its sync batch. */
     private final List<Integer> batchOf = new ArrayList<>();
 
     private LogCapture capture;
 
-    /** Each cut is logged. */
+    /** Every truncation would otherwise be logged. */
     @BeforeEach
     @BeforeTry
     void capture() {
@@ -81,7 +81,7 @@ class RecoveryProperties {
         return RecordFormat.HEADER_BYTES + record.payload().length();
     }
 
-    /** Records that lie wholly before an offset. */
+    /** Counts the records that end before an offset. */
     private int wholeBefore(long offset) {
         int count = 0;
         while (count < written.size() && written.get(count).position() + length(written.get(count)) <= offset) {
@@ -95,7 +95,7 @@ class RecoveryProperties {
     }
 
     @Test
-    void shouldKeepEveryWholeRecordBeforeEveryCutPoint() throws IOException {
+    void shouldRecoverAllIntactRecordsBeforeAZeroedTail() throws IOException {
         for (int cut = (int) firstOffsetOfLast64KiB(); cut <= end; cut++) {
             byte[] torn = good.clone();
             java.util.Arrays.fill(torn, cut, torn.length, (byte) 0);
@@ -111,9 +111,8 @@ class RecoveryProperties {
         }
     }
 
-    /** A file that was cut short rather than zeroed: the segment is as long as it is. */
     @Test
-    void shouldKeepEveryWholeRecordOfAFileThatWasTruncated() throws IOException {
+    void shouldRecoverAllIntactRecordsOfATruncatedFile() throws IOException {
         for (int cut = (int) firstOffsetOfLast64KiB(); cut <= end; cut += 7) {
             SimulatedDisk copy = new SimulatedDisk();
             copy.put(name, java.util.Arrays.copyOf(good, cut));
@@ -142,7 +141,7 @@ class RecoveryProperties {
     private void checkFlipped(int offset, byte[] flipped, long lastBatchStart) throws IOException {
         int hit = wholeBefore(offset);
         boolean inPadding = hit == written.size() || offset < written.get(hit).position();
-        // Of a record just behind the whole ones: its own bytes, or the padding of the one before.
+        // The offset is in the next record or in the previous record's padding.
         if (inPadding) {
             assertThat(open(flipped).recovered.records).isEqualTo(written);
         } else if (written.get(hit).position() < lastBatchStart) {
@@ -150,7 +149,7 @@ class RecoveryProperties {
                     .isInstanceOfSatisfying(DamagedLog.class, damage -> {
                         assertThat(damage.file()).isEqualTo(name);
                         assertThat(damage.offset()).isEqualTo(written.get(hit).position());
-                        assertThat(damage).hasMessageContaining("sluicemq log verify");
+                        assertThat(damage).hasMessageContaining("sluicemq journal verify");
                     });
         } else {
             SimulatedLog log = open(flipped);
@@ -160,7 +159,7 @@ class RecoveryProperties {
     }
 
     @Test
-    void shouldTellDamageOfTheLastBatchFromATornTailAfterAQuietMomentOrAClose() throws IOException {
+    void shouldDetectCorruptionOfTheLastBatchAfterIdleOrClose() throws IOException {
         for (boolean close : new boolean[] {true, false}) {
             SimulatedDisk quiet = new SimulatedDisk();
             SimulatedLog log = SimulatedLog.started(quiet, OPTIONS);
@@ -179,7 +178,7 @@ class RecoveryProperties {
     }
 
     @Property(tries = 2000)
-    void shouldNeverHandOutWhatWasNotWritten(@ForAll long seed) throws IOException {
+    void shouldNeverReplayDataThatWasNotWritten(@ForAll long seed) throws IOException {
         Random random = new Random(seed);
         writeLog(random);
         byte[] damaged = good.clone();
@@ -202,7 +201,7 @@ class RecoveryProperties {
         }
     }
 
-    /** Whether there is a whole record that was written when the record of this number was synced. */
+    /** Whether an intact later record proves that this record was synced. */
     private boolean hasEvidence(byte[] damaged, int number) {
         for (int i = number + 1; i < written.size(); i++) {
             int from = (int) written.get(i).position();
@@ -214,9 +213,9 @@ class RecoveryProperties {
         return false;
     }
 
-    /** The one record behind the hole is long, and tells that the hole was synced only if it is whole. */
+    /** The only record after the hole is large, and counts as proof of a sync only if it is intact. */
     @Test
-    void shouldBelieveALongRecordThatIsWhole() throws IOException {
+    void shouldAcceptAnIntactLargeRecordAsProofOfSync() throws IOException {
         SimulatedDisk quiet = new SimulatedDisk();
         SimulatedLog log = SimulatedLog.started(quiet, OPTIONS);
         long lost = log.append(1, "synced");
@@ -227,16 +226,16 @@ class RecoveryProperties {
         bytes[(int) lost + 13] ^= 1;
         assertThatThrownBy(() -> open(bytes))
                 .isInstanceOf(DamagedLog.class)
-                .hasMessageContaining("but one at offset " + witness + " that was written when this was synced");
+                .hasMessageContaining("the record at offset " + witness + " shows that it was synced");
 
         bytes[(int) witness + 10_000] ^= 1;
         assertThat(open(bytes).recovered.records).isEmpty();
     }
 
-    /** Bytes behind a hole that all look like the beginnings of long records, as a client may send them. */
+    /** A client can send a payload in which every word looks like the header of a large record. */
     @Test
     @Timeout(20)
-    void shouldTakeNoTimeOverBytesThatPretendToBeRecords() throws IOException {
+    void shouldScanForgedRecordHeadersQuickly() throws IOException {
         byte[] segment = java.util.Arrays.copyOf(good, 64 << 20);
         java.util.Arrays.fill(segment, (int) end, segment.length, (byte) 0);
         java.nio.ByteBuffer bytes = java.nio.ByteBuffer.wrap(segment).order(java.nio.ByteOrder.LITTLE_ENDIAN);
@@ -252,9 +251,9 @@ class RecoveryProperties {
         assertThat(log.log.recovery().cutBytes()).isGreaterThan(4 << 20);
     }
 
-    /** What is behind a cut must not come back when shorter records are written in its place. */
+    /** Truncated data must not reappear when shorter records overwrite it. */
     @Test
-    void shouldNotMisreadOldBytesBehindACut() throws IOException {
+    void shouldNotReplayStaleBytesAfterTruncation() throws IOException {
         for (int back = 1; back < 40; back++) {
             int hit = written.size() - 3;
             if (hit < lastBatch) {
@@ -275,7 +274,7 @@ class RecoveryProperties {
     }
 
     @Test
-    void shouldRefuseDamageInASegmentThatIsNotTheLast() throws IOException {
+    void shouldRejectCorruptionInASealedSegment() throws IOException {
         SimulatedDisk long_ = new SimulatedDisk();
         SimulatedLog log = SimulatedLog.started(long_);
         List<Long> positions = new ArrayList<>();
@@ -302,7 +301,7 @@ class RecoveryProperties {
                 .isInstanceOf(DamagedLog.class).hasMessageContaining("missing");
     }
 
-    /** The seal is lost and the first record behind it, too: what is left of the next segment must still not be thrown away. */
+    /** The rest of the next segment must not be discarded. */
     @Test
     void shouldRefuseALostSealBeforeASegmentWhoseFirstRecordIsLost() throws IOException {
         SimulatedDisk copy = new SimulatedDisk();
@@ -322,12 +321,12 @@ class RecoveryProperties {
         copy.put(second, headless);
 
         assertThatThrownBy(() -> new SimulatedLog(copy, SimulatedLog.SMALL))
-                .isInstanceOf(DamagedLog.class).hasMessageContaining(second + " goes on after it");
+                .isInstanceOf(DamagedLog.class).hasMessageContaining("followed by " + second);
         assertThat(copy.content(second)).isEqualTo(headless);
     }
 
     @Test
-    void shouldRefuseAForeignFolderAndANewerFormat() throws IOException {
+    void shouldRejectForeignFilesAndNewerFormats() throws IOException {
         SimulatedDisk foreign = disk.copy();
         foreign.put("notes.txt", new byte[10]);
         assertThatThrownBy(() -> new SimulatedLog(foreign, OPTIONS))

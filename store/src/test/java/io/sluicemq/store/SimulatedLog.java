@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.UUID;
 import java.util.random.RandomGenerator;
 
-/** A log on a simulated disk with loops and workers that the test drives. What the loops were told is kept for the test. */
+/** A journal on a simulated disk with manually driven loops and workers. Records listener events for assertions. */
 final class SimulatedLog {
 
     static final LogOptions SMALL = LogOptions.defaults()
@@ -27,7 +27,7 @@ final class SimulatedLog {
     final LogOptions options;
     final ManualLoops loops = new ManualLoops(2);
     final ManualLoop loop = loops.get(0);
-    /** Run when a worker asks for the time: what another thread does just then. */
+    /** Runs when a worker reads the clock, to simulate a concurrent thread. */
     Runnable onClock = () -> {
     };
     final ManualWorkers workers = new ManualWorkers(() -> {
@@ -41,12 +41,12 @@ final class SimulatedLog {
     final Log log;
     final LogPort port;
 
-    /** What a visitor was given. */
+    /** Collects the replayed data. */
     static final class Recovered implements LogVisitor {
         final List<String> checkpoint = new ArrayList<>();
         final List<Found> records = new ArrayList<>();
         final List<Move> moves = new ArrayList<>();
-        /** Of both, in their order. */
+        /** Records and moves, in replay order. */
         final List<Object> events = new ArrayList<>();
 
         record Move(long from, long to, String payload) {}
@@ -120,7 +120,7 @@ final class SimulatedLog {
         return text.getBytes(java.nio.charset.StandardCharsets.ISO_8859_1);
     }
 
-    /** Appends on the loop; the position, or -1. */
+    /** Returns the position, or -1. */
     long append(int type, String payload) {
         return loop.call(() -> append(port, type, payload, false));
     }
@@ -139,7 +139,7 @@ final class SimulatedLog {
         return position;
     }
 
-    /** Appends, letting the log work when it has no room. */
+    /** Appends, running the workers if there is no capacity. */
     long appendSurely(int type, String payload) {
         long position = append(type, payload);
         for (int i = 0; position == LogPort.NO_ROOM && i < 10; i++) {
@@ -152,7 +152,7 @@ final class SimulatedLog {
         return position;
     }
 
-    /** Lets everything happen that is ready. */
+    /** Runs until idle. */
     void run() {
         boolean busy = true;
         while (busy) {
@@ -166,7 +166,7 @@ final class SimulatedLog {
         run();
     }
 
-    /** Lets one thing happen; false if nothing is ready. */
+    /** Runs one step; returns false if idle. */
     boolean step(RandomGenerator random) {
         loops.runAll(random);
         return workers.step(random);

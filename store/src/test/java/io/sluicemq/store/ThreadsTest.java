@@ -17,7 +17,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Loops with real threads and a real folder: claims, room, durability and reads all at once. */
+/** Concurrent appends, syncs and reads with real threads and files. */
 class ThreadsTest {
 
     private static final int LOOPS = 4;
@@ -32,7 +32,7 @@ class ThreadsTest {
     @TempDir
     Path folder;
 
-    /** Appends its records as fast as there is room, reads some back, and is done when all are durable. */
+    /** Appends at full speed, reads some records, and completes when all are durable. */
     private static final class Producer implements LogListener {
 
         private final ThreadLoop loop;
@@ -124,7 +124,7 @@ class ThreadsTest {
     }
 
     @Test
-    void shouldKeepEveryRecordOfLoopsThatRace() throws Exception {
+    void shouldKeepAllRecordsOfConcurrentLoops() throws Exception {
         Log log = Log.open(new FolderDisk(folder), OPTIONS, new WorkerThreads("test-"), new SimulatedLog.Recovered());
         List<Producer> producers = new ArrayList<>();
         for (int i = 0; i < LOOPS; i++) {

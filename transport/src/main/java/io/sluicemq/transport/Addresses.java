@@ -4,7 +4,7 @@ import java.net.Inet6Address;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 
-/** Socket addresses as people read them; names are never looked up. */
+/** Formats socket addresses without DNS lookups. */
 final class Addresses {
 
     private Addresses() {}

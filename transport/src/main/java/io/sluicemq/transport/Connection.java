@@ -33,48 +33,41 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One connection: finds out which protocol its peer speaks, feeds that protocol's session with what arrives, and carries
- * what the session writes. Owned by its loop.
+ * A client connection on a Netty channel. Detects the protocol, passes input to its engine and writes its output.
  *
- * <p>Input is handed on as it was read; only what a session leaves (a partial frame, or all of it while it pauses) is kept.
- * Output of a turn gathers in one buffer and leaves at the turn's end by one flush; of much output a part leaves in each turn. An
- * idle connection holds no buffer.
+ * <p>Only unconsumed input is retained. Output is buffered and flushed once per loop iteration; large output is spread
+ * over several iterations. An idle connection has no buffers. Reading stops while the engine is paused or too much
+ * output is unsent. Retained input is always delivered before newer input.
  *
- * <p>The socket is read from while the session has not paused and the peer takes our output; never mind why it stopped, what
- * was kept is delivered before what comes after it, and never from within a call of the session.
- *
- * <p>Invariants: {@code kept} is null or readable; {@code out} is non-null only while a turn's end is due; the session is
- * called by one call at a time, and not after {@link ProtocolSession#closed}.
+ * <p>Invariants: {@code input} is null or readable; {@code out} is non-null only while a flush is scheduled; the engine
+ * is never called re-entrantly or after {@link ProtocolSession#closed}.
  */
 @LoopOwned
 final class Connection extends ChannelInboundHandlerAdapter implements Wire {
 
     private static final Logger LOG = LoggerFactory.getLogger(Connection.class);
 
-    /** More first bytes than any protocol needs to know its own. */
+    /** More than any protocol needs to recognize its header. */
     private static final int MAX_FIRST_BYTES = 512;
 
-    /** A turn's output goes to the channel in pieces of about this size, so that buffers need not grow beyond it. */
+    /** Output is passed to the channel in chunks of about this size, which bounds buffer growth. */
     private static final int CHUNK_BYTES = 64 * 1024;
 
-    /**
-     * What leaves in a turn, in bytes and but for a little, as long as the peer takes it: others of the loop have their chance before
-     * there is more, however fast this one's peer is.
-     */
+    /** Approximate output limit per iteration, so that a fast reader cannot starve other connections. */
     static final int TURN_BYTES = 512 * 1024;
 
-    /** Room for one more frame behind a chunk, so that the buffer need not grow for it. */
+    /** Leaves space for one more frame after a full chunk, to avoid resizing. */
     private static final int MAX_OUT_BYTES = CHUNK_BYTES + 16 * 1024;
 
     private static final int MIN_OUT_BYTES = 512;
 
-    /** The state, in the kernel's numbers, of a socket whose peer has sent its last byte. */
+    /** The kernel's TCP state after the peer has half-closed the socket. */
     private static final int TCP_CLOSE_WAIT = 8;
 
     private final Loop loop;
     private final Rests rests;
     private final DuplexChannel channel;
-    /** What speaks TLS below this; null if nothing does. */
+    /** Null for plain TCP. */
     private final SslHandler tls;
 
     private final List<Protocol> protocols;
@@ -88,7 +81,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements Wire {
     private Loop.Timer timeLimit;
     private ProtocolSession session;
 
-    /** What the loop's rests know this by. */
+    /** The coalescer period in which this connection was last counted. */
     private int period;
 
     private ByteBuf kept;
@@ -103,13 +96,13 @@ final class Connection extends ChannelInboundHandlerAdapter implements Wire {
     private int outBytesExpected = MIN_OUT_BYTES;
     private boolean endOfTurnDue;
     private boolean transferring;
-    /** What the channel was given since the last end of a turn. If that is {@link #TURN_BYTES} or more, the next end is due. */
+    /** Bytes written since the last flush. Reaching {@link #TURN_BYTES} schedules another flush. */
     private long turnBytes;
-    /** Output, none of it with the channel yet: buffers, and large output that is made when the channel takes it. */
+    /** Buffers and chunked output not yet passed to the channel. */
     private final ArrayDeque<Object> waiting = new ArrayDeque<>(0);
 
     private long waitingBytes;
-    /** How much of the first in {@link #waiting} has gone, if that is large output. */
+    /** Bytes already written from the head of {@link #waiting}, if it is chunked output. */
     private long waitingPosition;
     private boolean toldWritable = true;
 
@@ -176,7 +169,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements Wire {
         trimKept();
     }
 
-    /** Hands what is kept to the session, unless it must wait; what it leaves is kept. */
+    /** Passes buffered input to the engine unless reading is paused, and retains what it does not consume. */
     private void deliver() {
         if (delivering || redeliveryDue || paused || held || kept == null) {
             return;
@@ -196,14 +189,14 @@ final class Connection extends ChannelInboundHandlerAdapter implements Wire {
         }
     }
 
-    /** Keeps a large buffer no longer for the few bytes that are left in it. */
+    /** Avoids retaining a large buffer for a few remaining bytes. */
     private void trimKept() {
         if (kept != null && !delivering) {
             kept = Tails.trim(kept, channel.alloc());
         }
     }
 
-    /** Not while the session reads it: then {@link #deliver} does it. */
+    /** Does nothing while the engine is reading the buffer; {@link #deliver} releases it afterwards. */
     private void releaseKept() {
         if (kept != null && !delivering) {
             kept.release();
@@ -238,7 +231,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements Wire {
         }
     }
 
-    /** Delivers what was kept in a turn to come, and then reads on. */
+    /** Delivers retained input in a later task, then resumes reading. */
     private void redeliver() {
         if (kept == null) {
             continueReading();
@@ -275,8 +268,8 @@ final class Connection extends ChannelInboundHandlerAdapter implements Wire {
     }
 
     /**
-     * When a peer half-closes a socket that is not being read from, Netty (4.2.18) takes the socket out of epoll's set but
-     * believes it to be there, and closes the channel when it is to be read from again: what the peer had sent would be lost.
+     * If a peer half-closes while reading is paused, Netty (4.2.18) removes the socket from the epoll set without
+     * recording that. Resuming would then close the channel and lose the unread input.
      */
     private boolean isForgottenByEpoll() {
         return channel instanceof EpollSocketChannel socket && socket.tcpInfo().state() == TCP_CLOSE_WAIT;
@@ -291,7 +284,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements Wire {
                 channel.config().setAutoRead(!paused && !held && !redeliveryDue || closing);
                 home.register(channel);
             } else {
-                // Netty does not tell of the end of a channel that is closed while it is not registered.
+                // Netty does not fire channelInactive for a channel that closes while unregistered.
                 ended();
             }
         });
@@ -308,7 +301,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements Wire {
         }
     }
 
-    /** The subject of the peer's certificate, which has been verified; null if it has sent none. */
+    /** Returns the subject of the verified client certificate, or null if the client sent none. */
     private X500Principal certificate() {
         try {
             return ((X509Certificate) tls.engine().getSession().getPeerCertificates()[0]).getSubjectX500Principal();
@@ -317,7 +310,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements Wire {
         }
     }
 
-    /** The peer sends no more. What it sent before still counts, so a session that has paused is waited for. */
+    /** Handles end of input. The close is deferred until a paused engine has processed the remaining input. */
     private void endInput() {
         if (lastBytesSent) {
             closeSocket();
@@ -331,7 +324,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements Wire {
 
     // ---------------------------------------------------------------------------------------------- protocol
 
-    /** Whether there is a session now. */
+    /** Returns true if a protocol matched and its engine was created. */
     private boolean findProtocol() {
         boolean undecided = false;
         for (Protocol protocol : protocols) {
@@ -339,7 +332,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements Wire {
             if (match == Protocol.Match.YES) {
                 timeLimit.cancel();
                 session = protocol.open(this);
-                LOG.debug("{}: speaks {}", name, protocol.name());
+                LOG.debug("{}: Detected protocol {}", name, protocol.name());
                 return true;
             }
             undecided |= match == Protocol.Match.NEED_MORE;
@@ -351,7 +344,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements Wire {
     }
 
     private void refuseProtocol() {
-        LOG.debug("{}: speaks no protocol that is known here", name);
+        LOG.debug("{}: Unsupported protocol header; closing connection", name);
         connections.unknownProtocol();
         out().writeBytes(protocols.getFirst().invitation());
         close();
@@ -359,7 +352,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements Wire {
 
     private void firstBytesOverdue() {
         if (session == null) {
-            LOG.debug("{}: did not say what it speaks within {}", name, options.firstBytesLimit());
+            LOG.debug("{}: Timeout waiting for the protocol header after {}", name, options.firstBytesLimit());
             abort();
         }
     }
@@ -398,7 +391,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements Wire {
         }
     }
 
-    /** Gives the channel of what waits as much as it takes for now, and as a turn may. */
+    /** Writes pending output until the channel is unwritable or the iteration limit is reached. */
     private void pump() {
         while (!waiting.isEmpty() && channel.isWritable() && turnBytes < TURN_BYTES) {
             if (waiting.peekFirst() instanceof ByteBuf bytes) {
@@ -446,7 +439,6 @@ final class Connection extends ChannelInboundHandlerAdapter implements Wire {
                 && channel.bytesBeforeUnwritable() > gathered;
     }
 
-    /** Whether the channel takes more, with nothing waiting before it. */
     private boolean hasRoom() {
         return waiting.isEmpty() && channel.isWritable();
     }
@@ -458,7 +450,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements Wire {
         }
     }
 
-    /** Gives the buffer at hand to the channel, and the channel's bytes to the socket. */
+    /** Writes and flushes the current buffer, or queues it behind pending output. */
     private void transfer() {
         ByteBuf bytes = out;
         out = null;
@@ -502,7 +494,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements Wire {
                 transfer();
             }
         } catch (RuntimeException | Error e) {
-            fail(e); // a part of something may be out, and nobody would send the rest
+            fail(e); // a partial frame may have been sent, so the stream is unusable
             return;
         }
         if (closing) {
@@ -529,7 +521,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements Wire {
         useRoom();
     }
 
-    /** Lets the session and the peer go on as far as there is room; what waited may have gone without a word of the channel's. */
+    /** Also called after each flush, because pending output can drain without a writability event. */
     private void useRoom() {
         tellWritable();
         if (hasRoom()) {
@@ -548,7 +540,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements Wire {
         }
     }
 
-    /** Stops reading from a peer that takes none of the answers. */
+    /** Stops reading from a peer that is not reading its responses. */
     private void holdInput() {
         if (!held && !hasRoom()
                 && waitingBytes + channel.bytesBeforeWritable()
@@ -558,7 +550,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements Wire {
         }
     }
 
-    // ---------------------------------------------------------------------------------------------- the end
+    // ---- closing
 
     @Override
     public void authenticated() {
@@ -573,7 +565,6 @@ final class Connection extends ChannelInboundHandlerAdapter implements Wire {
         return authenticated;
     }
 
-    /** The broker stops. */
     void shutdown(String reason) {
         if (session == null) {
             abort();
@@ -597,13 +588,13 @@ final class Connection extends ChannelInboundHandlerAdapter implements Wire {
 
     private void closeOverdue() {
         if (!closed) {
-            LOG.debug("{}: did not close its side within {}", name, options.closeLimit());
+            LOG.debug("{}: Timeout waiting for the peer to close the socket after {}", name, options.closeLimit());
             releaseWaiting();
             closeSocket();
         }
     }
 
-    /** Waits until the last bytes are out, then tells the peer that no more will come, and waits for it to close. */
+    /** Flushes the remaining output, half-closes the socket and waits for the peer to close. */
     private void finish() {
         if (finishing || lastBytesSent || !waiting.isEmpty()) {
             return;
@@ -615,7 +606,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements Wire {
             if (!sent.isSuccess() || inputEnded) {
                 closeSocket();
             } else {
-                // To close a socket with unread input would reset it, and the peer might lose our last bytes.
+                // Closing a socket with unread input sends a reset, which could discard our final bytes.
                 channel.shutdownOutput();
                 adjustReading();
             }
@@ -633,7 +624,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements Wire {
         closeSocket();
     }
 
-    /** At once; by the handler of TLS it would first have to take leave of a peer that may not listen. */
+    /** Closes immediately. Bypasses the TLS handler, which would try to send close_notify to a stalled peer. */
     private void closeSocket() {
         if (tls == null) {
             channel.close();
@@ -668,15 +659,15 @@ final class Connection extends ChannelInboundHandlerAdapter implements Wire {
 
     @Override
     public void exceptionCaught(ChannelHandlerContext caught, Throwable cause) {
-        if (cause instanceof DecoderException) { // only TLS is decoded below this
+        if (cause instanceof DecoderException) { // TLS is the only decoder in the pipeline
             if (!lastBytesSent) {
                 Throwable reason = cause.getCause() == null ? cause : cause.getCause();
                 connections.tlsFailed(name, reason);
                 abort();
-            } // else the peer says what nobody listens to any more
+            } // otherwise the connection is closing and input no longer matters
         } else if (cause instanceof IOException || cause instanceof UncheckedIOException) {
             if (!lastBytesSent) {
-                LOG.debug("{}: {}", name, cause.toString());
+                LOG.debug("{}: Socket I/O failed: {}", name, cause.toString());
             }
             abort();
         } else {
@@ -699,7 +690,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements Wire {
         }
     }
 
-    /** The broker's code is at fault, and there is no telling what state the session is in; or memory has run out. */
+    /** Aborts after an internal error or OutOfMemoryError, which leaves the engine in an unknown state. */
     private void fail(Throwable e) {
         if (e instanceof OutOfMemoryError lack) {
             connections.memoryLacked(name, lack);
@@ -709,7 +700,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements Wire {
         abort();
     }
 
-    // ---------------------------------------------------------------------------------------------- for people
+    // ---- accessors
 
     @Override
     public Loop loop() {

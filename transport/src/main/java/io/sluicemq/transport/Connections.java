@@ -25,18 +25,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The open connections of a listener: their number and its limits, and for each loop the set of those that live on it.
- * The counters may be used from any thread; each set is touched by its loop alone.
- *
- * <p>Invariant: a connection is counted from {@link #admit} until {@link #left}; it is in its loop's set from {@link #joined}
- * until its socket is closed.
+ * Tracks and limits a listener's open connections. Counters are thread-safe; each set is confined to its loop. A
+ * connection is counted from {@link #admit}, and is in a set from {@link #joined}, until {@link #left}.
  */
 final class Connections {
 
     private static final Logger AUDIT = LoggerFactory.getLogger(Audit.LOGGER);
     private static final Logger LOG = LoggerFactory.getLogger(Connections.class);
 
-    private static final String TLS_LINE = "{}: no TLS with the peer: {}{}";
+    private static final String TLS_LINE = "{}: TLS handshake failed: {}{}";
     private static final int MAX_REASON = 200;
 
     private final ListenerOptions options;
@@ -65,12 +62,7 @@ final class Connections {
         }
     }
 
-    /**
-     * Counts a connection that was just accepted, and returns true; or false if it must be closed at once.
-     *
-     * @param local where it arrived, for the log; null if that can't be told any more
-     * @param peer where it comes from, likewise
-     */
+    /** Counts a new connection; returns false if it must be closed. The addresses, for logging, may be null. */
     boolean admit(SocketAddress local, SocketAddress peer) {
         if (stopping) {
             refused.increment();
@@ -83,7 +75,7 @@ final class Connections {
             return false;
         }
         if (nowUnauthenticated > options.maxUnauthenticated()) {
-            refuse(LogEvent.UNAUTHENTICATED_LIMIT, strangerRefusals, "connections that have not logged in",
+            refuse(LogEvent.UNAUTHENTICATED_LIMIT, strangerRefusals, "unauthenticated connections",
                     options.maxUnauthenticated(), local, peer);
             return false;
         }
@@ -98,24 +90,23 @@ final class Connections {
         refused.increment();
         long times = lines.take(System.nanoTime());
         if (times > 0) {
-            event.log(LOG, "{}: the limit of {} {} is reached, one from {} was refused{}",
+            event.log(LOG, "Connection refused on {}: limit of {} {} reached, client {}{}",
                     local instanceof InetSocketAddress at
                             ? new HostPort(at.getHostString(), at.getPort())
                             : options.host(),
                     limit,
                     what,
-                    peer instanceof InetSocketAddress from ? from.getHostString() : "an unknown address",
-                    times == 1 ? "" : " (and " + (times - 1) + " more since the last such line)");
+                    peer instanceof InetSocketAddress from ? from.getHostString() : "unknown",
+                    times == 1 ? "" : " (" + (times - 1) + " similar messages suppressed)");
         }
     }
 
-    /** A peer and we did not come to speak TLS. */
     void tlsFailed(String connection, Throwable cause) {
         String certificate = wrongCertificate(cause);
-        // What is wrong with a certificate is not to be drowned by peers that speak something else.
+        // Separate rate limits keep non-TLS clients from suppressing certificate errors.
         long times = (certificate == null ? tlsFailures : certificateRefusals).take(System.nanoTime());
         if (times > 0) {
-            String more = times == 1 ? "" : " (and " + (times - 1) + " more since the last such line)";
+            String more = times == 1 ? "" : " (" + (times - 1) + " similar messages suppressed)";
             if (certificate == null) {
                 LogEvent.TLS_FAILED.log(LOG, TLS_LINE, connection, reason(cause), more);
             } else {
@@ -124,15 +115,15 @@ final class Connections {
         }
     }
 
-    /** What is wrong with the certificate of the peer; null if it is something else that went wrong. */
+    /** Describes the problem with the client certificate; returns null for other failures. */
     private static String wrongCertificate(Throwable cause) {
         for (Throwable each = cause; each != null; each = each.getCause()) {
             String wrong = switch (each) {
-                case CertificateExpiredException e -> "its certificate has expired: " + e.getMessage();
-                case CertificateNotYetValidException e -> "its certificate is not valid yet: " + e.getMessage();
-                case CertPathBuilderException e -> "its certificate is of no issuer in client-ca";
+                case CertificateExpiredException e -> "client certificate has expired: " + e.getMessage();
+                case CertificateNotYetValidException e -> "client certificate is not valid yet: " + e.getMessage();
+                case CertPathBuilderException e -> "client certificate was not issued by a CA in client-ca";
                 case SSLHandshakeException e when String.valueOf(e.getMessage()).contains("Empty client certificate") ->
-                    "it has no certificate, and needs one";
+                    "client certificate is required but none was sent";
                 default -> null;
             };
             if (wrong != null) {
@@ -142,21 +133,20 @@ final class Connections {
         return null;
     }
 
-    /** Fit for the log: the text may repeat what the peer sent. */
+    /** Sanitizes the message for logging, because it can contain bytes sent by the peer. */
     private static String reason(Throwable cause) {
         if (cause instanceof NotSslRecordException) {
-            return "it speaks something else";
+            return "client is not using TLS";
         }
         String text = String.valueOf(cause.getMessage()).replaceAll("\\P{Print}", "?");
         return text.length() > MAX_REASON ? text.substring(0, MAX_REASON) + "…" : text;
     }
 
-    /** There was no memory for a connection, which is closed for it. */
     void memoryLacked(String connection, OutOfMemoryError cause) {
         long times = memoryFailures.take(System.nanoTime());
         if (times > 0) {
-            LogEvent.CONNECTION_WITHOUT_MEMORY.log(LOG, "{}: closed, there is no memory for it: {}{}", connection,
-                    cause.getMessage(), times == 1 ? "" : " (and " + (times - 1) + " more since the last such line)");
+            LogEvent.CONNECTION_WITHOUT_MEMORY.log(LOG, "{}: Connection closed, out of memory: {}{}", connection,
+                    cause.getMessage(), times == 1 ? "" : " (" + (times - 1) + " similar messages suppressed)");
         }
     }
 
@@ -164,13 +154,12 @@ final class Connections {
         unauthenticated.decrementAndGet();
     }
 
-    /** The connection's loop has it now. Returns whether it may stay. */
+    /** Called on the connection's loop. Returns false if the listener is stopping. */
     boolean joined(Connection connection) {
         byLoop.get(connection.loop().index()).add(connection);
         return !stopping;
     }
 
-    /** The connection's socket is closed. */
     void left(Connection connection) {
         byLoop.get(connection.loop().index()).remove(connection);
         if (!connection.isAuthenticated()) {
@@ -179,7 +168,7 @@ final class Connections {
         gone();
     }
 
-    /** A connection that was admitted never reached a loop. */
+    /** Releases an admitted connection that was never registered with a loop. */
     void lost() {
         authenticated();
         gone();
@@ -214,7 +203,7 @@ final class Connections {
                 bytesOut.sum());
     }
 
-    /** Asks every session to end, and cuts what is left after {@code limit}. Completes when the last one is gone. */
+    /** Closes all connections gracefully, and aborts those open after the timeout. Completes when none is left. */
     CompletableFuture<Void> stop(String reason, Duration limit) {
         stopping = true;
         for (int i = 0; i < loops.size(); i++) {
@@ -235,7 +224,7 @@ final class Connections {
 
     private static void abortAll(Set<Connection> connections) {
         if (!connections.isEmpty()) {
-            LogEvent.CONNECTIONS_CUT.log(LOG, "{} connections did not end in time and are cut", connections.size());
+            LogEvent.CONNECTIONS_CUT.log(LOG, "Shutdown timeout: aborting {} open connections", connections.size());
             List.copyOf(connections).forEach(Connection::abort);
         }
     }

@@ -4,10 +4,7 @@ import java.io.IOException;
 import java.net.UnknownHostException;
 import java.nio.channels.UnresolvedAddressException;
 
-/**
- * A port can't be listened on. The message is fit to be shown to the operator: {@code cannot listen on 127.0.0.1:5672:
- * Address already in use}.
- */
+/** Thrown when a port cannot be bound. The message is suitable for display to the operator. */
 public final class ListenException extends IOException {
 
     private static final long serialVersionUID = 1L;
@@ -18,9 +15,9 @@ public final class ListenException extends IOException {
 
     private static String reason(Throwable cause) {
         if (cause instanceof UnresolvedAddressException || cause instanceof UnknownHostException) {
-            return "the host name is unknown";
+            return "unknown host name";
         }
-        // The native transports put the system call and the error's number in front of its name.
+        // Native transports prefix the message with the system call and errno.
         return cause.getMessage().replaceFirst("^\\w+\\(\\.\\.\\) failed with error\\(-?\\d+\\): ", "");
     }
 }

@@ -23,9 +23,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Listens on one port and hands each connection to a loop, one loop after the other; the connection finds out by its first
- * bytes which of the protocols its peer speaks. Connections are accepted on one of the loops; the public methods may be
- * called from any thread.
+ * Accepts connections on one port and assigns them to event loops round-robin. Each connection's protocol is detected
+ * from its first bytes. The public methods may be called from any thread.
  */
 public final class Listener {
 
@@ -34,7 +33,7 @@ public final class Listener {
 
     private final ServerChannel channel;
     private final Connections connections;
-    /** With what new connections speak TLS; null for plain TCP. */
+    /** The TLS context for new connections; holds null for plain TCP. */
     private final Published<Tls> tls;
 
     private Listener(ServerChannel channel, Connections connections, Published<Tls> tls) {
@@ -44,15 +43,15 @@ public final class Listener {
     }
 
     /**
-     * Binds the port and begins to accept. Blocks for that moment; not to be called on a loop.
+     * Binds the port and starts accepting connections. Blocks, so it must not be called on an event loop.
      *
-     * @param protocols what may be spoken on the port; who speaks none of them is invited to try the first
-     * @throws ListenException if the port can't be bound
+     * @param protocols the supported protocols; a client that matches none receives the header of the first
+     * @throws ListenException if the port cannot be bound
      */
     public static Listener open(NettyLoops loops, List<Protocol> protocols, ListenerOptions options)
             throws ListenException {
         if (protocols.isEmpty()) {
-            throw new IllegalArgumentException("a listener needs a protocol");
+            throw new IllegalArgumentException("a listener requires at least one protocol");
         }
         Connections connections = new Connections(loops.all(), options);
         Published<Tls> tls = new Published<>(options.tls());
@@ -72,24 +71,24 @@ public final class Listener {
         return new Listener(channel, connections, tls);
     }
 
-    /** The address that is bound, with the port that was chosen where 0 was asked for. */
+    /** Returns the bound address, including the actual port if port 0 was requested. */
     public InetSocketAddress address() {
         return (InetSocketAddress) channel.localAddress();
     }
 
-    /** With what it speaks TLS; null for plain TCP. */
+    /** Returns the TLS context, or null for plain TCP. */
     public Tls tls() {
         return tls.get();
     }
 
     /**
-     * Has new connections speak TLS with this; those that are there go on as they are. To be called by one thread at a time.
+     * Replaces the TLS context for new connections only. Must not be called concurrently.
      *
-     * @throws IllegalStateException if it doesn't speak TLS
+     * @throws IllegalStateException if the listener does not use TLS or {@code next} is null
      */
     public void tls(Tls next) {
         if (tls.get() == null || next == null) {
-            throw new IllegalStateException("whether a listener speaks TLS does not change");
+            throw new IllegalStateException("TLS cannot be enabled or disabled on a running listener");
         }
         tls.publish(next);
     }
@@ -98,17 +97,16 @@ public final class Listener {
         return connections.counters();
     }
 
-    /** Accepts no more connections; those that are open go on. */
+    /** Closes the port. Open connections are not affected. */
     public void stopAccepting() {
         channel.close().awaitUninterruptibly();
     }
 
     /**
-     * Stops in order: accepts no more, asks every session to end, and cuts the connections that are still open after
-     * {@code limit}.
+     * Stops accepting, closes connections gracefully, and aborts those still open after the timeout.
      *
-     * @param reason for the peers
-     * @return completes, on any thread, when the port and the last connection are closed
+     * @param reason the text sent to clients
+     * @return a future that completes, on any thread, when the port and all connections are closed
      */
     public CompletableFuture<Void> stop(String reason, Duration limit) {
         var portClosed = new CompletableFuture<Void>();
@@ -116,7 +114,7 @@ public final class Listener {
         return CompletableFuture.allOf(portClosed, connections.stop(reason, limit));
     }
 
-    /** Takes accepted sockets and gives them to the loops. Runs on the loop that accepts. */
+    /** Assigns accepted sockets to event loops. Runs on the accepting loop. */
     private static final class Acceptor extends ChannelInboundHandlerAdapter {
 
         private final NettyLoops loops;
@@ -171,7 +169,7 @@ public final class Listener {
         }
 
         private void lose(Channel accepted, Throwable cause) {
-            LOG.debug("an accepted connection is lost: {}", cause.toString());
+            LOG.debug("Failed to set up an accepted connection: {}", cause.toString());
             accepted.unsafe().closeForcibly();
             connections.lost();
         }
@@ -185,12 +183,12 @@ public final class Listener {
             accepted.config().setOption(ChannelOption.ALLOW_HALF_CLOSURE, true);
         }
 
-        /** Accepting fails when the process has no file descriptor left: rest, for at once it would fail again. */
+        /** Backs off, because the usual cause is file descriptor exhaustion and an immediate retry would fail. */
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
             long times = failures.take(System.nanoTime());
             if (times > 0) {
-                LogEvent.ACCEPT_FAILED.log(LOG, "accepting connections failed {} times: {}", times, cause.toString());
+                LogEvent.ACCEPT_FAILED.log(LOG, "Failed to accept connections ({} times): {}", times, cause.toString());
             }
             context.channel().config().setAutoRead(false);
             context.executor().schedule(

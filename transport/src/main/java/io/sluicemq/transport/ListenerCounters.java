@@ -1,15 +1,15 @@
 package io.sluicemq.transport;
 
 /**
- * What a {@link Listener} has counted.
+ * A snapshot of a {@link Listener}'s counters.
  *
- * @param open connections that are open now
- * @param unauthenticated those of them whose peer has not yet proved who it is
- * @param accepted connections that were let in since the start
- * @param refused connections that were closed at once since a limit was reached or the listener was stopping
- * @param unknownProtocol connections whose first bytes no protocol knew
+ * @param open currently open connections
+ * @param unauthenticated open connections that have not authenticated yet
+ * @param accepted connections accepted since startup
+ * @param refused connections refused because of a limit or during shutdown
+ * @param unknownProtocol connections that sent an unsupported protocol header
  * @param bytesIn bytes read from sockets
- * @param bytesOut bytes handed to sockets
+ * @param bytesOut bytes written to sockets
  */
 public record ListenerCounters(
         int open, int unauthenticated, long accepted, long refused, long unknownProtocol, long bytesIn,

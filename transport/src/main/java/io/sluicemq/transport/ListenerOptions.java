@@ -3,21 +3,20 @@ package io.sluicemq.transport;
 import java.time.Duration;
 
 /**
- * What a {@link Listener} is told at its start.
+ * The settings of a {@link Listener}.
  *
- * @param host the name or address to bind, such as {@code 127.0.0.1} or {@code 0.0.0.0}
- * @param port the port, or 0 for any that is free
- * @param backlog how many connections may wait to be accepted; the operating system may have a lower limit
- * @param maxConnections how many connections may be open; one more is closed as soon as it is accepted
- * @param maxUnauthenticated how many of those may be open whose peer has not yet proved who it is
- * @param firstBytesLimit how long a peer may take until its first bytes tell which protocol it speaks
- * @param closeLimit how long a connection that is being closed may wait for its last bytes to go out, and for the peer to
- *     close its side
- * @param lowWaterBytes a connection whose unsent output falls below this is writable again
- * @param highWaterBytes a connection with more unsent output than this is not writable
- * @param outputLimitBytes a connection with more unsent output than this is not read from until it is writable again; so a
- *     peer that sends requests and reads no answers holds up itself alone, and not the broker's memory
- * @param tls with what to speak TLS; null for plain TCP
+ * @param host the host name or address to bind, such as {@code 127.0.0.1} or {@code 0.0.0.0}
+ * @param port the port, or 0 for an ephemeral port
+ * @param backlog the accept queue length, which the operating system may cap
+ * @param maxConnections the limit on open connections; further ones are closed immediately
+ * @param maxUnauthenticated the limit on open connections that have not authenticated
+ * @param firstBytesLimit the time a client has to send its protocol header
+ * @param closeLimit the time allowed for flushing output and for the peer to close its side
+ * @param lowWaterBytes the unsent output below which a connection becomes writable again
+ * @param highWaterBytes the unsent output above which a connection is unwritable
+ * @param outputLimitBytes the unsent output above which reading stops until the connection is writable; bounds the
+ *     memory used by a client that does not read its responses
+ * @param tls the TLS context, or null for plain TCP
  */
 public record ListenerOptions(
         String host,
@@ -35,7 +34,7 @@ public record ListenerOptions(
     public ListenerOptions {
         if (lowWaterBytes <= 0 || highWaterBytes < lowWaterBytes || outputLimitBytes < highWaterBytes) {
             throw new IllegalArgumentException(
-                    "the limits on output must be 0 < low water <= high water <= output limit, but are " + lowWaterBytes
+                    "output limits must satisfy 0 < low water <= high water <= output limit, but are " + lowWaterBytes
                             + ", " + highWaterBytes + " and " + outputLimitBytes);
         }
     }
@@ -56,7 +55,6 @@ public record ListenerOptions(
                 null);
     }
 
-    /** The same with other limits on the number of connections. */
     public ListenerOptions withLimits(int newMaxConnections, int newMaxUnauthenticated) {
         return new ListenerOptions(
                 host,
@@ -72,7 +70,6 @@ public record ListenerOptions(
                 tls);
     }
 
-    /** The same with other limits on time. */
     public ListenerOptions withTimes(Duration newFirstBytesLimit, Duration newCloseLimit) {
         return new ListenerOptions(
                 host,
@@ -88,7 +85,6 @@ public record ListenerOptions(
                 tls);
     }
 
-    /** The same with TLS. */
     public ListenerOptions withTls(Tls newTls) {
         return new ListenerOptions(
                 host,

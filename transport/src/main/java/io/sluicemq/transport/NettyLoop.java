@@ -17,11 +17,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A {@link Loop} on a Netty event loop. A turn is: sockets that are ready, then tasks and timers that wait, then the turn's
- * end. The end is itself a task, queued when a turn first collects something: so it comes after the sockets that were ready
- * and after the batches that had arrived by then, but not after all that keep arriving, which bounds a turn.
+ * A {@link Loop} backed by a Netty event loop. An iteration handles ready sockets, then tasks and timers, then the
+ * end-of-iteration work. That work is itself a task, queued on first use, so tasks that keep arriving cannot prolong
+ * the iteration.
  *
- * <p>Invariant: an end that is asked for while a turn ends is queued only after sockets had their chance.
+ * <p>Invariant: work requested while an iteration is ending is queued only after the next I/O poll.
  */
 final class NettyLoop implements Loop {
 
@@ -109,7 +109,7 @@ final class NettyLoop implements Loop {
         return failures;
     }
 
-    /** How many tasks given to {@link #execute} have run: each is at most one wake-up. Call on this loop only. */
+    /** Counts tasks run through {@link #execute}, an upper bound on wake-ups. Call on this loop only. */
     long executed() {
         return executed;
     }
@@ -127,16 +127,16 @@ final class NettyLoop implements Loop {
         try {
             turn.end();
         } catch (RejectedExecutionException e) {
-            LOG.debug("loop {} drops a batch: its target has ended, the loops are being closed", index);
+            LOG.debug("Event loop {} dropped a task batch because the target loop has shut down", index);
         } finally {
             ending = false;
         }
     }
 
-    /** Netty's loop, taught to queue a turn's end after the next look at the sockets. */
+    /** Adds read coalescing, and can defer end-of-iteration work until after the next I/O poll. */
     static final class TurningEventLoop extends SingleThreadIoEventLoop {
 
-        /** Tasks run this long at most before sockets have their chance. */
+        /** The maximum time spent on tasks between I/O polls. */
         private static final long TASK_QUANTUM_MILLIS = 2;
 
         private Runnable end;
@@ -158,18 +158,13 @@ final class NettyLoop implements Loop {
             endPostponed = true;
         }
 
-        /** Keeps the loop from waiting for sockets while an end is due. */
+        /** Prevents a blocking poll while end-of-iteration work is deferred. */
         @Override
         protected boolean hasTasks() {
             return endPostponed || super.hasTasks();
         }
 
-        /**
-         * {@inheritDoc}
-         *
-         * <p>Rests before, if that is of use. A task of another thread's, or a timer, waits for the end of a rest, which is
-         * why those are short; it needs no wake-up then.
-         */
+        /** May sleep before polling, to coalesce reads. Tasks and timers wait meanwhile, so delays are short. */
         @Override
         protected int runIo() {
             if (!hasTasks()) {

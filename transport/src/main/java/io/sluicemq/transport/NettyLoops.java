@@ -20,7 +20,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 
-/** A fixed set of {@link Loop loops} on Netty's threads. Safe from any thread. */
+/** A fixed-size group of {@link Loop event loops} on Netty threads. Thread-safe. */
 public final class NettyLoops implements AutoCloseable {
 
     private static final Duration CLOSE_LIMIT = Duration.ofSeconds(5);
@@ -32,12 +32,11 @@ public final class NettyLoops implements AutoCloseable {
     private final MultiThreadIoEventLoopGroup group;
 
     /**
-     * Starts {@code count} loops.
+     * Starts {@code count} event loops.
      *
      * @param kind must be {@linkplain SocketKind#isAvailable available}
-     * @param failures told of every task that throws
-     * @param longestRest how long a loop may rest where busy peers send on without an answer, so that it has fewer turns for
-     *     the same work; zero for never
+     * @param failures records exceptions thrown by tasks
+     * @param longestRest the maximum delay used to coalesce reads from pipelining clients; zero disables it
      */
     public NettyLoops(int count, SocketKind kind, TaskFailures failures, Duration longestRest) {
         this(count, kind, failures, longestRest, PooledByteBufAllocator.DEFAULT);
@@ -53,7 +52,7 @@ public final class NettyLoops implements AutoCloseable {
         }
     }
 
-    /** The loops; each one's place is its {@link Loop#index}. */
+    /** Returns the loops, ordered by {@link Loop#index}. */
     public List<Loop> all() {
         return List.copyOf(loops);
     }
@@ -62,10 +61,10 @@ public final class NettyLoops implements AutoCloseable {
         return loops.get(index);
     }
 
-    /** How often a loop has rested so far, and for how long in all. */
+    /** The number and total duration of one loop's read delays. */
     public record RestCount(long count, long nanos) {}
 
-    /** The rests of each loop, by its index. Any thread. */
+    /** Collects the read delay statistics, ordered by loop index. */
     public CompletableFuture<List<RestCount>> rests() {
         List<CompletableFuture<RestCount>> parts = new ArrayList<>();
         for (NettyLoop loop : loops) {
@@ -77,7 +76,7 @@ public final class NettyLoops implements AutoCloseable {
                 .thenApply(all -> parts.stream().map(CompletableFuture::join).toList());
     }
 
-    /** Bytes of memory outside the heap that buffers of sockets take, be they in use or kept. */
+    /** Returns the direct memory used by socket buffers, including pooled ones. */
     public long bufferBytes() {
         return allocator instanceof ByteBufAllocatorMetricProvider provider
                 ? provider.metric().usedDirectMemory()
@@ -93,8 +92,8 @@ public final class NettyLoops implements AutoCloseable {
     }
 
     /**
-     * Ends the loops: what they have been given is run, sockets that are still open are closed, timers are dropped. Stop
-     * the listeners first. Returns once all threads are gone, or after five seconds. Do not call it on a loop.
+     * Runs queued tasks, closes remaining sockets and discards timers, then waits up to five seconds for the threads to
+     * exit. Stop the listeners first. Must not be called on an event loop.
      */
     @Override
     public void close() {
@@ -112,7 +111,7 @@ public final class NettyLoops implements AutoCloseable {
         return allocator;
     }
 
-    /** The loops' threads, which live a moment longer than Netty says. Any thread. */
+    /** Tracks threads so they can be joined; they briefly outlive Netty's termination future. */
     private static final class Threads extends DefaultThreadFactory {
 
         private final Queue<Thread> begun = new ConcurrentLinkedQueue<>();

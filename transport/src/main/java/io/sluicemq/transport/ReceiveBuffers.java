@@ -6,10 +6,9 @@ import io.netty.channel.DefaultMaxMessagesRecvByteBufAllocator;
 import io.netty.channel.RecvByteBufAllocator;
 
 /**
- * Buffers to read sockets into: between 2 KiB and 64 KiB as a connection's traffic asks, and a few of them a turn at most,
- * so that a busy connection does not starve the others. Each leaves {@link #HEADROOM} bytes free in front, into which the
- * partial frame that the buffer before it ended with is copied: what was read stays where it is. Safe from any thread;
- * its handles belong to one connection each.
+ * Allocates receive buffers of 2 to 64 KiB, adapting to traffic, and limits reads per iteration for fairness. Each
+ * buffer has {@link #HEADROOM} free bytes at the front, so a preceding partial frame can be prepended without moving
+ * the new data. Thread-safe; each handle belongs to one connection.
  */
 final class ReceiveBuffers extends DefaultMaxMessagesRecvByteBufAllocator {
 
@@ -24,12 +23,12 @@ final class ReceiveBuffers extends DefaultMaxMessagesRecvByteBufAllocator {
     }
 
     @Override
-    @SuppressWarnings("deprecation") // the type that Netty's own interface still names here
+    @SuppressWarnings("deprecation") // Netty's interface still declares the deprecated type
     public RecvByteBufAllocator.Handle newHandle() {
         return new Sizes();
     }
 
-    /** Grows at once when a buffer was filled, shrinks when two turns on end needed a quarter of it or less. */
+    /** Grows when a read fills the buffer; shrinks after two consecutive iterations use at most a quarter. */
     private final class Sizes extends MaxMessageHandle {
 
         private int size = MIN_BYTES;

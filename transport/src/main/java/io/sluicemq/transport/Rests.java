@@ -3,49 +3,45 @@ package io.sluicemq.transport;
 import io.sluicemq.base.LoopOwned;
 
 /**
- * Says how long a loop rests before it looks at its sockets again, so that it handles in one turn what a busy peer sends in
- * many small writes, and answers by one write what else would wake that peer many times. Network cards moderate their
- * interrupts for the same reason. Owned by the loop.
+ * Decides how long an event loop sleeps before polling its sockets, so that many small writes from a client are read,
+ * and responded to, in one batch. Similar to interrupt moderation in network cards.
  *
- * <p>A rest must not cost anybody his rate, and a peer that waits for each answer would send less. So the loop first watches
- * how many commands arrive without rests. Where peers send many without being answered it tries rests, and keeps them only if
- * no fewer commands arrive and each rest brings several a peer; a second later, or when fewer do, it asks again. What was tried
- * in vain is left alone for a while, each time for longer.
- *
- * <p>Invariant: no rest is longer than the limit.
+ * <p>A delay would slow down clients that wait for each response. The coalescer therefore measures the command rate
+ * without delays, probes with delays if clients are pipelining, and keeps them only if the rate holds and each delay
+ * batches several commands per client. It measures again after one second or when the rate drops. Failed probes back
+ * off exponentially. A delay never exceeds the configured maximum.
  */
 @LoopOwned
 final class Rests {
 
     private static final long MILLISECOND = 1_000_000;
 
-    /** How long is watched before rests are tried, in nanoseconds. */
     private static final long WATCHED = 8 * MILLISECOND;
 
-    /** For how long rests are kept before it is asked again what would be without. */
+    /** The time after which the baseline is measured again. */
     private static final long KEPT = 1_000 * MILLISECOND;
 
     private static final long FIRST_PENALTY = 16 * MILLISECOND;
     private static final long LAST_PENALTY = 1_024 * MILLISECOND;
 
-    /** So many rests tell how many commands arrive with them; fewer tell whether they are of any use. */
+    /** The delays needed to measure the rate. Fewer suffice to detect that nothing is being batched. */
     private static final int JUDGED = 16;
 
     private static final int GLANCED_AT = 4;
 
-    /** A peer that sends fewer, a millisecond or a rest, may be waiting for its answers. */
+    /** A client that sends fewer commands per millisecond or per delay may be waiting for responses. */
     private static final int COMMANDS_A_PEER = 4;
 
-    /** What a rest is to bring: more in one turn save little more, and cost time. */
+    /** Larger batches add latency for little gain. */
     private static final int COMMANDS_A_REST = 24;
 
-    /** Where a read brings as many, commands share their turns as it is. */
+    /** Reads with this many commands are already batched well. */
     private static final int COMMANDS_A_READ = 8;
 
-    /** The system makes shorter ones this long anyway, in nanoseconds. */
+    /** The operating system rounds shorter sleeps up to about this. */
     private static final long SHORTEST = 50_000;
 
-    /** This much of the commands that arrive without rests is taken for all of them: a short look is not exact. */
+    /** The fraction of the baseline rate that counts as unchanged, allowing for sampling noise. */
     private static final double SAME = 0.9;
 
     private enum State {
@@ -58,40 +54,32 @@ final class Rests {
     private State state = State.WATCHING;
     private long notBefore;
     private long penalty = FIRST_PENALTY;
-    /** Commands a nanosecond without rests. */
+    /** Commands per nanosecond without delays. */
     private double watched;
 
     private long kept;
     private long rest;
 
-    // Of all that there were.
     private long allRests;
     private long allNanos;
 
-    // What has been seen since {@code since}.
+    // The current sample.
     private long since;
     private int rests;
     private long reads;
     private long commands;
     private int peers;
-    /** A number for the time in which a peer counts once in {@link #peers}: the watch, or a rest. */
+    /** Identifies the baseline sample or delay within which each client is counted once in {@link #peers}. */
     private int period;
 
-    /**
-     * @param longest in nanoseconds; 0: never rest
-     * @param now of a clock that never goes back, in nanoseconds
-     */
+    /** Both arguments are in nanoseconds. A maximum of 0 disables delays; {@code now} must be monotonic. */
     Rests(long longest, long now) {
         this.longest = longest;
         this.since = now;
         this.notBefore = now;
     }
 
-    /**
-     * A read of a peer's socket brought commands.
-     *
-     * @param seen what this returned for that peer last, 0 at first
-     */
+    /** Records a read of {@code count} commands. Pass the previous result for the connection, initially 0. */
     int read(int count, int seen) {
         if (seen != period) {
             peers++;
@@ -101,7 +89,7 @@ final class Rests {
         return period;
     }
 
-    /** How long to rest now, in nanoseconds, where there is nothing to do but to look at the sockets; 0 for not at all. */
+    /** Returns the time an otherwise idle loop should sleep before polling, or 0. */
     long next(long now) {
         if (longest == 0) {
             return 0;
@@ -121,12 +109,10 @@ final class Rests {
         return rest;
     }
 
-    /** How many rests it has said. */
     long count() {
         return allRests;
     }
 
-    /** How long they were to be in all, in nanoseconds. */
     long nanos() {
         return allNanos;
     }
@@ -136,7 +122,7 @@ final class Rests {
         if (elapsed < WATCHED) {
             return;
         }
-        // Elapsed may be weeks, in which a loop only waited.
+        // Doubles avoid overflow: the loop may have been idle for weeks.
         boolean busy = peers > 0 && commands > 0
                 && (double) reads * MILLISECOND >= (double) COMMANDS_A_PEER * peers * elapsed
                 && commands < COMMANDS_A_READ * reads;
@@ -160,7 +146,7 @@ final class Rests {
         double rate = (double) commands / (now - since);
         boolean harmless = rate >= SAME * watched;
         if (state == State.RESTING && useful && harmless && now - kept < KEPT) {
-            // Never longer: where that is what slows the peers down, it would be longer and longer.
+            // Never increase the delay: if it is what slows the clients down, it would keep growing.
             rest = restAt(rate, rest);
         } else if (state == State.RESTING) {
             state = State.WATCHING;

@@ -11,7 +11,7 @@ import io.netty.channel.uring.IoUring;
 import io.netty.channel.uring.IoUringIoHandler;
 import io.netty.channel.uring.IoUringServerSocketChannel;
 
-/** By which interface of the operating system sockets are served. */
+/** The operating system interface used for socket I/O. */
 public enum SocketKind {
     EPOLL {
         @Override
@@ -62,12 +62,11 @@ public enum SocketKind {
         }
     };
 
-    /** The one to use unless told otherwise: epoll where the native library loads, else NIO. */
+    /** Returns the default: epoll if its native library loads, otherwise NIO. */
     public static SocketKind preferred() {
         return EPOLL.isAvailable() ? EPOLL : NIO;
     }
 
-    /** Whether this platform offers it. */
     public abstract boolean isAvailable();
 
     abstract IoHandlerFactory handlerFactory();

@@ -3,17 +3,17 @@ package io.sluicemq.transport;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
 
-/** The tail of input that a session has left, and how what arrives is put behind it with as little copying as may be. */
+/** Combines unconsumed input with newly read bytes, with minimal copying. */
 final class Tails {
 
-    /** A buffer that is this many times larger than what is left in it is exchanged for a smaller one. */
+    /** A buffer more than this many times larger than its content is replaced. */
     private static final int WASTEFUL = 4;
 
     private Tails() {}
 
     /**
-     * One buffer with the bytes of {@code tail}, then those of {@code in}. Takes both over. A small tail goes into the room
-     * in front of {@code in}; else {@code in} is copied behind the tail, whose buffer doubles as it grows.
+     * Concatenates two buffers and takes ownership of both. A small tail is copied into the headroom of {@code in};
+     * otherwise {@code in} is appended to the tail.
      */
     static ByteBuf join(ByteBuf tail, ByteBuf in) {
         int length = tail.readableBytes();
@@ -32,7 +32,7 @@ final class Tails {
         return tail;
     }
 
-    /** The same bytes, in a buffer that is not much larger than they are. Takes {@code tail} over. */
+    /** Moves the bytes to a smaller buffer if {@code tail} is oversized. Takes ownership of {@code tail}. */
     static ByteBuf trim(ByteBuf tail, ByteBufAllocator allocator) {
         int length = tail.readableBytes();
         if (tail.capacity() / WASTEFUL <= length) {

@@ -32,13 +32,10 @@ import java.util.regex.Pattern;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
 
-/**
- * With what a listener speaks TLS (1.2 or 1.3, by the JDK): its certificate and key, and whom it asks for theirs. Immutable; its
- * files are read once. Any loop may use it.
- */
+/** A listener's certificate, key and client authentication settings for TLS 1.2 or 1.3. Immutable. */
 public final class Tls {
 
-    /** The oldest version that is spoken. */
+    /** The minimum TLS version. */
     public enum Version {
         V1_2("TLSv1.3", "TLSv1.2"),
         V1_3("TLSv1.3");
@@ -55,13 +52,11 @@ public final class Tls {
 
     private static final Pattern OTHER_KEY = Pattern.compile("-----BEGIN ([A-Z0-9 ]+ PRIVATE KEY)-----");
 
-    /** Whether clients are asked for a certificate. */
+    /** Whether clients must present a certificate. */
     public enum ClientAuth {
-        /** They are not. */
         NONE(io.netty.handler.ssl.ClientAuth.NONE),
-        /** They are; one that has none may come all the same, but not one with a certificate that is not valid. */
+        /** A client without a certificate is accepted; an invalid certificate is rejected. */
         OPTIONAL(io.netty.handler.ssl.ClientAuth.OPTIONAL),
-        /** They are, and must have one. */
         REQUIRED(io.netty.handler.ssl.ClientAuth.REQUIRE);
 
         private final io.netty.handler.ssl.ClientAuth netty;
@@ -83,25 +78,23 @@ public final class Tls {
         this.fingerprint = fingerprint;
     }
 
-    /** As {@link #read(Path, Path, Path, ClientAuth, Version)} for all versions. */
+    /** Calls {@link #read(Path, Path, Path, ClientAuth, Version)} with TLS 1.2 as the minimum version. */
     public static Tls read(Path certificate, Path key, Path clientCa, ClientAuth clientAuth) throws TlsException {
         return read(certificate, key, clientCa, clientAuth, Version.V1_2);
     }
 
     /**
-     * Reads the files, all of them PEM.
+     * Loads a context from PEM files.
      *
-     * @param certificate the listener's own certificate, then those between it and a root that clients know
-     * @param key the certificate's key, not encrypted (PKCS#8)
-     * @param clientCa who issues certificates of clients; null if none are asked for
-     * @param oldest of the versions that are spoken
-     * @throws TlsException if a file can't be read, or is not what it should be
+     * @param certificate the server certificate, followed by any intermediate certificates
+     * @param key the unencrypted PKCS#8 private key
+     * @param clientCa the CAs trusted to issue client certificates; null if client authentication is disabled
+     * @throws TlsException if a file is unreadable or invalid
      */
     public static Tls read(Path certificate, Path key, Path clientCa, ClientAuth clientAuth, Version oldest)
             throws TlsException {
         if ((clientCa == null) != (clientAuth == ClientAuth.NONE)) {
-            throw new IllegalArgumentException(
-                    "who issues certificates of clients is known if and only if they are asked for");
+            throw new IllegalArgumentException("a client CA must be set if and only if client authentication is on");
         }
         X509Certificate[] chain = certificates(Part.CERTIFICATE, certificate);
         PrivateKey privateKey = privateKey(key, chain[0].getPublicKey());
@@ -116,7 +109,7 @@ public final class Tls {
         try {
             return new Tls(builder.build(), chain[0], oldest, fingerprint(chain, issuers, clientAuth + " " + oldest));
         } catch (SSLException e) {
-            throw new TlsException(Part.CERTIFICATE, "it can't be used: " + e.getMessage(), e);
+            throw new TlsException(Part.CERTIFICATE, "invalid certificate: " + e.getMessage(), e);
         }
     }
 
@@ -133,37 +126,35 @@ public final class Tls {
             }
             return digest.digest(rest.getBytes(StandardCharsets.US_ASCII));
         } catch (GeneralSecurityException e) {
-            throw new TlsException(Part.CERTIFICATE, "it can't be used: " + e.getMessage(), e);
+            throw new TlsException(Part.CERTIFICATE, "invalid certificate: " + e.getMessage(), e);
         }
     }
 
-    /** Whether this is the same as far as peers can see. */
+    /** Whether both contexts have the same certificates, client authentication mode and minimum version. */
     public boolean isLike(Tls other) {
         return Arrays.equals(fingerprint, other.fingerprint);
     }
 
-    /** Until when its certificate is valid. */
     public Instant validUntil() {
         return own.getNotAfter().toInstant();
     }
 
-    /** Whose its certificate is, and until when, for people. */
     @Override
     public String toString() {
         return "certificate of " + own.getSubjectX500Principal().getName() + ", valid until " + validUntil();
     }
 
-    /** The same for others who speak TLS. */
+    /** Returns the JDK context, for servers that do not use Netty. */
     public SSLContext context() {
         return ((JdkSslContext) context).context();
     }
 
-    /** The versions that are spoken, the newest first, as Java names them: {@code TLSv1.3}. */
+    /** Returns the enabled versions by their JSSE names, such as {@code TLSv1.3}, newest first. */
     public List<String> versions() {
         return List.of(oldest.spoken);
     }
 
-    /** What speaks TLS on one connection. Its peer's time is limited by the connection. */
+    /** Creates the handler for one connection, which enforces its own handshake timeout. */
     SslHandler handler(ByteBufAllocator allocator) {
         SslHandler handler = context.newHandler(allocator);
         handler.setHandshakeTimeoutMillis(0);
@@ -177,11 +168,11 @@ public final class Tls {
                     .generateCertificates(new ByteArrayInputStream(bytes))
                     .toArray(X509Certificate[]::new);
             if (found.length == 0) {
-                throw new TlsException(part, "it holds no certificate", null);
+                throw new TlsException(part, "file contains no certificate", null);
             }
             return found;
         } catch (CertificateException e) {
-            throw new TlsException(part, "it holds something else than certificates in PEM form", e);
+            throw new TlsException(part, "file is not a valid PEM certificate chain", e);
         }
     }
 
@@ -193,9 +184,9 @@ public final class Tls {
             throw new TlsException(
                     Part.KEY,
                     other.find()
-                            ? "it holds an " + other.group(1)
-                                    + ", which 'openssl pkcs8 -topk8 -nocrypt' makes a PRIVATE KEY of"
-                            : "it holds no PRIVATE KEY in PEM form",
+                            ? "unsupported key format " + other.group(1)
+                                    + "; convert it to PKCS#8 with 'openssl pkcs8 -topk8 -nocrypt'"
+                                    : "file contains no PRIVATE KEY in PEM format",
                     null);
         }
         PrivateKey key;
@@ -204,10 +195,10 @@ public final class Tls {
             key = KeyFactory.getInstance(certified.getAlgorithm()).generatePrivate(new PKCS8EncodedKeySpec(encoded));
         } catch (GeneralSecurityException | IllegalArgumentException e) {
             throw new TlsException(
-                    Part.KEY, "it holds no key for " + certified.getAlgorithm() + ", which the certificate has", e);
+                    Part.KEY, "certificate requires a valid " + certified.getAlgorithm() + " private key", e);
         }
         if (!belongTogether(key, certified)) {
-            throw new TlsException(Part.KEY, "its key is not the certificate's", null);
+            throw new TlsException(Part.KEY, "private key does not match the certificate", null);
         }
         return key;
     }
@@ -233,9 +224,9 @@ public final class Tls {
         try {
             return Files.readAllBytes(file);
         } catch (NoSuchFileException e) {
-            throw new TlsException(part, "there is no such file", e);
+            throw new TlsException(part, "no such file", e);
         } catch (IOException e) {
-            throw new TlsException(part, "it can't be read: " + e, e);
+            throw new TlsException(part, "cannot read file: " + e, e);
         }
     }
 }

@@ -1,11 +1,11 @@
 package io.sluicemq.transport;
 
-/** A file for TLS can't be used. The message says what is wrong with it, without its name. */
+/** Thrown when a certificate or key file is unreadable or invalid. The message does not name the file. */
 public final class TlsException extends Exception {
 
     private static final long serialVersionUID = 1L;
 
-    /** What the file is for. */
+    /** The role of the file. */
     public enum Part {
         CERTIFICATE,
         KEY,
@@ -19,7 +19,6 @@ public final class TlsException extends Exception {
         this.part = part;
     }
 
-    /** Which file it is. */
     public Part part() {
         return part;
     }

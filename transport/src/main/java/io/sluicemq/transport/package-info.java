@@ -1,5 +1,5 @@
 /**
- * Sockets: {@link io.sluicemq.transport.NettyLoops loops on Netty}, and {@link io.sluicemq.transport.Listener listeners}
- * that accept connections, find out which protocol each speaks and carry its bytes. The only module that knows channels.
+ * TCP and TLS transport: {@link io.sluicemq.transport.NettyLoops event loops} and
+ * {@link io.sluicemq.transport.Listener listeners} with protocol detection. The only module that uses Netty channels.
  */
 package io.sluicemq.transport;

@@ -26,7 +26,7 @@ import net.jqwik.api.constraints.IntRange;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** A connection on a loop driven by hand and a channel without a socket. */
+/** A connection on a manually driven loop and an in-memory channel. */
 class ConnectionTest {
 
     private static final int LOW = 1000;
@@ -56,10 +56,10 @@ class ConnectionTest {
         assertThat(connections.counters().unauthenticated()).isZero();
     }
 
-    // ------------------------------------------------------------------------------------ finding the protocol
+    // ---- protocol detection
 
     @Test
-    void shouldWaitForAllOfTheFirstBytes() {
+    void shouldWaitForTheCompleteProtocolHeader() {
         connect();
         receive("EC");
         assertThat(wire).isNull();
@@ -70,7 +70,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldInviteAPeerThatSpeaksSomethingUnknown() {
+    void shouldRespondToAnUnknownProtocolWithItsHeader() {
         connect();
         receive("GET / HTTP/1.1\r\n");
         assertThat(sent()).isEqualTo("speak ECHO");
@@ -83,7 +83,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldCloseWhenTheFirstBytesTakeTooLong() {
+    void shouldTimeOutProtocolDetection() {
         connect();
         loop.advance(Duration.ofSeconds(9).toNanos());
         receive("EC");
@@ -94,7 +94,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldLeaveTimeToTheSessionOnceTheProtocolIsKnown() {
+    void shouldCancelTheTimeoutAfterDetection() {
         connect();
         receive("ECHO");
         assertThat(loop.pendingTimers()).isZero();
@@ -105,7 +105,7 @@ class ConnectionTest {
     // ------------------------------------------------------------------------------------ input
 
     @Test
-    void shouldKeepAPartialFrameAndNothingElse() {
+    void shouldRetainOnlyAPartialFrame() {
         connect();
         receive("ECHO");
         receive(frame("one") + frame("two").substring(0, 5));
@@ -118,7 +118,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldKeepWhatAPausedSessionLeavesAndDeliverItLater() {
+    void shouldRetainAndRedeliverInputWhilePaused() {
         connect();
         receive("ECHO");
         loop.run(wire::pauseReading);
@@ -155,7 +155,7 @@ class ConnectionTest {
     }
 
     @Property(tries = 300)
-    void shouldLoseNothingAndKeepTheOrderHoweverInputIsCutAndPaused(
+    void shouldPreserveInputAcrossSplitsAndPauses(
             @ForAll long seed, @ForAll @IntRange(min = 1, max = 9000) int largestFrame) {
         new ConnectionTest().cutAndPause(new Random(seed), largestFrame);
     }
@@ -203,7 +203,7 @@ class ConnectionTest {
     // ------------------------------------------------------------------------------------ output
 
     @Test
-    void shouldFlushOnceATurn() {
+    void shouldFlushOncePerIteration() {
         connect();
         receive("ECHO");
         loop.run(() -> {
@@ -218,7 +218,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldHandOverALargeOutputInPiecesInOrder() {
+    void shouldWriteLargeOutputInOrderedChunks() {
         connect();
         receive("ECHO");
         var expected = new StringBuilder();
@@ -235,7 +235,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldNotBeWritableBeyondTheHighWaterMarkEvenWithinATurn() {
+    void shouldApplyTheHighWaterMarkWithinAnIteration() {
         connect();
         receive("ECHO");
         loop.run(() -> {
@@ -249,7 +249,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldTellWhenTheSocketIsFullAndWhenItTakesBytesAgain() {
+    void shouldNotifyOfWritabilityChanges() {
         connect();
         receive("ECHO");
         channel.setFull(true);
@@ -264,7 +264,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldNotReadFromAPeerThatTakesNoAnswers() {
+    void shouldStopReadingAtTheOutputLimit() {
         connect();
         receive("ECHO");
         channel.setFull(true);
@@ -280,7 +280,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldWaitForBothWhenASessionPausesAndThePeerTakesNoAnswers() {
+    void shouldResumeOnlyWhenUnpausedAndWritable() {
         connect();
         receive("ECHO");
         channel.setFull(true);
@@ -300,7 +300,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldWriteInTheNextTurnWhatFlushedAsksFor() {
+    void shouldDeferOutputWrittenDuringAFlush() {
         connect();
         receive("ECHO");
         onFlushed = () -> {
@@ -316,7 +316,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldSendAPartOfMuchOutputInEachTurnHoweverFastThePeer() {
+    void shouldLimitOutputPerIteration() {
         connect();
         receive("ECHO");
         int[] left = {5 * Connection.TURN_BYTES / 1000};
@@ -342,7 +342,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldSendAPartOfLateOutputInEachTurnAndCloseBehindIt() {
+    void shouldLimitChunkedOutputPerIterationAndThenClose() {
         connect();
         receive("ECHO");
         loop.run(() -> {
@@ -373,7 +373,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldEndWhenLateOutputFailsInALaterTurn() {
+    void shouldAbortWhenChunkedOutputFailsLater() {
         connect();
         receive("ECHO");
         loop.loops().expectFailures(1);
@@ -402,10 +402,10 @@ class ConnectionTest {
         return sent().length();
     }
 
-    // ------------------------------------------------------------------------------------ the end
+    // ---- closing
 
     @Test
-    void shouldSendWhatWasWrittenBeforeItCloses() {
+    void shouldFlushBeforeClosing() {
         connect();
         receive("ECHO");
         loop.run(() -> {
@@ -424,7 +424,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldWaitForThePeersEndEvenIfReadingWasPaused() {
+    void shouldAwaitThePeersCloseEvenIfPaused() {
         connect();
         receive("ECHO");
         loop.run(() -> {
@@ -443,7 +443,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldCloseAtTheLimitWhenThePeerTakesNothing() {
+    void shouldTimeOutCloseWhenThePeerDoesNotRead() {
         connect();
         receive("ECHO");
         channel.setFull(true);
@@ -460,7 +460,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldCloseAtTheLimitWhenThePeerDoesNotCloseItsSide() {
+    void shouldTimeOutCloseWhenThePeerDoesNotClose() {
         connect();
         receive("ECHO");
         loop.run(wire::close);
@@ -486,7 +486,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldTakeOutputOfASessionThatDoesNotKnowYetThatItIsClosed() {
+    void shouldTolerateWritesAfterClose() {
         connect();
         receive("ECHO");
         loop.run(() -> {
@@ -501,7 +501,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldDeliverWhatAPeerSentBeforeItEndedItsSide() {
+    void shouldDeliverInputSentBeforeAHalfClose() {
         connect();
         receive("ECHO");
         receiveWithoutDriving(frame("last words"));
@@ -514,7 +514,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldDeliverToAPausedSessionWhatAPeerSentBeforeItEndedItsSide() {
+    void shouldDeliverInputSentBeforeAHalfCloseAfterResuming() {
         connect();
         receive("ECHO");
         loop.run(wire::pauseReading);
@@ -545,7 +545,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldCloseAndCountADefectWhenASessionThrows() {
+    void shouldCloseAndRecordAFailureWhenTheEngineThrows() {
         connect();
         receive("ECHO");
         onFrame = text -> {
@@ -563,7 +563,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldCallASessionNoMoreOnceItHasThrown() {
+    void shouldNotCallTheEngineAfterItThrows() {
         connect();
         receive("ECHO");
         onWritability = () -> {
@@ -591,7 +591,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldAskSessionsToEndAndCutThemAtTheLimit() {
+    void shouldAbortConnectionsAfterTheShutdownTimeout() {
         connect();
         receive("ECHO");
         var gone = connections.stop("going down", Duration.ofSeconds(5));
@@ -606,7 +606,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldCutAPeerThatHasNotSaidWhatItSpeaksWhenTheBrokerStops() {
+    void shouldAbortUndetectedConnectionsOnShutdown() {
         connect();
         var gone = connections.stop("going down", Duration.ofSeconds(5));
         drive();
@@ -614,7 +614,7 @@ class ConnectionTest {
         assertThat(gone).isDone();
     }
 
-    // ------------------------------------------------------------------------------------ the test's own
+    // ---- support
 
     private Consumer<String> onFrame = text -> {};
     private Runnable onFlushed = () -> {};
@@ -648,7 +648,7 @@ class ConnectionTest {
         drive();
     }
 
-    /** What arrives comes as the transport's own receive buffers bring it: with room in front. */
+    /** Supplies input with headroom, as the real receive buffers do. */
     private void receiveWithoutDriving(String text) {
         ByteBuf in = allocator.directBuffer(ReceiveBuffers.HEADROOM + text.length());
         in.setIndex(ReceiveBuffers.HEADROOM, ReceiveBuffers.HEADROOM);
@@ -665,14 +665,13 @@ class ConnectionTest {
         loop.runAll();
     }
 
-    /** A frame as the test's protocol has it. */
     private static String frame(String text) {
         int length = text.length();
         return "" + (char) (length >> 24 & 0xff) + (char) (length >> 16 & 0xff) + (char) (length >> 8 & 0xff)
                 + (char) (length & 0xff) + text;
     }
 
-    /** What has been sent so far and not yet been asked for. */
+    /** Returns the output since the previous call. */
     private String sent() {
         var all = new StringBuilder();
         for (ByteBuf message = channel.readOutbound(); message != null; message = channel.readOutbound()) {

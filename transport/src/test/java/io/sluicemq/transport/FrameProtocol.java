@@ -7,10 +7,10 @@ import io.sluicemq.api.Wire;
 import java.nio.charset.StandardCharsets;
 import java.util.function.Function;
 
-/** A protocol for tests: begins with a magic word of four letters; what its sessions do is the test's choice. */
+/** A test protocol with a four-letter header and an engine supplied by the test. */
 record FrameProtocol(String magic, Function<Wire, ProtocolSession> sessions) implements Protocol {
 
-    /** Sends every frame (four bytes of length, then as many bytes) back as it came. */
+    /** Echoes each frame, which is a four-byte length followed by the payload. */
     static FrameProtocol echo() {
         return new FrameProtocol("ECHO", EchoSession::new);
     }
@@ -47,7 +47,7 @@ record FrameProtocol(String magic, Function<Wire, ProtocolSession> sessions) imp
         return in.readableBytes() >= 4 && in.readableBytes() - 4 >= in.getInt(in.readerIndex());
     }
 
-    /** Consumes the magic word, then whole frames; calls that a test has no interest in do nothing. */
+    /** Consumes the header, then complete frames. Other callbacks do nothing by default. */
     abstract static class FrameSession implements ProtocolSession {
 
         protected final Wire wire;
@@ -72,7 +72,7 @@ record FrameProtocol(String magic, Function<Wire, ProtocolSession> sessions) imp
             return true;
         }
 
-        /** Takes over {@code frame}, with its length in front. */
+        /** Takes ownership of {@code frame}, which includes the length prefix. */
         protected abstract void frame(ByteBuf frame);
 
         @Override

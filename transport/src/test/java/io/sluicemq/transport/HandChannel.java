@@ -7,14 +7,14 @@ import io.netty.channel.embedded.EmbeddedChannel;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.netty.channel.socket.DuplexChannel;
 
-/** A channel without a socket: the test reads and writes the far end, and may have the far end take nothing. */
+/** An in-memory channel whose remote end is controlled by the test. */
 final class HandChannel extends EmbeddedChannel implements DuplexChannel {
 
     private boolean full;
     private boolean inputShutdown;
     private boolean outputShutdown;
 
-    /** Whether the imagined socket takes nothing more. */
+    /** Simulates a full send buffer. */
     void setFull(boolean isFull) {
         full = isFull;
         if (!full) {
@@ -22,7 +22,7 @@ final class HandChannel extends EmbeddedChannel implements DuplexChannel {
         }
     }
 
-    /** The far end says that it sends no more. */
+    /** Simulates a half-close by the peer. */
     void endInput() {
         inputShutdown = true;
         pipeline().fireUserEventTriggered(ChannelInputShutdownEvent.INSTANCE);

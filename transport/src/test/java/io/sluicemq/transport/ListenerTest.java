@@ -49,7 +49,7 @@ import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Listeners and connections on real sockets of every kind that this machine offers, without and with TLS. */
+/** Listeners and connections on real sockets, for every available I/O backend, with and without TLS. */
 @ParameterizedClass(name = "{0}, TLS: {1}")
 @MethodSource("everyWay")
 class ListenerTest {
@@ -165,7 +165,7 @@ class ListenerTest {
     }
 
     @Test
-    void shouldGiveConnectionsToItsLoopsInTurn() throws Exception {
+    void shouldAssignConnectionsRoundRobin() throws Exception {
         List<Integer> indexes = new CopyOnWriteArrayList<>();
         listen(OPTIONS, new FrameProtocol("INDX", wire -> {
             indexes.add(wire.loop().index());
@@ -180,7 +180,7 @@ class ListenerTest {
     }
 
     @Test
-    void shouldTellThePeersAddress() throws Exception {
+    void shouldReportThePeerAddress() throws Exception {
         var wires = new CopyOnWriteArrayList<Wire>();
         listen(OPTIONS, new FrameProtocol("NAME", wire -> {
             wires.add(wire);
@@ -210,7 +210,7 @@ class ListenerTest {
     }
 
     @Test
-    void shouldInviteAPeerThatSpeaksSomethingUnknownHoweverMuchItHasSent() throws Exception {
+    void shouldRespondToAnUnknownProtocolRegardlessOfInputSize() throws Exception {
         listen(OPTIONS, FrameProtocol.echo());
         Socket socket = connect();
         socket.getOutputStream().write(new byte[50_000]);
@@ -221,7 +221,7 @@ class ListenerTest {
     // ------------------------------------------------------------------------------------ limits
 
     @Test
-    void shouldSayWhichAddressIsInUse() throws Exception {
+    void shouldReportAnAddressInUse() throws Exception {
         try (var taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             ListenerOptions options = ListenerOptions.of("127.0.0.1", taken.getLocalPort());
             assertThatThrownBy(() -> Listener.open(loops, List.of(FrameProtocol.echo()), options))
@@ -231,11 +231,11 @@ class ListenerTest {
     }
 
     @Test
-    void shouldSayWhichHostIsUnknown() {
+    void shouldReportAnUnknownHost() {
         assertThatThrownBy(
                 () -> Listener.open(loops, List.of(FrameProtocol.echo()), ListenerOptions.of("no.such.invalid", 1)))
                 .isInstanceOf(ListenException.class)
-                .hasMessage("cannot listen on no.such.invalid:1: the host name is unknown");
+                .hasMessage("cannot listen on no.such.invalid:1: unknown host name");
     }
 
     @Test
@@ -248,8 +248,8 @@ class ListenerTest {
             assertRefused(connect());
             assertRefused(connect());
             assertThat(listener.counters().refused()).isEqualTo(2);
-            assertThat(log.messages(Level.WARN)).containsExactly("127.0.0.1:" + listener.address().getPort()
-                    + ": the limit of 3 connections is reached, one from 127.0.0.1 was refused");
+            assertThat(log.messages(Level.WARN)).containsExactly("Connection refused on 127.0.0.1:"
+                    + listener.address().getPort() + ": limit of 3 connections reached, client 127.0.0.1");
 
             sockets.getFirst().close();
             await().until(() -> listener.counters().open() == 2);
@@ -267,7 +267,7 @@ class ListenerTest {
             connect();
             assertRefused(connect());
             assertThat(log.atLeast(Level.WARN)).singleElement()
-                    .satisfies(event -> assertThat(event.getFormattedMessage()).contains("have not logged in"));
+                    .satisfies(event -> assertThat(event.getFormattedMessage()).contains("unauthenticated connections"));
 
             sockets.get(2).close();
             await().until(() -> listener.counters().unauthenticated() == 1);
@@ -276,7 +276,7 @@ class ListenerTest {
     }
 
     @Test
-    void shouldCloseAPeerThatSaysNothing() throws Exception {
+    void shouldCloseASilentPeer() throws Exception {
         listen(OPTIONS.withTimes(Duration.ofMillis(50), Duration.ofSeconds(2)), FrameProtocol.echo());
         assertThat(connect().getInputStream().read()).isEqualTo(-1);
         Socket slow = connect();
@@ -306,9 +306,9 @@ class ListenerTest {
         assertThat(produced.get()).isEqualTo(TOTAL);
     }
 
-    /** What is to be sent late is made when it can leave, and stands in its place among the rest. */
+    /** Chunked output is produced only when it can be sent, and stays in order with other output. */
     @Test
-    void shouldMakeLargeOutputWhenThePeerTakesIt() throws Exception {
+    void shouldProduceChunkedOutputOnDemand() throws Exception {
         var made = new AtomicLong();
         listen(OPTIONS.withTimes(Duration.ofSeconds(10), Duration.ofSeconds(30)),
                 new FrameProtocol("LATE", wire -> new IdleSession(wire) {
@@ -347,9 +347,9 @@ class ListenerTest {
         }
     }
 
-    /** More than a peer may leave unread before it is not read from; all of it may go at once, without a word of the channel. */
+    /** The output exceeds the limit that pauses reading, and may drain without a writability event. */
     @Test
-    void shouldReadOnAfterLargeOutput() throws Exception {
+    void shouldResumeReadingAfterLargeOutput() throws Exception {
         listen(OPTIONS, new FrameProtocol("MORE", wire -> new FrameProtocol.FrameSession(wire) {
             @Override
             protected void frame(ByteBuf frame) {
@@ -366,7 +366,7 @@ class ListenerTest {
         }
     }
 
-    /** Numbers, and how far they have been made. */
+    /** Produces consecutive numbers and tracks its progress. */
     private record CountingBytes(long length, AtomicLong made) implements LateBytes {
 
         @Override
@@ -381,7 +381,7 @@ class ListenerTest {
     }
 
     @Test
-    void shouldCutAPeerThatDoesNotTakeLargeOutputBeforeTheEnd() throws Exception {
+    void shouldTimeOutCloseWithUnreadChunkedOutput() throws Exception {
         listen(OPTIONS.withTimes(Duration.ofSeconds(10), Duration.ofMillis(100)),
                 new FrameProtocol("LATE", wire -> new IdleSession(wire) {
                     @Override
@@ -398,7 +398,7 @@ class ListenerTest {
     }
 
     @Test
-    void shouldNotReadRequestsOfAPeerThatDoesNotReadAnswers() throws Exception {
+    void shouldStopReadingAtTheOutputLimit() throws Exception {
         listen(OPTIONS, FrameProtocol.echo());
         Socket socket = connect();
         int frames = TOTAL / 1024;
@@ -431,7 +431,7 @@ class ListenerTest {
     }
 
     @Test
-    void shouldHoldBackAPeerWhoseSessionPausesAndLoseNothing() throws Exception {
+    void shouldApplyBackpressureWithoutLosingInput() throws Exception {
         var session = new CompletableFuture<PausingSession>();
         listen(OPTIONS, new FrameProtocol("WAIT", wire -> {
             var opened = new PausingSession(wire);
@@ -479,7 +479,7 @@ class ListenerTest {
             floods.add(inBackground(() -> {
                 try {
                     send(flooding, "SINK");
-                    byte[] frames = new byte[256 * 1024]; // frames of no bytes
+                    byte[] frames = new byte[256 * 1024]; // empty frames
                     while (!stop.get()) {
                         flooding.getOutputStream().write(frames);
                     }
@@ -505,15 +505,15 @@ class ListenerTest {
         for (int i = 0; i < count; i++) {
             ping(connect());
         }
-        // A ring has a buffer for every read that is under way; the others read only what is there.
+        // io_uring keeps a buffer for every pending read; the other backends allocate only when data is ready.
         long bound = kind == SocketKind.IO_URING ? count * 24L * 1024 : 0;
         await().until(() -> allocator.metric().usedDirectMemory() <= bound);
     }
 
-    // ------------------------------------------------------------------------------------ the end
+    // ---- closing
 
     @Test
-    void shouldAnswerAPeerThatHasEndedItsSide() throws Exception {
+    void shouldRespondAfterAHalfClose() throws Exception {
         listen(OPTIONS, FrameProtocol.echo());
         Socket socket = connect();
         var out = new DataOutputStream(socket.getOutputStream());
@@ -586,7 +586,7 @@ class ListenerTest {
     }
 
     @Test
-    void shouldNotTellASessionOfItsEndFromWithinItsOwnCall() throws Exception {
+    void shouldNotNotifyOfCloseReentrantly() throws Exception {
         var reentered = new CompletableFuture<Boolean>();
         listen(OPTIONS, new FrameProtocol("QUIT", wire -> new FrameProtocol.FrameSession(wire) {
             private boolean inside;
@@ -612,7 +612,7 @@ class ListenerTest {
     }
 
     @Test
-    void shouldStopInOrder() throws Exception {
+    void shouldStopGracefully() throws Exception {
         listen(OPTIONS, FrameProtocol.echo());
         Socket polite = connect();
         ping(polite);
@@ -628,7 +628,7 @@ class ListenerTest {
     }
 
     @Test
-    void shouldCutSessionsThatDoNotEndInTime() throws Exception {
+    void shouldAbortConnectionsAfterTheShutdownTimeout() throws Exception {
         listen(OPTIONS, new FrameProtocol("STAY", wire -> new IdleSession(wire) {
             @Override
             public void shutdown(String reason) {}
@@ -640,7 +640,7 @@ class ListenerTest {
         readToEnd(socket);
     }
 
-    // ------------------------------------------------------------------------------------ the test's own
+    // ---- support
 
     private void listen(ListenerOptions options, Protocol... protocols) throws ListenException {
         listener = Listener.open(loops, List.of(protocols), options.withTls(secure ? tls : null));
@@ -662,7 +662,7 @@ class ListenerTest {
 
     private final List<Socket> greeted = new ArrayList<>();
 
-    /** A frame there and back. */
+    /** Sends one frame and expects its echo. */
     private void ping(Socket socket) throws IOException {
         if (!greeted.contains(socket)) {
             send(socket, "ECHO");
@@ -681,7 +681,7 @@ class ListenerTest {
         try {
             socket.getInputStream().readAllBytes();
         } catch (SocketException e) {
-            // A client of TLS that has not written yet writes first.
+            // A TLS client starts its handshake, and so writes, on the first read.
             assertThat(e.getMessage()).containsAnyOf("reset", secure ? "Broken pipe" : "reset");
         } catch (SSLHandshakeException e) {
             assertThat(e).hasMessageContaining("terminated the handshake");
@@ -728,7 +728,7 @@ class ListenerTest {
         }
     }
 
-    /** Writes numbers for as long as the wire takes them. */
+    /** Writes numbers while the connection is writable. */
     private static class PouringSession extends IdleSession {
 
         private final ByteBuffer numbers = ByteBuffer.allocate(1024);
@@ -764,7 +764,7 @@ class ListenerTest {
         }
     }
 
-    /** Takes nothing until told, and then pauses again and again. */
+    /** Consumes nothing until resumed, then pauses repeatedly. */
     private static final class PausingSession extends FrameProtocol.FrameSession {
 
         final AtomicInteger frames = new AtomicInteger();

@@ -78,12 +78,12 @@ class NettyLoopTest {
         assertThat(done.await(10, SECONDS)).isTrue();
         long after = on(second, second::executed);
         assertThat(received).isEqualTo(IntStream.range(0, 200).boxed().toList());
-        // One for the batch, one for the question itself.
+        // One for the batch and one for this query.
         assertThat(after - before).isEqualTo(2);
     }
 
     @Test
-    void shouldKeepTheOrderOfManyTurns() throws Exception {
+    void shouldPreserveOrderAcrossIterations() throws Exception {
         List<Integer> received = Collections.synchronizedList(new ArrayList<>());
         var done = new CountDownLatch(1);
         for (int turn = 0; turn < 500; turn++) {
@@ -98,7 +98,7 @@ class NettyLoopTest {
     }
 
     @Test
-    void shouldRunAHookOfATurnsEndAfterTheTasksThatWaited() throws Exception {
+    void shouldRunEndHooksAfterQueuedTasks() throws Exception {
         List<String> log = new ArrayList<>();
         var done = new CountDownLatch(1);
         first.execute(() -> {
@@ -115,7 +115,7 @@ class NettyLoopTest {
     }
 
     @Test
-    void shouldLetTasksRunBetweenHooksThatAskForAnotherTurnForEver() throws Exception {
+    void shouldNotStarveTasksWithRepeatingHooks() throws Exception {
         var stop = new CountDownLatch(1);
         var again = new Runnable() {
             @Override
@@ -131,7 +131,7 @@ class NettyLoopTest {
     }
 
     @Test
-    void shouldCountATaskThatThrowsAndGoOn() throws Exception {
+    void shouldRecordAFailedTaskAndContinue() throws Exception {
         try (var log = new LogCapture()) {
             first.execute(() -> {
                 throw new IllegalArgumentException("meant by the test");
@@ -163,7 +163,7 @@ class NettyLoopTest {
     }
 
     @Test
-    void shouldCloseAtOnceAndRefuseTasksThen() throws Exception {
+    void shouldRejectTasksAfterClose() throws Exception {
         on(first, () -> first.schedule(SECONDS.toNanos(3600), () -> {}));
         on(second, () -> true);
 
@@ -174,7 +174,7 @@ class NettyLoopTest {
     }
 
     @Test
-    void shouldRunWhatItWasGivenBeforeItCloses() {
+    void shouldRunQueuedTasksBeforeClosing() {
         List<Integer> done = Collections.synchronizedList(new ArrayList<>());
         for (int i = 0; i < 1000; i++) {
             int number = i;

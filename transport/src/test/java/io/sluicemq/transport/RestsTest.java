@@ -11,22 +11,22 @@ import net.jqwik.api.Property;
 import net.jqwik.api.constraints.IntRange;
 import org.junit.jupiter.api.Test;
 
-/** Peers as they behave, in virtual time, on a loop whose turns take no time but those the peers need. */
+/** Simulates client traffic patterns in virtual time, with zero processing cost. */
 class RestsTest {
 
     private static final long MILLISECOND = 1_000_000;
     private static final long SECOND = 1_000 * MILLISECOND;
 
-    /** One who sends, by the clock or when he is answered. */
+    /** A simulated client. */
     private interface Peer {
-        /** How many commands wait in the socket at this time; the read of them is the answer to them. */
+        /** Returns the number of commands available at this time; reading them also responds to them. */
         int read(long now);
 
-        /** When there will be one, if none waits. */
+        /** Returns the arrival time of the next command. */
         long next();
     }
 
-    /** Sends at a rate, whatever is answered. */
+    /** Sends at a fixed rate without waiting for responses. */
     private static final class Streaming implements Peer {
 
         private final long gap;
@@ -49,7 +49,7 @@ class RestsTest {
         }
     }
 
-    /** Sends so many at once, then waits for the answer, which takes its way there and back. */
+    /** Sends a batch, then waits one round trip for the response. */
     private static final class Waiting implements Peer {
 
         private final int window;
@@ -77,7 +77,7 @@ class RestsTest {
         }
     }
 
-    /** Sends on while fewer than a number are unanswered; an answer takes its way. */
+    /** Keeps a limited number of commands in flight. */
     private static final class Windowed implements Peer {
 
         private final int window;
@@ -126,7 +126,7 @@ class RestsTest {
         }
     }
 
-    /** What a loop with these peers did in a time. */
+    /** One simulation and its results. */
     private static final class Run {
 
         private final List<Peer> peers;
@@ -169,30 +169,30 @@ class RestsTest {
     }
 
     @Test
-    void shouldGatherWhatAPeerSendsOn() {
+    void shouldBatchReadsOfAPipeliningPeer() {
         Run run = new Run(MILLISECOND, new Streaming(20)).until(2 * SECOND).until(4 * SECOND);
         assertThat(run.commands).isBetween(39_900L, 40_100L);
         assertThat(run.turns).isLessThan(run.commands / 10);
     }
 
     @Test
-    void shouldGatherWhatManyPeersSendOn() {
+    void shouldBatchReadsOfManyPipeliningPeers() {
         Run run = new Run(MILLISECOND, new Streaming(5), new Streaming(6), new Streaming(7)).until(SECOND)
                 .until(2 * SECOND);
         assertThat(run.turns).isLessThan(run.commands / 8);
     }
 
     @Test
-    void shouldNotSlowDownAPeerThatWaitsForEachAnswer() {
+    void shouldNotSlowDownASynchronousPeer() {
         Run without = new Run(0, new Waiting(1, 100_000)).until(10 * SECOND);
         Run with = new Run(MILLISECOND, new Waiting(1, 100_000)).until(10 * SECOND);
         assertThat(without.commands).isEqualTo(100_000);
         assertThat(with.commands).isGreaterThan(98_000);
     }
 
-    /** As transactions of ten messages do. */
+    /** Models transactions of ten messages. */
     @Test
-    void shouldNotSlowDownAPeerThatWaitsForAnAnswerToSeveral() {
+    void shouldNotSlowDownAPeerWithSynchronousBatches() {
         Run with = new Run(
                 MILLISECOND, new Waiting(2, 200_000), new Waiting(2, 150_000), new Waiting(2, 180_000))
                 .until(10 * SECOND);
@@ -201,9 +201,9 @@ class RestsTest {
         assertThat(with.commands).isGreaterThan(without.commands * 95 / 100);
     }
 
-    /** Its window is too small for rests of a millisecond: they would take most of its rate. */
+    /** With this window, 1 ms delays would cost most of the throughput. */
     @Test
-    void shouldNotSlowDownAPeerWhoseWindowIsSoonFull() {
+    void shouldNotSlowDownAPeerWithASmallWindow() {
         for (int window : new int[] {5, 10, 20, 40, 80}) {
             for (long gap : new long[] {10_000, 20_000, 50_000, 100_000}) {
                 Run without = new Run(0, new Windowed(window, gap, 100_000)).until(3 * SECOND);
@@ -216,7 +216,7 @@ class RestsTest {
     }
 
     @Test
-    void shouldRestOnlyWhileAPeerSendsOn() {
+    void shouldDelayOnlyWhileAPeerIsPipelining() {
         Streaming streaming = new Streaming(20);
         Run run = new Run(MILLISECOND, streaming).until(2 * SECOND);
         assertThat(run.rested).isGreaterThan(SECOND);
@@ -226,18 +226,18 @@ class RestsTest {
     }
 
     @Test
-    void shouldNotRestForFew() {
+    void shouldNotDelayAtLowRates() {
         Run run = new Run(MILLISECOND, new Streaming(2), new Streaming(1)).until(5 * SECOND);
         assertThat(run.rested).isZero();
     }
 
     @Test
-    void shouldNeverRestIfToldSo() {
+    void shouldNotDelayWhenDisabled() {
         assertThat(new Run(0, new Streaming(100)).until(SECOND).rested).isZero();
     }
 
     @Test
-    void shouldNotRestForPeersWhoseReadsBringNoCommand() {
+    void shouldNotDelayForReadsWithoutCommands() {
         Rests rests = new Rests(MILLISECOND, 0);
         int seen = 0;
         long rested = 0;
@@ -249,7 +249,7 @@ class RestsTest {
     }
 
     @Test
-    void shouldNotRestForManyPeersThatComeAtOnceAfterALongTime() {
+    void shouldNotDelayForABurstAfterALongIdleTime() {
         Rests rests = new Rests(MILLISECOND, 0);
         long week = 7 * 24 * 3_600 * SECOND;
         rests.next(MILLISECOND * 8);
@@ -260,7 +260,7 @@ class RestsTest {
     }
 
     @Property(tries = 200)
-    void shouldBoundEachRestAndWhatIsLostByThem(
+    void shouldBoundDelaysAndThroughputLoss(
             @ForAll @IntRange(min = 1, max = 60) int rate,
             @ForAll @IntRange(min = 1, max = 12) int window,
             @ForAll @IntRange(min = 20_000, max = 2_000_000) int roundTrip,

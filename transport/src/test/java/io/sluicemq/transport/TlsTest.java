@@ -35,7 +35,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Handshakes of TLS, good and bad; {@link ListenerTest} has what is carried by it. */
+/** TLS handshakes and certificate files. {@link ListenerTest} covers data transfer over TLS. */
 class TlsTest {
 
     private static final ListenerOptions OPTIONS = ListenerOptions.of("127.0.0.1", 0);
@@ -116,11 +116,11 @@ class TlsTest {
         assertThat(new DataInputStream(socket.getInputStream()).readInt()).isEqualTo(7);
     }
 
-    // ------------------------------------------------------------------------------------ who is there
+    // ---- client authentication
 
     @ParameterizedTest
     @ValueSource(strings = {"TLSv1.2", "TLSv1.3"})
-    void shouldTellTheCertificateOfAPeer(String version) throws Exception {
+    void shouldReportTheClientCertificate(String version) throws Exception {
         listen(Tls.ClientAuth.OPTIONAL);
         SSLSocket known = connect(certificates.client("ann"), version);
         greet(known);
@@ -133,7 +133,7 @@ class TlsTest {
     }
 
     @Test
-    void shouldAskForNoCertificateUnlessToldTo() throws Exception {
+    void shouldRequestACertificateOnlyIfConfigured() throws Exception {
         listen(Tls.ClientAuth.NONE);
         greet(connect(certificates.client("ann")));
         assertThat(peers).singleElement().satisfies(peer -> assertThat(peer.certificate()).isNull());
@@ -141,7 +141,7 @@ class TlsTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"TLSv1.2", "TLSv1.3"})
-    void shouldRefuseAPeerWithoutTheCertificateItMustHave(String version) throws Exception {
+    void shouldRejectAMissingRequiredCertificate(String version) throws Exception {
         try (var log = new LogCapture()) {
             listen(Tls.ClientAuth.REQUIRED);
             greet(connect(certificates.client("ann"), version));
@@ -150,16 +150,16 @@ class TlsTest {
             await().until(() -> listener.counters().open() == 1);
             assertThat(peers).hasSize(1);
             assertThat(log.messages(Level.WARN)).singleElement()
-                    .satisfies(line -> assertThat(line).contains("no TLS with the peer: "));
+                    .satisfies(line -> assertThat(line).contains("TLS handshake failed: "));
             assertThat(log.withTrace()).isEmpty();
         }
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"TLSv1.2", "TLSv1.3"})
-    void shouldRefuseACertificateOfAnotherIssuerEvenIfNoneIsNeeded(String version) throws Exception {
+    void shouldRejectAnUntrustedOptionalCertificate(String version) throws Exception {
         listen(Tls.ClientAuth.OPTIONAL);
-        // The JDK's client presents none if it knows of no issuer that the server asks for: this one does not look at that.
+        // The JDK client normally withholds a certificate whose issuer the server did not list; this one sends it.
         SSLContext stubborn = certificates.stubbornClient("stranger");
         assertThatThrownBy(() -> greet(connect(stubborn, version))).isInstanceOf(IOException.class);
         await().until(() -> listener.counters().open() == 0);
@@ -169,7 +169,7 @@ class TlsTest {
     // ------------------------------------------------------------------------------------ hostile and slow peers
 
     @Test
-    void shouldCloseWhoSpeaksNoTls() throws Exception {
+    void shouldCloseNonTlsClients() throws Exception {
         try (var log = new LogCapture()) {
             listen(Tls.ClientAuth.NONE);
             var random = new Random(3);
@@ -183,13 +183,13 @@ class TlsTest {
             assertThat(peers).isEmpty();
             assertThat(log.withTrace()).isEmpty();
             assertThat(log.messages(Level.WARN)).singleElement()
-                    .satisfies(line -> assertThat(line).endsWith("no TLS with the peer: it speaks something else"));
+                    .satisfies(line -> assertThat(line).endsWith("TLS handshake failed: client is not using TLS"));
         }
     }
 
-    /** A hello that is right to a certain byte, and then is not. */
+    /** A ClientHello that is valid up to some offset. */
     @Test
-    void shouldCloseWhoseHelloIsSpoilt() throws Exception {
+    void shouldCloseOnACorruptClientHello() throws Exception {
         try (var log = new LogCapture()) {
             listen(Tls.ClientAuth.OPTIONAL);
             byte[] hello = hello();
@@ -211,7 +211,7 @@ class TlsTest {
         }
     }
 
-    /** What a client says first. */
+    /** Captures a ClientHello. */
     private static byte[] hello() throws Exception {
         var engine = certificates.client(null).createSSLEngine();
         engine.setUseClientMode(true);
@@ -221,13 +221,13 @@ class TlsTest {
     }
 
     @Test
-    void shouldNotWaitForEverForAHandshake() throws Exception {
+    void shouldTimeOutTheHandshake() throws Exception {
         try (var log = new LogCapture()) {
             listen(Tls.ClientAuth.NONE, Duration.ofSeconds(1));
             Socket silent = plain();
             Socket slow = plain();
             slow.getOutputStream().write(hello(), 0, 40);
-            SSLSocket wordless = connect(certificates.client(null)); // makes its handshake when it is read from
+            SSLSocket wordless = connect(certificates.client(null)); // handshakes on the first read
             readToEnd(silent);
             readToEnd(slow);
             readToEnd(wordless);
@@ -271,38 +271,38 @@ class TlsTest {
     // ------------------------------------------------------------------------------------ files
 
     @Test
-    void shouldSayWhatIsWrongWithAFile() throws Exception {
+    void shouldDescribeInvalidFiles() throws Exception {
         Path certificate = certificates.certificate("server");
         Path key = certificates.key("server");
         Path text = Files.writeString(folder.resolve("text.pem"), "no certificate\n");
         Path empty = Files.writeString(folder.resolve("empty.pem"), "");
         Path missing = folder.resolve("missing.pem");
-        assertWrong(missing, key, null, TlsException.Part.CERTIFICATE, "there is no such file");
-        assertWrong(empty, key, null, TlsException.Part.CERTIFICATE, "it holds no certificate");
+        assertWrong(missing, key, null, TlsException.Part.CERTIFICATE, "no such file");
+        assertWrong(empty, key, null, TlsException.Part.CERTIFICATE, "file contains no certificate");
         assertWrong(
                 text, key, null, TlsException.Part.CERTIFICATE,
-                "it holds something else than certificates in PEM form");
-        assertWrong(folder, key, null, TlsException.Part.CERTIFICATE, "it can't be read");
-        assertWrong(certificate, missing, null, TlsException.Part.KEY, "there is no such file");
-        assertWrong(certificate, text, null, TlsException.Part.KEY, "it holds no PRIVATE KEY in PEM form");
+                "file is not a valid PEM certificate chain");
+        assertWrong(folder, key, null, TlsException.Part.CERTIFICATE, "cannot read file");
+        assertWrong(certificate, missing, null, TlsException.Part.KEY, "no such file");
+        assertWrong(certificate, text, null, TlsException.Part.KEY, "file contains no PRIVATE KEY in PEM format");
         assertWrong(
                 certificate, certificates.key("ann"), null, TlsException.Part.KEY,
-                "its key is not the certificate's");
-        assertWrong(certificate, key, missing, TlsException.Part.CLIENT_CA, "there is no such file");
+                "private key does not match the certificate");
+        assertWrong(certificate, key, missing, TlsException.Part.CLIENT_CA, "no such file");
         assertWrong(
                 certificate, key, text, TlsException.Part.CLIENT_CA,
-                "it holds something else than certificates in PEM form");
+                "file is not a valid PEM certificate chain");
     }
 
     @Test
-    void shouldSayHowToMakeAKeyOfWhatIsNone() throws Exception {
+    void shouldExplainUnsupportedKeyFormats() throws Exception {
         Path certificate = certificates.certificate("server");
         for (String kind : List.of("EC PRIVATE KEY", "RSA PRIVATE KEY", "ENCRYPTED PRIVATE KEY")) {
             Path other = Files.writeString(
                     folder.resolve("other.key"), "-----BEGIN " + kind + "-----\nAAAA\n-----END " + kind + "-----\n");
             assertWrong(
                     certificate, other, null, TlsException.Part.KEY,
-                    "it holds an " + kind + ", which 'openssl pkcs8 -topk8 -nocrypt' makes a PRIVATE KEY of");
+                    "unsupported key format " + kind + "; convert it to PKCS#8 with 'openssl pkcs8 -topk8 -nocrypt'");
         }
         byte[] rsa = KeyPairGenerator.getInstance("RSA").generateKeyPair().getPrivate().getEncoded();
         Path another = Files.writeString(
@@ -310,7 +310,7 @@ class TlsTest {
                 "-----BEGIN PRIVATE KEY-----\n" + Base64.getMimeEncoder().encodeToString(rsa)
                         + "\n-----END PRIVATE KEY-----\n");
         assertWrong(
-                certificate, another, null, TlsException.Part.KEY, "it holds no key for EC, which the certificate has");
+                certificate, another, null, TlsException.Part.KEY, "certificate requires a valid EC private key");
     }
 
     private static void assertWrong(

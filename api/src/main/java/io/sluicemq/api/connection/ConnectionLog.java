@@ -8,13 +8,13 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 
 /**
- * What one connection says in the log: lines that name it, at a bounded rate whatever its peer does. What was left out is
- * counted and told with the next line. Owned by the connection's loop.
+ * A rate-limited logger that prefixes each line with the connection name. The number of suppressed lines is reported
+ * with the next line. Owned by the connection's event loop.
  */
 @LoopOwned
 public final class ConnectionLog {
 
-    /** Where lines go that are not left out. */
+    /** Receives the lines that are not suppressed. */
     public interface Output {
         void line(LogEvent event, String format, Object[] arguments);
     }
@@ -26,19 +26,19 @@ public final class ConnectionLog {
     private final String connection;
     private final Output output;
     private final Logger logger;
-    /** What bounds the lines while the peer is in no virtual host, as it may come again and again; then null. */
+    /** Shared, so that a peer cannot flood the log by reconnecting. Null once a virtual host is open. */
     private LogLimit strangers;
     private long periodStart;
     private int lines;
     private long leftOut;
 
-    /** @param strangers of all connections together whose peers are in no virtual host yet; on any loop */
+    /** Creates a logger that uses the shared {@code handshakeLimiter} until {@link #known} is called. */
     public ConnectionLog(Loop loop, String connection, LogLimit strangers, Logger logger) {
         this(loop, connection, strangers, logger,
                 (event, format, arguments) -> event.log(logger, format, arguments));
     }
 
-    /** One of a peer that is in a virtual host. */
+    /** Creates a logger for a connection that has already opened a virtual host. */
     public ConnectionLog(Loop loop, String connection, Logger logger, Output output) {
         this(loop, connection, null, logger, output);
     }
@@ -52,13 +52,13 @@ public final class ConnectionLog {
         this.periodStart = loop.nanoTime();
     }
 
-    /** A line, as {@link LogEvent#log} writes it, unless there were too many of late. */
+    /** Logs like {@link LogEvent#log}, unless the rate limit is exceeded. */
     public void line(LogEvent event, String format, Object... arguments) {
         long now = loop.nanoTime();
         if (strangers != null) {
             long times = strangers.take(now);
             if (times > 0) {
-                String others = times == 1 ? "" : " (" + (times - 1) + " lines of others left out)";
+                String others = times == 1 ? "" : " (" + (times - 1) + " lines of other connections suppressed)";
                 output.line(event, connection + others + ": " + format, arguments);
             }
             return;
@@ -72,17 +72,17 @@ public final class ConnectionLog {
             return;
         }
         lines++;
-        String prefix = leftOut == 0 ? connection : connection + " (" + leftOut + " lines left out)";
+        String prefix = leftOut == 0 ? connection : connection + " (" + leftOut + " lines suppressed)";
         leftOut = 0;
         output.line(event, prefix + ": " + format, arguments);
     }
 
-    /** A line that is not limited, for those who look for it. */
+    /** Logs at DEBUG level without a rate limit. */
     public void debug(String format, Object... arguments) {
         logger.debug(connection + ": " + format, arguments);
     }
 
-    /** The peer has come into a virtual host. */
+    /** Switches to the per-connection rate limit once the peer has opened a virtual host. */
     public void known() {
         strangers = null;
     }

@@ -8,9 +8,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Deliveries that a client never sees and that are settled for it: not at once but in a turn to come, since their queue may
- * be in the middle of delivering, and would find the next consumer that settles like this, and so on, ever deeper. Owned by
- * the connection's loop.
+ * Settles deliveries that never reach the client in a later loop iteration. Settling them immediately could re-enter a
+ * queue that is dispatching and recurse without bound. Owned by the connection's event loop.
  */
 @LoopOwned
 public final class LateSettlements {
@@ -22,7 +21,7 @@ public final class LateSettlements {
     private final Runnable settle = this::settle;
     private List<Due> due = new ArrayList<>(0);
 
-    /** @param whenSettled run each time when none is left */
+    /** Creates a queue that runs {@code onDrained} each time it becomes empty. */
     public LateSettlements(Loop loop, Runnable whenSettled) {
         this.loop = loop;
         this.whenSettled = whenSettled;

@@ -1,8 +1,7 @@
 package io.sluicemq.api.connection;
 
-/** Something whose bytes stand in the connection's output buffer, and who is told when they have left for the socket. */
+/** Notified when its bytes in a connection's output buffer have been written to the socket. */
 public interface WindowOwner {
 
-    /** All bytes owed have left. */
     void giveBack();
 }

@@ -6,8 +6,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Whose bytes stand in a connection's output buffer. When they have left for the socket and it takes more, each is told
- * once, which is what bounds the buffer. Owned by the connection's loop.
+ * Notifies each writer once when its output has been flushed and the socket is writable. Consumers reopen their byte
+ * windows only then, which bounds the output buffer. Owned by the connection's event loop.
  */
 @LoopOwned
 public final class WindowReturns {
@@ -20,12 +20,12 @@ public final class WindowReturns {
         this.wire = wire;
     }
 
-    /** Bytes of {@code owner} are in the buffer, the first since it was last told. */
+    /** Registers a listener on its first write since it was last notified. */
     public void owe(WindowOwner owner) {
         owing.add(owner);
     }
 
-    /** The buffer has been handed to the socket, or the socket takes bytes again. */
+    /** Call after a flush and when the socket becomes writable. */
     public void giveBack() {
         if (owing.isEmpty() || !wire.isWritable()) {
             return;

@@ -1,2 +1,2 @@
-/** What the sessions of all protocols need for one connection: parts without a protocol. Owned by the connection's loop. */
+/** Per-connection components shared by all protocols. Each is owned by its connection's event loop. */
 package io.sluicemq.api.connection;

@@ -2,14 +2,9 @@ package io.sluicemq.api.operate;
 
 import io.sluicemq.api.Principal;
 
-/**
- * Who wants something done.
- *
- * @param peer where they come from, for people
- */
+/** The user who requests an admin operation, and the human-readable address that the request came from. */
 public record Actor(Principal user, String peer) {
 
-    /** For logs: {@code ann (10.0.0.7:41022)}. */
     @Override
     public String toString() {
         return user.name() + " (" + peer + ")";

@@ -3,14 +3,13 @@ package io.sluicemq.api.operate;
 import io.sluicemq.api.ClientDetails;
 
 /**
- * A client that a protocol has brought in.
+ * A snapshot of a client connection.
  *
- * @param name by which it can be closed: {@code 127.0.0.1:50123 -> 127.0.0.1:5672}, and what it calls itself
+ * @param name identifies the connection: {@code 127.0.0.1:50123 -> 127.0.0.1:5672} and any client-provided name
  * @param protocol such as {@code AMQP 0-9-1}
- * @param product what it says it is; empty if it says nothing
- * @param identity what it calls itself in its virtual host; empty if it doesn't
- * @param connectedMillis since when it is in its virtual host, in milliseconds since 1970
- * @param consumers how many consumers it has
+ * @param product the product name reported by the client; may be empty
+ * @param identity the client ID; may be empty
+ * @param connectedMillis the time it opened its virtual host, in epoch milliseconds
  */
 public record ConnectionView(
         String name,

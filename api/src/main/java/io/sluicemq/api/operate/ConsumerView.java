@@ -1,16 +1,12 @@
 package io.sluicemq.api.operate;
 
 /**
- * A consumer of a queue.
+ * A snapshot of a consumer.
  *
- * @param connection the name of its connection
- * @param user who its connection's client is
- * @param settles whether its deliveries need no settlement
- * @param prefetch how many it may hold unsettled; 0 for no limit
- * @param credit how it gets credit: {@code none} but its prefetch, {@code shared} or {@code limit}
- * @param unsettledMessages messages that it holds
- * @param settledMessages how many it has settled since it began
- * @param slowMillis for how long it has been too slow by the queue's rule; negative if it isn't, or there is none
+ * @param prefetch the maximum number of unsettled deliveries; 0 for no limit
+ * @param credit the credit mode: {@code none}, {@code shared} or {@code limit}
+ * @param settledMessages the total since the consumer was created
+ * @param slowMillis the time since it became slow; negative if it is not slow or no rule applies
  */
 public record ConsumerView(
         String virtualHost,

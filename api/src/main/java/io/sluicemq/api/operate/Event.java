@@ -1,30 +1,29 @@
 package io.sluicemq.api.operate;
 
 /**
- * Something that has happened.
+ * An entry in the broker's history of recent events.
  *
- * @param atMillis when, in milliseconds since 1970
- * @param virtualHost where; empty if it isn't about one
- * @param subject what it is about: the name of a queue, a connection, a file
- * @param text in words, for people
+ * @param atMillis the time in epoch milliseconds
+ * @param virtualHost empty if the event does not concern a virtual host
+ * @param subject the name of the affected queue, connection or file
  */
 public record Event(long atMillis, Kind kind, String virtualHost, String subject, String text) {
 
-    /** What kinds there are; of each a number is remembered of its own, so that many of one don't push others out. */
+    /** Event types, whose names appear in the HTTP API. Each has its own history, so none can evict another. */
     public enum Kind {
         CONNECTION_OPENED,
         CONNECTION_CLOSED,
-        /** An operator, or the broker, has ended it. */
+        /** An operator or the broker closed a connection. */
         CONNECTION_FORCED,
-        /** Found too slow, or cut since it was. */
+        /** A slow consumer was detected or disconnected. */
         SLOW_CONSUMER,
-        /** A producer waits for room in an address that nobody waited for until then. */
+        /** An address blocked its first producer. */
         LIMIT_REACHED,
-        /** All publishers wait for memory or the disk, or no more. */
+        /** A memory or disk alarm was raised or cleared. */
         SHORTAGE,
-        /** The configuration was read again, or a part of it changed. */
+        /** The configuration was reloaded or partly changed. */
         RELOADED,
-        /** An operator has done something. */
+        /** An operator performed an admin action. */
         ACT
     }
 }

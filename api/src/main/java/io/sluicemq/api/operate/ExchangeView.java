@@ -2,9 +2,5 @@ package io.sluicemq.api.operate;
 
 import io.sluicemq.api.Client.ExchangeSpec;
 
-/**
- * An exchange.
- *
- * @param bindings how many bindings lead away from it
- */
+/** A snapshot of an exchange, with the number of bindings that have it as their source. */
 public record ExchangeView(String virtualHost, ExchangeSpec spec, int bindings) {}

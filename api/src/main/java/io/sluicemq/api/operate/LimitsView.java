@@ -1,11 +1,10 @@
 package io.sluicemq.api.operate;
 
 /**
- * What an address or a virtual host may hold.
+ * The limits of an address or virtual host; -1 means no limit.
  *
- * @param policy what happens when it is full: {@code block}, {@code page}, {@code drop}, {@code fail} or {@code ring}
- * @param maxBytes bytes of messages, with {@code page} those in memory; -1 for no limit
- * @param maxMessages messages, likewise; -1 for no limit
- * @param pageLimitBytes with {@code page}, bytes in memory and on the disk together; -1 for no limit
+ * @param policy the address-full policy: {@code block}, {@code page}, {@code drop}, {@code fail} or {@code ring}
+ * @param maxBytes with {@code page}, counts only messages in memory, as does {@code maxMessages}
+ * @param pageLimitBytes with {@code page}, the limit for memory and disk together
  */
 public record LimitsView(String policy, long maxBytes, long maxMessages, long pageLimitBytes) {}

@@ -4,19 +4,14 @@ import io.sluicemq.api.Principal;
 import io.sluicemq.api.users.Role;
 import java.util.Optional;
 
-/**
- * A user who has proved who they are, as an operator.
- *
- * @param role empty for none: a client of protocols
- */
+/** A user authenticated for the admin API. The role is empty for a user who may only use messaging protocols. */
 public record Login(Principal user, Optional<Role> role) {
 
-    /** Whether they may do what a role is for. */
+    /** Returns whether the user has the required role or a higher one. */
     public boolean may(Role what) {
         return role.isPresent() && role.get().includes(what);
     }
 
-    /** Their role as it is written; {@code none} without one. */
     public String word() {
         return role.map(Role::word).orElse("none");
     }

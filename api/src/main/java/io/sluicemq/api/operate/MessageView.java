@@ -5,14 +5,14 @@ import io.sluicemq.api.PortableMessage;
 import java.util.List;
 
 /**
- * A message as an operator sees it.
+ * A message as shown by the admin API.
  *
- * @param format the name of its sender's format
- * @param message what its sender said; its body is that of {@link #body}, or a value where the sender has sent one
- * @param body the body's bytes, or the first of them
- * @param bodyBytes how long the body is
- * @param remaining how many messages were ready behind it when it was taken
- * @param deaths its dead-letter history, the latest first
+ * @param format the name of the format in which it was published
+ * @param message the decoded message; its body is {@link #body}, or a typed value if the sender sent one
+ * @param body the body, possibly truncated
+ * @param bodyBytes the full body length
+ * @param remaining the number of ready messages behind it when it was fetched
+ * @param deaths the dead-letter history, newest first
  */
 public record MessageView(
         String format, String exchange, String routingKey, boolean redelivered, int deliveryCount, boolean durable,

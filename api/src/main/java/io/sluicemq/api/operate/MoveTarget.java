@@ -1,14 +1,14 @@
 package io.sluicemq.api.operate;
 
-/** Where messages go that an operator moves. */
+/** The destination of messages moved by an operator. */
 public sealed interface MoveTarget {
 
-    /** All to one exchange with one key; a queue is reached by the default exchange, whose name is empty. */
+    /** One exchange and routing key. Use the default exchange (empty name) to address a queue. */
     record To(String exchange, String routingKey) implements MoveTarget {}
 
     /**
-     * Each dead letter to the queue that it died in last, or otherwise to the exchange and key that it was published with there; one
-     * that never died stays.
+     * Returns each message to the queue that last dead-lettered it or, failing that, to its original exchange and
+     * routing key. A message that was never dead-lettered is not moved.
      */
     record WhereTheyDied() implements MoveTarget {}
 }

@@ -1,10 +1,9 @@
 package io.sluicemq.api.operate;
 
 /**
- * What a move has come to.
+ * The result of moving messages out of a queue.
  *
- * @param messages how many have moved
- * @param remaining how many were ready in the queue when it ended
- * @param stopped why it ended before all wanted had moved; empty if nothing was wrong
+ * @param remaining the number of ready messages left in the queue
+ * @param stopped the reason the move ended early; empty on success
  */
 public record Moved(long messages, long remaining, String stopped) {}

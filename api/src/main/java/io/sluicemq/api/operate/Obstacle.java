@@ -1,17 +1,13 @@
 package io.sluicemq.api.operate;
 
-/** Why a broker can't take messages now. */
+/** A reason the broker cannot accept messages. The constant names appear in health check responses. */
 public enum Obstacle {
-    /** It is being stopped. */
-    STOPPING("the broker stops"),
-    /** The log has failed: nothing is durable any more. */
-    LOG_FAILED("the log has failed"),
-    /** There is no room on the disk, or the log has reached its limit. */
-    LOG_FULL("there is no room in the log"),
-    /** Messages take all the memory that they may. */
-    MEMORY_SHORTAGE("messages take all the memory that they may"),
-    /** A loop has not answered in time. */
-    LOOPS_STUCK("a loop has not answered in time");
+    STOPPING("the broker is shutting down"),
+    LOG_FAILED("the journal has failed"),
+    /** The disk is full, or the journal has reached its size limit. */
+    LOG_FULL("the journal or its disk is full"),
+    MEMORY_SHORTAGE("the message memory limit is reached"),
+    LOOPS_STUCK("an event loop did not respond in time");
 
     private final String words;
 
@@ -19,7 +15,6 @@ public enum Obstacle {
         this.words = words;
     }
 
-    /** For people. */
     public String words() {
         return words;
     }

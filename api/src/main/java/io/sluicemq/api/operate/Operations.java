@@ -10,96 +10,81 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * A broker as its operators see it. All methods may be called from any thread, and none of them waits: what lives on loops is asked there, a
- * few things in each turn, so that however much there is no loop is held up by it. What is answered about many things is of slightly
- * different moments.
+ * The broker's admin API. All methods are thread-safe and non-blocking. Queries run on the event loops in small
+ * batches, so they never stall a loop, and their results are not atomic snapshots.
  *
- * <p>What is done is done as the user who wants it, by a client of the broker that is there for no longer than that: so whatever
- * holds for clients of protocols holds here, too. A future of it fails with {@link Refused}; any future fails otherwise if the
- * broker has a defect, and may never complete when the broker has been stopped.
+ * <p>Each action runs in a temporary session of the calling user, with the same permissions and limits as a protocol
+ * client. Its future fails with {@link Refused} if the broker rejects it; any other failure is a bug. A future may
+ * never complete after the broker has stopped. Synchronous queries throw {@link Refused} for an unknown virtual host.
+ * Lists are unordered unless stated otherwise.
  */
 public interface Operations {
 
-    // ---- what there is
+    // ---- queries
 
     CompletableFuture<Overview> overview();
 
-    /** All that is measured. It looks at every queue, so it is not to be asked for more often than a few times a second. */
+    /** Collects all metrics. Visits every queue, so call it at most a few times per second. */
     CompletableFuture<Measures> measures();
 
-    /** Done when every loop has got round to answer. */
+    /** Completes when every event loop has responded. */
     CompletableFuture<Void> answering();
 
-    /** The names of all virtual hosts, in their order in the configuration. */
+    /** Returns the virtual host names in configuration order. */
     List<String> virtualHosts();
 
-    /** Numbers of a virtual host; empty if there is none of that name. */
     CompletableFuture<Optional<VirtualHostView>> virtualHost(String name);
 
-    /**
-     * All exchanges of a virtual host as they are in this moment, in no order.
-     *
-     * @throws Refused if there is no such virtual host
-     */
     List<ExchangeView> exchanges(String virtualHost);
 
-    /** One exchange of a virtual host; empty if there is none of that name. Throws as {@link #exchanges}. */
     Optional<ExchangeView> exchange(String virtualHost, String name);
 
-    /** All bindings of a virtual host, without those of the default exchange, in no order. Throws as {@link #exchanges}. */
+    /** Returns all bindings except those of the default exchange. */
     List<BindingSpec> bindings(String virtualHost);
 
-    /** The bindings that lead to a queue, or to an exchange. Throws as {@link #exchanges}. */
     List<BindingSpec> bindingsTo(String virtualHost, String destination, boolean toExchange);
 
-    /** How many queues a virtual host has. Throws as {@link #exchanges}. */
     int queueCount(String virtualHost);
 
-    /** How many exchanges a virtual host has, with those that are always there. Throws as {@link #exchanges}. */
+    /** Returns the number of exchanges, including predeclared ones. */
     int exchangeCount(String virtualHost);
 
-    /** What all queues of a virtual host were declared as, in no order. Throws as {@link #exchanges}. */
     List<QueueFacts> queues(String virtualHost);
 
-    /** What a queue was declared as; empty if there is none of that name. Throws as {@link #exchanges}. */
     Optional<QueueFacts> queue(String virtualHost, String name);
 
-    /** Looks at queues; those that have gone since are left out. In the order of {@code which}. */
+    /** Returns snapshots in the given order, omitting queues that have been deleted. */
     CompletableFuture<List<QueueView>> look(Collection<QueueFacts> which);
 
-    /** The consumers of these queues, in the order of {@code which}. */
+    /** Returns the consumers of the queues, in the given queue order. */
     CompletableFuture<List<ConsumerView>> consumers(Collection<QueueFacts> which);
 
-    /** All clients that protocols have brought in, in no order. */
     CompletableFuture<List<ConnectionView>> connections();
 
     /**
-     * What addresses hold, who waits for them and who could make room. It takes a moment longer, since consumers are looked at twice.
+     * Returns address snapshots. Takes slightly longer than other queries, because it samples consumers twice.
      *
-     * @param virtualHost of this virtual host only; null for all
-     * @param name of this name only; null for all
-     * @param waitingOnly those only that a producer waits for
+     * @param virtualHost null for all virtual hosts
+     * @param name null for all addresses
+     * @param waitingOnly whether to return only addresses with blocked producers
      */
     CompletableFuture<List<AddressView>> addresses(String virtualHost, String name, boolean waitingOnly);
 
     /**
-     * Where somebody is held, or soon will be: addresses that a producer waits for, then full ones, the fullest first. It takes as long as
-     * {@link #addresses}, but however many addresses there are, only so many are told of.
-     *
-     * @param most addresses of each virtual host
+     * Returns up to {@code max} addresses per virtual host: those with blocked producers, then full ones, fullest
+     * first. Takes as long as {@link #addresses}.
      */
     CompletableFuture<Pressure> pressure(int most);
 
-    /** What all publishers of the broker wait for, memory or the disk; empty if they needn't. */
+    /** Returns the active memory or disk alarm, if any. */
     CompletableFuture<Optional<ShortageView>> shortage();
 
-    /** What has happened of late, the latest first; a bounded number of each kind. */
+    /** Returns a bounded number of recent events of each kind, newest first. */
     CompletableFuture<List<Event>> events();
 
-    /** Notes something that has happened, for {@link #events}. */
     void note(Event.Kind kind, String virtualHost, String subject, String text);
 
-    // ---- what is to be done
+    // ---- actions
 
     CompletableFuture<QueueStatus> declareQueue(Actor actor, String virtualHost, QueueSpec spec);
 
@@ -107,7 +92,7 @@ public interface Operations {
     CompletableFuture<Long> deleteQueue(
             Actor actor, String virtualHost, String name, boolean ifUnused, boolean ifEmpty);
 
-    /** Drops the ready messages of a queue; the result is their number. */
+    /** Removes all ready messages from a queue; the result is the number removed. */
     CompletableFuture<Long> purge(Actor actor, String virtualHost, String queue);
 
     CompletableFuture<Void> declareExchange(Actor actor, String virtualHost, ExchangeSpec spec);
@@ -119,53 +104,38 @@ public interface Operations {
     CompletableFuture<Void> unbind(Actor actor, String virtualHost, BindingSpec binding);
 
     /**
-     * Publishes a message. The result is there when it is stored in all queues that it goes to; it is the number of these.
-     * A message for which there is no room waits for it: whoever does not want to wait any more cancels the future, which drops it.
+     * Publishes a message and completes, with the number of queues, once all have stored it. The publish waits while
+     * the address is full; cancelling the future drops the message.
      */
     CompletableFuture<Integer> publish(Actor actor, String virtualHost, Publication publication);
 
-    /**
-     * Takes messages from a queue's head, and settles them.
-     *
-     * @param most how many at most, 1 or more; fewer if all there are have come, or if they are large
-     */
+    /** Fetches and settles up to {@code max} (at least 1) messages from a queue's head; fewer if they are large. */
     CompletableFuture<List<MessageView>> get(
             Actor actor, String virtualHost, String queue, int most, GetMode mode, int mostBodyBytes);
 
-    /** What becomes of messages that were got. */
+    /** The outcome applied to fetched messages. */
     enum GetMode {
-        /** They leave the queue. */
+        /** Removes them from the queue. */
         ACCEPT,
-        /** They return to their place, and count one failed delivery. */
+        /** Returns them to their positions and increments their delivery counts. */
         REQUEUE,
-        /** They are dead letters, or dropped if the queue has nowhere to send these. */
+        /** Dead-letters them, or drops them if the queue has no dead-letter destination. */
         REJECT
     }
 
-    /**
-     * Shows the first ready messages of a queue and leaves them where they are.
-     *
-     * @param most how many at most, 1 or more
-     * @param mostBodyBytes how much of each body is shown
-     */
+    /** Returns up to {@code max} (at least 1) ready messages with truncated bodies, without removing them. */
     CompletableFuture<List<MessageView>> browse(
             Actor actor, String virtualHost, String queue, int most, int mostBodyBytes);
 
     /**
-     * Moves messages from a queue's head, each batch of them in one transaction: none is lost or doubled, whatever happens.
-     *
-     * @param most how many at most; what comes while it goes on may be among them
-     * @param to where each of them goes
-     * @return how many have moved; the future fails if none has, for the reason that stopped it
+     * Moves up to {@code max} messages from a queue's head, possibly including ones that arrive meanwhile. Each batch
+     * is one transaction, so no message is lost or duplicated. The future fails only if no message was moved.
      */
     CompletableFuture<Moved> move(Actor actor, String virtualHost, String queue, long most, MoveTarget to);
 
-    /**
-     * Stops a queue's deliveries, or has them go on: what is published to it stays, nobody is given anything, until it is resumed or the
-     * broker starts again.
-     */
+    /** Pauses or resumes dispatch. A paused queue still accepts messages. The state does not survive a restart. */
     CompletableFuture<Void> pause(Actor actor, String virtualHost, String queue, boolean paused);
 
-    /** Closes the connection of a client, which is told the reason; false if there is none of that name. */
+    /** Closes a connection and sends the reason to its client; the result is false if it does not exist. */
     CompletableFuture<Boolean> closeConnection(Actor actor, String name, String reason);
 }

@@ -5,23 +5,16 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * The broker's numbers.
+ * Broker-wide statistics.
  *
- * @param counters the broker's counters by their names: what there is now, and sums since the start
- * @param rates what all queues do together
- * @param memoryBytes bytes of memory that messages take
- * @param memoryLimitBytes bytes that they may take
- * @param shortage what all publishers wait for; empty if they needn't
- * @param loops how much each loop has, by its index
+ * @param counters gauges and totals since startup, by name
+ * @param rates the sum over all queues
+ * @param memoryBytes the memory used by messages
  */
 public record Overview(
         Map<String, Long> counters, Rates rates, long memoryBytes, long memoryLimitBytes,
         Optional<ShortageView> shortage, List<LoopView> loops) {
 
-    /**
-     * An event loop.
-     *
-     * @param lagNanos how long it took until it got round to answer
-     */
+    /** One event loop's load. {@code lagNanos} is the time the loop took to respond to this query. */
     public record LoopView(int index, long queues, long connections, long lagNanos) {}
 }

@@ -4,10 +4,10 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Addresses that somebody waits for, or that are full: that use 95 % of a limit or more.
+ * The addresses that block a producer or use at least 95 % of a limit.
  *
- * @param addresses in each virtual host those first that somebody waits for
- * @param leftOut how many more there are, by virtual host
+ * @param addresses within each virtual host, those with blocked producers come first
+ * @param leftOut the number of further addresses, by virtual host
  */
 public record Pressure(List<AddressView> addresses, Map<String, Integer> leftOut) {
 

@@ -3,10 +3,10 @@ package io.sluicemq.api.operate;
 import io.sluicemq.api.Client.QueueSpec;
 
 /**
- * What a queue is, as long as it is there.
+ * The properties of a queue that are fixed for its lifetime.
  *
- * @param owner the connection that has it for itself, or with which it goes; empty for none
- * @param loop the index of the loop that owns it
+ * @param owner the connection that owns an exclusive or temporary queue; otherwise empty
+ * @param loop the index of the owning event loop
  */
 public record QueueFacts(String virtualHost, QueueSpec spec, String owner, int loop) {
 

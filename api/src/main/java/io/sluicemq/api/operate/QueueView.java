@@ -1,19 +1,14 @@
 package io.sluicemq.api.operate;
 
 /**
- * A queue at a moment. Bytes are of header, body and a little more for each message.
+ * A snapshot of a queue. Byte counts include headers, bodies and per-message overhead.
  *
- * @param readyMessages messages that wait for a consumer
- * @param readyBytes bytes of these, in memory or not
- * @param unsettledMessages messages that consumers hold
- * @param delayedMessages messages that are not to be delivered yet
- * @param residentMessages ready messages that are in memory; the others wait in the log
- * @param residentBytes bytes of these
- * @param consumers those that take messages or look at them
- * @param oldestMillis for how long the oldest ready message has been there; -1 if there is none, or it isn't known as it waits in the log
- * @param paused whether deliveries were stopped by an operator
- * @param limits what it may hold
- * @param waitingProducers producers that wait for room in it
+ * @param readyBytes the size of the messages awaiting dispatch, including paged-out ones
+ * @param delayedMessages messages scheduled for later delivery
+ * @param residentMessages ready messages in memory; the rest are paged out to the journal
+ * @param consumers the number of consumers, including browsers
+ * @param oldestMillis the age of the oldest ready message; -1 if there is none or paging makes it unknown
+ * @param paused whether an operator paused dispatch
  */
 public record QueueView(
         QueueFacts facts,
@@ -40,12 +35,11 @@ public record QueueView(
         return facts.name();
     }
 
-    /** All of its messages. */
     public long messages() {
         return readyMessages + unsettledMessages + delayedMessages;
     }
 
-    /** {@code running}, {@code paused}, or {@code flow} while a producer waits for it. */
+    /** Returns {@code running}, {@code paused}, or {@code flow} while a producer is blocked. */
     public String state() {
         return paused ? "paused" : waitingProducers > 0 ? "flow" : "running";
     }

@@ -2,7 +2,7 @@ package io.sluicemq.api.operate;
 
 import io.sluicemq.api.BrokerError;
 
-/** The broker refuses what an operator wants. */
+/** Thrown when the broker rejects an admin operation. */
 public final class Refused extends RuntimeException {
 
     private static final long serialVersionUID = 1L;
@@ -14,7 +14,6 @@ public final class Refused extends RuntimeException {
         this.error = error;
     }
 
-    /** Why. */
     public BrokerError error() {
         return error;
     }

@@ -6,14 +6,13 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * What is measured of the process around a broker.
+ * A snapshot of the metrics of the server process that hosts the broker.
  *
- * @param listeners by their names
- * @param loginsRefused logins that were refused, over all protocols and HTTP
- * @param failedTasks tasks that have failed by a defect of the broker
- * @param networkBytes bytes of memory outside the heap that buffers of sockets take
- * @param rests how often, and how long, each loop has rested, by its index
- * @param log empty if everything is kept in memory
+ * @param loginsRefused failed logins over all protocols and HTTP
+ * @param failedTasks event loop tasks that failed with an internal error
+ * @param networkBytes off-heap memory used by socket buffers
+ * @param rests indexed by event loop
+ * @param log empty for an in-memory broker
  */
 public record ServerMeasures(
         Map<String, OfListener> listeners,
@@ -23,26 +22,22 @@ public record ServerMeasures(
         List<OfRests> rests,
         Optional<OfLog> log) {
 
-    /** What a listener has counted; see each name. */
+    /** One listener's connection and byte counts. */
     public record OfListener(
             long open, long unauthenticated, long accepted, long refused, long unknownProtocol, long bytesIn,
             long bytesOut) {}
 
-    /** How often a loop has rested so far, and for how long in all. */
+    /** The number and total duration of one event loop's read delays. */
     public record OfRests(long count, long nanos) {}
 
     /**
-     * The log.
+     * Journal and disk statistics.
      *
-     * @param endPosition where the next record goes
-     * @param durablePosition up to where all is durable
-     * @param syncNanos how long each sync took
-     * @param syncBytes how many bytes each of them made durable
-     * @param segmentBytes bytes of all segments, of which there are {@code segments}
-     * @param retainedBytes bytes of these that are still needed
-     * @param limitBytes how many bytes of segments there may be; -1 for no limit
-     * @param freeBytes bytes that are free where it is
-     * @param floorBytes bytes that are to stay free there
+     * @param endPosition the position of the next record
+     * @param syncBytes the bytes made durable by each sync
+     * @param segmentBytes the total size of all segments
+     * @param retainedBytes the bytes in segments that are still live
+     * @param limitBytes the maximum total size of the segments; -1 for no limit
      */
     public record OfLog(
             long endPosition,

@@ -1,9 +1,4 @@
 package io.sluicemq.api.operate;
 
-/**
- * What every publish waits for.
- *
- * @param reason in words
- * @param sinceMillis for how long, in milliseconds
- */
+/** An active memory or disk alarm, which blocks all producers. {@code sinceMillis} is its duration so far. */
 public record ShortageView(String reason, long sinceMillis) {}

@@ -1,13 +1,9 @@
 package io.sluicemq.api.operate;
 
 /**
- * A virtual host.
+ * A snapshot of a virtual host. Message counts are totals over its queues.
  *
- * @param readyMessages of all its queues
- * @param unsettledMessages of all its queues
- * @param limits what it may hold; of no limit if nothing is said
- * @param usedBytes bytes that count against its limit; 0 without one
- * @param usedMessages messages, likewise
+ * @param usedBytes the usage counted against its limit; 0 without a limit, as is {@code usedMessages}
  */
 public record VirtualHostView(
         String name, int queues, int exchanges, long readyMessages, long unsettledMessages, long consumers, Rates rates,

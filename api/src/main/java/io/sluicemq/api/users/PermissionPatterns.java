@@ -3,9 +3,9 @@ package io.sluicemq.api.users;
 import java.util.List;
 
 /**
- * What a user may do in a virtual host, as it is written: patterns of names for each permission, of which one must match. A pattern is
- * words between dots, {@code *} for any word and {@code #} for any number of words; or {@code regex:} and a regular expression (RE2),
- * which is found somewhere in the name, unless it is anchored, as RabbitMQ's are.
+ * A user's permissions in a virtual host, as configured. A name must match at least one pattern. A pattern is either
+ * dot-separated words with the wildcards {@code *} (one word) and {@code #} (any number), or {@code regex:} and an RE2
+ * expression, which is unanchored by default as in RabbitMQ.
  */
 public record PermissionPatterns(List<String> configure, List<String> write, List<String> read) {
 

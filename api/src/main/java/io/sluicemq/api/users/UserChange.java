@@ -4,11 +4,11 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * What is to be of a user. What is null stays as it is; a new user has none of it.
+ * An update to a user. A null component leaves the value unchanged, or unset for a new user.
  *
- * @param password the new password; empty to take it away, so that they can log in by a certificate only
- * @param role empty for none
- * @param limits those that change; {@link io.sluicemq.base.Quota#UNLIMITED} takes one away
+ * @param password empty to remove the password and allow only certificate login
+ * @param role empty to remove the role
+ * @param limits the limits to change; {@link io.sluicemq.base.Quota#UNLIMITED} removes one
  */
 public record UserChange(
         Optional<String> password, Optional<Role> role, Boolean loopbackOnly,
@@ -18,12 +18,11 @@ public record UserChange(
         limits = Map.copyOf(limits);
     }
 
-    /** One that leaves limits as they are. */
     public UserChange(Optional<String> password, Optional<Role> role, Boolean loopbackOnly) {
         this(password, role, loopbackOnly, Map.of());
     }
 
-    /** Without the password. */
+    /** Omits the password. */
     @Override
     public String toString() {
         return "UserChange[role=" + role + ", loopbackOnly=" + loopbackOnly + ", limits=" + limits + "]";

@@ -6,59 +6,56 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Who may log in to a broker that runs, for its administrators. Changes are on the disk when a method returns, and hold by then for
- * whoever logs in; for those who are connected they do within a second. Any thread that may wait for a disk and for slow hashes; no
- * loop. Every change is told in the audit log.
+ * Manages the users of a running broker. When a method returns, the change is on disk, is in the audit log and applies
+ * to new logins; it reaches open connections within a second. Updates block on disk I/O and password hashing, so do not
+ * call them on an event loop.
  */
 public interface UserDirectory {
 
-    /** All of them, by name. Loops may ask, too. */
+    /** Returns all users, sorted by name. May be called on an event loop. */
     List<UserView> list();
 
-    /** The one of that name. Loops may ask, too. */
+    /** Looks up a user. May be called on an event loop. */
     Optional<UserView> find(String name);
 
     /**
-     * Makes a user, or changes one. Takes most of a second if there is a password.
+     * Creates or updates a user. Hashing a password takes up to a second.
      *
-     * @param name not empty, at most 255 bytes, without control characters
-     * @param change what they are to be
-     * @param by who wants that, for the audit log
-     * @throws UserRefused if that is not possible; then nothing has changed
+     * @param name non-empty, at most 255 bytes, without control characters
+     * @param by the requester, for the audit log
+     * @throws UserRefused if the change is rejected; nothing is changed
      */
     void put(String name, UserChange change, String by);
 
     /**
-     * Removes a user; connections of theirs are closed.
+     * Removes a user and closes the user's connections.
      *
-     * @throws UserRefused if there is none, or they can't be
+     * @throws UserRefused if the user does not exist or cannot be removed
      */
     void remove(String name, String by);
 
     /**
-     * Gives a user these permissions in a virtual host, in place of those they have there.
+     * Replaces a user's permissions in a virtual host.
      *
-     * @throws UserRefused if there is no such user, or a pattern is none
+     * @throws UserRefused if the user does not exist or a pattern is invalid
      */
     void grant(String name, String virtualHost, PermissionPatterns patterns, String by);
 
     /**
-     * Takes all permissions in a virtual host; they may not enter it any more.
+     * Removes a user's access to a virtual host.
      *
-     * @throws UserRefused if there is no such user
+     * @throws UserRefused if the user does not exist
      */
     void revoke(String name, String virtualHost, String by);
 
     /**
-     * Checks a name and a password, as a login by PLAIN is checked: at a bounded rate of failures, and off the caller's thread where it
-     * takes long.
+     * Verifies credentials like a PLAIN login: failures are throttled, and hashing runs on another thread.
      *
      * @param password in UTF-8
-     * @param peer where they come from
-     * @return the user; empty if they are not let in, and the log says why
+     * @return the user, or empty if authentication fails; the reason is logged
      */
     CompletableFuture<Optional<UserView>> login(String name, byte[] password, Peer peer);
 
-    /** A permission's pattern as a regular expression, as RabbitMQ has them: one that matches nothing if there is no pattern. */
+    /** Converts patterns to one RabbitMQ-style regular expression, which matches no name if the list is empty. */
     String regex(List<String> patterns);
 }

@@ -3,17 +3,16 @@ package io.sluicemq.api.users;
 import java.util.Arrays;
 import java.util.Optional;
 
-/** What of a user can be limited. */
+/** A resource that can be limited per user. */
 public enum UserLimit {
-    /** Connections into virtual hosts. */
     CONNECTIONS("max-connections"),
-    /** Channels of all connections together; with AMQP 1.0 sessions. */
+    /** Channels or AMQP 1.0 sessions, over all connections. */
     CHANNELS("max-channels"),
-    /** Queues that they have declared, by whatever protocol, and that are there. */
+    /** Existing queues that the user declared, over any protocol. */
     QUEUES("max-queues"),
-    /** The bytes of a message that they publish. */
+    /** The size of a published message. */
     MESSAGE_BYTES("max-message-size"),
-    /** Links of AMQP 1.0 that have ended and whose deliveries are kept for links that come back. */
+    /** Detached AMQP 1.0 links whose deliveries are retained for resumption. */
     KEPT_LINKS("max-kept-links");
 
     private final String key;
@@ -22,12 +21,11 @@ public enum UserLimit {
         this.key = key;
     }
 
-    /** What it is called in files and by HTTP. */
+    /** Returns the key used in files and the HTTP API. */
     public String key() {
         return key;
     }
 
-    /** The one that is called so. */
     public static Optional<UserLimit> called(String key) {
         return Arrays.stream(values()).filter(each -> each.key.equals(key)).findFirst();
     }

@@ -5,14 +5,9 @@ import java.util.Collections;
 import java.util.EnumMap;
 import java.util.Map;
 
-/**
- * How much a user may have. Immutable.
- *
- * @param limits those there are, in the order of {@link UserLimit}; not among them is what is {@link Quota#UNLIMITED}
- */
+/** A user's immutable resource limits, in {@link UserLimit} order. Unlimited resources have no entry. */
 public record UserLimits(Map<UserLimit, Long> limits) {
 
-    /** Any number of everything. */
     public static final UserLimits NONE = new UserLimits(Map.of());
 
     public UserLimits {
@@ -25,12 +20,12 @@ public record UserLimits(Map<UserLimit, Long> limits) {
         limits = Collections.unmodifiableMap(copy);
     }
 
-    /** {@link Quota#UNLIMITED} for any number. */
+    /** Returns the limit, or {@link Quota#UNLIMITED}. */
     public long most(UserLimit limit) {
         return limits.getOrDefault(limit, Quota.UNLIMITED);
     }
 
-    /** These, but for those that change; {@link Quota#UNLIMITED} takes one away. */
+    /** Returns a copy with the changes applied; {@link Quota#UNLIMITED} removes a limit. */
     public UserLimits with(Map<UserLimit, Long> changes) {
         Map<UserLimit, Long> all = new EnumMap<>(UserLimit.class);
         all.putAll(limits);

@@ -1,19 +1,15 @@
 package io.sluicemq.api.users;
 
-/** That users can't be changed as asked. Its message is one line for whoever asked, and holds nothing secret. */
+/** Thrown when a change to a user is rejected. The message is one line and contains no secrets. */
 public final class UserRefused extends RuntimeException {
 
     private static final long serialVersionUID = 1L;
 
-    /** Why. */
     public enum Reason {
-        /** There is no such user. */
         NOT_FOUND,
-        /** There is such a user, and there was to be none. */
         EXISTS,
-        /** What was asked for makes no sense. */
         INVALID,
-        /** Users can't be changed, since they stand in the configuration, or the file can't be written. */
+        /** The user is defined in the configuration file, or the users file cannot be written. */
         NOT_CHANGEABLE
     }
 

@@ -1,2 +1,2 @@
-/** Who may log in, and what they may do, as an administrator sees and changes it. */
+/** The API for managing users, roles, permissions and per-user limits. */
 package io.sluicemq.api.users;

@@ -2,9 +2,5 @@ package io.sluicemq.api.value;
 
 import java.util.List;
 
-/**
- * Values that all are of one type, kept apart from lists so that the type survives.
- *
- * @param elements not to be changed
- */
+/** An array of values of one type, as distinct from a list. The elements must not be modified. */
 public record Array(List<?> elements) {}

@@ -2,11 +2,7 @@ package io.sluicemq.api.value;
 
 import java.util.Arrays;
 
-/**
- * Bytes that are no text. Equal by content.
- *
- * @param bytes the bytes; shared, not to be changed
- */
+/** A binary value, compared by content. The array is shared and must not be modified. */
 public record Binary(byte[] bytes) {
 
     @Override

@@ -1,8 +1,4 @@
 package io.sluicemq.api.value;
 
-/**
- * A single character of Unicode.
- *
- * @param value its code point; from a client that knows no better it may be none
- */
+/** A Unicode character. The value comes from a client and may not be a valid code point. */
 public record CodePoint(int value) {}

@@ -1,4 +1,4 @@
 package io.sluicemq.api.value;
 
-/** A value of an application's own type, with the descriptor that names the type. */
+/** An AMQP 1.0 described type: a value and the descriptor of its application-defined type. */
 public record Described(Object descriptor, Object value) {}

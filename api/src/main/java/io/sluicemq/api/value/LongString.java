@@ -2,11 +2,7 @@ package io.sluicemq.api.value;
 
 import java.util.Arrays;
 
-/**
- * A text whose bytes are not UTF-8, which some protocols allow; all others are Strings. Equal by content.
- *
- * @param bytes the bytes; shared, not to be changed
- */
+/** A string that is not valid UTF-8, compared by content. The array is shared and must not be modified. */
 public record LongString(byte[] bytes) {
 
     @Override

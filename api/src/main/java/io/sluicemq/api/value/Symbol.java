@@ -1,8 +1,4 @@
 package io.sluicemq.api.value;
 
-/**
- * A name out of a constrained domain, kept apart from texts so that its type survives.
- *
- * @param name ASCII
- */
+/** An ASCII name from a constrained domain (an AMQP 1.0 symbol), as distinct from a string. */
 public record Symbol(String name) {}

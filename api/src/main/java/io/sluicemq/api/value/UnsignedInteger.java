@@ -1,6 +1,6 @@
 package io.sluicemq.api.value;
 
-/** An integer of an unsigned type, kept apart from the signed ones so that its type survives. Immutable. */
+/** An unsigned integer of up to 32 bits that preserves its wire type. */
 public sealed interface UnsignedInteger {
 
     /** The value, never negative. */
@@ -29,7 +29,7 @@ public sealed interface UnsignedInteger {
 
     private static void check(long value, long max) {
         if (value < 0 || value > max) {
-            throw new IllegalArgumentException(value + " is not within 0 and " + max);
+            throw new IllegalArgumentException(value + " is out of range 0 to " + max);
         }
     }
 }

@@ -1,13 +1,8 @@
 package io.sluicemq.api.value;
 
-/**
- * An unsigned integer of 64 bits.
- *
- * @param bits the value; a negative number stands for one from 2^63 on
- */
+/** An unsigned 64-bit integer. Negative numbers represent values of 2^63 and above. */
 public record UnsignedLong(long bits) {
 
-    /** In decimal. */
     @Override
     public String toString() {
         return Long.toUnsignedString(bits);

@@ -1,5 +1,5 @@
 /**
- * Values of arguments that no Java type stands for by itself, so that each keeps its type from the client through the broker
- * and its log and back. Immutable, equal by content; named for no protocol.
+ * Wire types that have no Java equivalent. They preserve a value's type from the client through the broker and the
+ * journal and back. All are immutable and compared by content.
  */
 package io.sluicemq.api.value;

@@ -1,11 +1,11 @@
 package io.sluicemq.base.option;
 
-/** What may stand in a {@link Section}: an option, or more sections. */
+/** An element of a {@link Section}: an option or nested sections. */
 public sealed interface Entry permits Option, Section, NamedSections, SectionList {
 
-    /** The key it is written under: lower case, words joined by hyphens. */
+    /** Returns the configuration key, in lower case with hyphens. */
     String key();
 
-    /** What it is for, in sentences, for the reference documentation. */
+    /** Returns the description for the reference documentation. */
     String doc();
 }

@@ -1,10 +1,10 @@
 package io.sluicemq.base.option;
 
 /**
- * A host's name or address and a TCP port.
+ * A host name or IP address, and a TCP port.
  *
- * @param host without the brackets that surround an IPv6 address in text
- * @param port from 0 to 65535; 0 for any free one, where a server listens
+ * @param host without the brackets around an IPv6 address
+ * @param port from 0 to 65535; 0 makes a listener choose a free port
  */
 public record HostPort(String host, int port) {
 
@@ -32,7 +32,6 @@ public record HostPort(String host, int port) {
         throw new InvalidValue("a host and a port, such as 127.0.0.1:5672 or [::1]:5672");
     }
 
-    /** As {@link #parse} reads it. */
     @Override
     public String toString() {
         return (host.contains(":") ? "[" + host + "]" : host) + ":" + port;

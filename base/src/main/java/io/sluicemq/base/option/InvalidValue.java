@@ -1,6 +1,6 @@
 package io.sluicemq.base.option;
 
-/** That a value is not one its option takes. Its message says what was expected, such as {@code true or false}. */
+/** Thrown when a value is invalid for its option. The message describes the valid values. */
 public final class InvalidValue extends Exception {
 
     private static final long serialVersionUID = 1L;
@@ -9,7 +9,7 @@ public final class InvalidValue extends Exception {
         super(expected, null, false, false);
     }
 
-    /** What would have been a valid value, to follow the words "expected". */
+    /** Returns a phrase to follow the word "expected", such as {@code true or false}. */
     public String expected() {
         return getMessage();
     }

@@ -1,9 +1,8 @@
 package io.sluicemq.base.option;
 
 /**
- * Sections of one kind, each under a name that the user chooses.
+ * A map from user-chosen names to configuration sections of one type.
  *
- * @param name what the user's names may be
- * @param item what each of them may hold; its key is a placeholder for the documentation, such as {@code NAME}
+ * @param item the schema of each section; its key is a documentation placeholder such as {@code NAME}
  */
 public record NamedSections(String key, String doc, OptionType<String> name, Section item) implements Entry {}

@@ -4,14 +4,14 @@ import java.util.Collection;
 import java.util.Locale;
 import java.util.Optional;
 
-/** Finds the word that somebody probably meant. */
+/** Finds "did you mean" suggestions for misspelled words. */
 public final class Nearest {
 
     private Nearest() {}
 
     /**
-     * The candidate with the fewest letters inserted, deleted, replaced or swapped with their neighbour, if that is at most
-     * one for each three letters; case and the choice between hyphen and underscore count for nothing.
+     * Returns the candidate with the smallest edit distance, allowing one edit per three characters. Ignores case,
+     * hyphens and underscores.
      */
     public static Optional<String> of(String word, Collection<String> candidates) {
         String best = null;

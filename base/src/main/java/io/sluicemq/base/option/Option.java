@@ -3,8 +3,8 @@ package io.sluicemq.base.option;
 import java.util.function.Supplier;
 
 /**
- * One option as data. Immutable: each {@code with}-like method returns a new option, so a declaration reads as one sentence.
- * An option is its own key in {@link Settings}: two options are the same only if they are one object.
+ * The immutable declaration of a configuration option; the fluent methods return modified copies. {@link Settings}
+ * compares options by identity.
  */
 public final class Option<T> implements Entry {
 
@@ -45,12 +45,12 @@ public final class Option<T> implements Entry {
         this.example = example;
     }
 
-    /** An option that may be left out, and then has no value, until it is given a default. */
+    /** Creates an optional option without a default. */
     public static <T> Option<T> of(String key, OptionType<T> type, String doc) {
         return new Option<>(key, type, doc, "", null, null, null, null, false, false, null);
     }
 
-    /** What its number counts, such as {@code connections}. Sizes and durations carry their unit themselves. */
+    /** Sets the unit of a number, such as {@code connections}. Sizes and durations have their own units. */
     public Option<T> counting(String unit) {
         return new Option<>(key, type, doc, unit, min, max, defaultValue, defaultText, required, secret, example);
     }
@@ -59,14 +59,14 @@ public final class Option<T> implements Entry {
         return bounded(min, max);
     }
 
-    /** Both bounds are valid values themselves. */
+    /** Sets inclusive bounds. */
     public Option<T> between(T min, T max) {
         return bounded(min, max);
     }
 
     private Option<T> bounded(T min, T max) {
         if (type.order() == null) {
-            throw new IllegalArgumentException(key + " has bounds, but its values have no order");
+            throw new IllegalArgumentException("option " + key + " has bounds, but its values have no order");
         }
         return new Option<>(key, type, doc, unit, min, max, defaultValue, defaultText, required, secret, example);
     }
@@ -75,22 +75,22 @@ public final class Option<T> implements Entry {
         return defaultsTo(() -> value, type.format(value));
     }
 
-    /** A default that depends on the machine; {@code words} tell it in the documentation. */
+    /** Sets a computed default, which {@code text} describes in the documentation. */
     public Option<T> defaultsTo(Supplier<T> value, String words) {
         return new Option<>(key, type, doc, unit, min, max, value, words, required, secret, example);
     }
 
-    /** Whoever gives the section must give this option. */
+    /** Requires the option whenever its section is present. */
     public Option<T> required() {
         return new Option<>(key, type, doc, unit, min, max, defaultValue, defaultText, true, secret, example);
     }
 
-    /** Its value never shows in an error, a log or a listing. */
+    /** Hides the value from errors, logs and listings. */
     public Option<T> secret() {
         return new Option<>(key, type, doc, unit, min, max, defaultValue, defaultText, required, true, example);
     }
 
-    /** A value, as it is written, for the file that shows all options: of one that has no default. */
+    /** Sets the value shown in the sample configuration for an option without a default. */
     public Option<T> example(String text) {
         try {
             parse(text);
@@ -124,22 +124,20 @@ public final class Option<T> implements Entry {
         return defaultValue == null ? null : defaultValue.get();
     }
 
-    /** The default as people read it; null if there is none. */
+    /** Returns the human-readable default, or null if there is none. */
     public String defaultText() {
         return defaultText;
     }
 
-    /** A value as it is written in a file, to show how: the example, else the default; null if there is neither. */
+    /** Returns the example, otherwise the default, otherwise null. */
     public String sample() {
         return example != null ? example : defaultText;
     }
 
-    /** The least valid value; null if there is none. */
     public T min() {
         return min;
     }
 
-    /** The greatest valid value; null if there is none. */
     public T max() {
         return max;
     }
@@ -152,7 +150,7 @@ public final class Option<T> implements Entry {
         return secret;
     }
 
-    /** What is valid, to follow the word "expected": {@code a whole number of connections from 1 to 65535}. */
+    /** Describes the valid values, such as {@code a whole number of connections from 1 to 65535}. */
     public String expected() {
         StringBuilder words = new StringBuilder(type.description());
         if (!unit.isEmpty()) {
@@ -166,7 +164,7 @@ public final class Option<T> implements Entry {
         return words.toString();
     }
 
-    /** Reads a value and checks it. The exception says all that is expected of this option. */
+    /** Parses and validates a value. The exception describes all constraints of this option. */
     public T parse(String text) throws InvalidValue {
         try {
             return checkBounds(type.parse(text));
@@ -175,7 +173,7 @@ public final class Option<T> implements Entry {
         }
     }
 
-    /** Checks a value that was not read from text, and returns it. */
+    /** Validates and returns a value that was set programmatically. */
     public T check(T value) throws InvalidValue {
         try {
             return checkBounds(type.check(value));
@@ -193,7 +191,7 @@ public final class Option<T> implements Entry {
         return value;
     }
 
-    /** The bounds as people read them, such as {@code from 1 to 65535}; empty if there are none. */
+    /** Describes the bounds, such as {@code from 1 to 65535}; empty if there are none. */
     public String bounds() {
         if (min != null && max != null) {
             return "from " + type.format(min) + " to " + type.format(max);

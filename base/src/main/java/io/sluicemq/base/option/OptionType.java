@@ -15,13 +15,13 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * How the values of an option are written: text to value, value to text, and the words that say what is valid. Immutable.
+ * Parses, formats, validates and describes the values of a configuration option. Immutable.
  *
  * <p>Invariant: {@code parse(format(value))} equals {@code value}.
  */
 public final class OptionType<T> {
 
-    /** What its values look like where they are written, for schemas and editors. */
+    /** The syntactic category of a value, for schemas and editors. */
     public enum Kind {
         TEXT,
         WHOLE_NUMBER,
@@ -38,10 +38,10 @@ public final class OptionType<T> {
     }
 
     /**
-     * What its values look like.
+     * The syntax of a value.
      *
-     * @param words of {@link Kind#WORD} all that there are; empty for others
-     * @param none whether the word {@code none} is one, too
+     * @param words the allowed values for {@link Kind#WORD}; otherwise empty
+     * @param none whether {@code none} is also allowed
      */
     public record Form(Kind kind, List<String> words, boolean none) {
 
@@ -54,7 +54,6 @@ public final class OptionType<T> {
         }
     }
 
-    /** Every value is valid that could be read. */
     private static final Predicate<Object> ANY = value -> true;
 
     public static final OptionType<String> STRING =
@@ -72,14 +71,14 @@ public final class OptionType<T> {
                     Comparator.naturalOrder(),
                     null);
 
-    /** {@code true} or {@code false}, and no other words for them. */
+    /** Accepts only {@code true} and {@code false}. */
     public static final OptionType<Boolean> BOOLEAN =
             new OptionType<>(Kind.TRUE_OR_FALSE, "true or false", OptionType::parseBoolean, String::valueOf, ANY, null,
                     null);
 
     /**
-     * Bytes: {@code 65536}, {@code 64k} or {@code 64KiB} (1,024 each, as the JVM's own flags count), {@code 64kB} (1,000
-     * each); likewise {@code m}, {@code g} and {@code t}. Upper and lower case are the same.
+     * A case-insensitive size in bytes: {@code 65536}, {@code 64k} or {@code 64KiB} (units of 1,024, as in JVM flags),
+     * or {@code 64kB} (units of 1,000); likewise with {@code m}, {@code g} and {@code t}.
      */
     public static final OptionType<Long> SIZE = new OptionType<>(Kind.SIZE,
             "a size such as 64KiB, 10MiB or a plain number of bytes",
@@ -101,13 +100,13 @@ public final class OptionType<T> {
     public static final OptionType<HostPort> HOST_PORT = new OptionType<>(Kind.HOST_PORT,
             "a host and a port, such as 127.0.0.1:5672", HostPort::parse, HostPort::toString, ANY, null, null);
 
-    /** A path of the default file system; a relative one starts at the working folder of the process. */
+    /** A file system path. Relative paths are resolved against the working directory. */
     public static final OptionType<Path> PATH =
             new OptionType<>(Kind.PATH, "a path", OptionType::parsePath, Path::toString,
                     path -> !path.toString().isEmpty(), null,
                     null);
 
-    /** Hundredths: {@code 80%}, from {@code 0%} to {@code 100%}. */
+    /** An integer percentage from {@code 0%} to {@code 100%}. */
     public static final OptionType<Integer> PERCENT = new OptionType<>(Kind.PERCENT,
             "a percentage from 0% to 100%",
             OptionType::parsePercent,
@@ -159,7 +158,7 @@ public final class OptionType<T> {
         this.element = element;
     }
 
-    /** A list; on a command line its elements stand between commas. */
+    /** Returns a list type, which is comma-separated on the command line. */
     public static <E> OptionType<List<E>> listOf(OptionType<E> element) {
         return new OptionType<>(
                 Kind.LIST,
@@ -179,7 +178,7 @@ public final class OptionType<T> {
                 element);
     }
 
-    /** A {@link #SIZE} up to {@code whole}, or a percentage of it, such as {@code 40%}. */
+    /** Returns a type for a {@link #SIZE} up to {@code total}, or a percentage of it such as {@code 40%}. */
     public static OptionType<Long> sizeOrShareOf(LongSupplier whole, String wholeName) {
         String description =
                 "a size such as 512MiB that fits into " + wholeName + ", or a percentage of it such as 40%";
@@ -202,10 +201,7 @@ public final class OptionType<T> {
                 null);
     }
 
-    /**
-     * The constants of an enum, by their names in lower case with hyphens. Upper case and underscores mean the same, so that
-     * {@code CLOSE_CHANNEL} is read, too.
-     */
+    /** Returns a type for enum constants, written as {@code close-channel} or {@code CLOSE_CHANNEL}. */
     public static <E extends Enum<E>> OptionType<E> oneOf(Class<E> constants) {
         List<E> all = List.of(constants.getEnumConstants());
         List<String> words = all.stream().map(OptionType::word).toList();
@@ -223,7 +219,6 @@ public final class OptionType<T> {
                 null);
     }
 
-    /** Some words, and no others. */
     public static OptionType<String> oneOf(List<String> words) {
         return new OptionType<>(
                 new Form(Kind.WORD, words, false), "one of " + String.join(", ", words), text -> text, value -> value,
@@ -234,7 +229,7 @@ public final class OptionType<T> {
         return constant.name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 
-    /** This type and the word {@code none}, which stands for a value that is above all others. */
+    /** Also accepts {@code none}, which maps to the given value and sorts above all others. */
     public OptionType<T> orNone(T none) {
         return new OptionType<>(
                 new Form(form.kind, form.words, true),
@@ -245,7 +240,7 @@ public final class OptionType<T> {
                     }
                     T value = parser.parse(text);
                     if (value.equals(none)) {
-                        throw invalid(); // it has its word
+                        throw invalid(); // the sentinel must be written as "none"
                     }
                     return value;
                 },
@@ -255,12 +250,12 @@ public final class OptionType<T> {
                 element);
     }
 
-    /** {@code percent} hundredths of {@code whole}, rounded down. */
+    /** Returns {@code percent} percent of {@code total}, rounded down and without overflow. */
     public static long shareOf(long whole, int percent) {
         return whole / 100 * percent + whole % 100 * percent / 100;
     }
 
-    /** This type without the values that fail {@code allowed}; {@code expected} says what is left. */
+    /** Restricts this type to the values that pass {@code allowed}, which {@code expected} describes. */
     public OptionType<T> where(String expected, Predicate<T> allowed) {
         Predicate<T> both = value -> valid.test(value) && allowed.test(value);
         return new OptionType<>(form, expected, parser, formatter, both, order, element);
@@ -270,12 +265,12 @@ public final class OptionType<T> {
         return form;
     }
 
-    /** What its values are, for people: {@code a whole number}. */
+    /** Returns a human-readable description, such as {@code a whole number}. */
     public String description() {
         return description;
     }
 
-    /** Reads a value and checks it. The exception names what was expected. */
+    /** Parses and validates a value. The exception describes the valid values. */
     public T parse(String text) throws InvalidValue {
         T value;
         try {
@@ -286,7 +281,7 @@ public final class OptionType<T> {
         return check(value);
     }
 
-    /** Checks a value that was not read from text, and returns it. */
+    /** Validates and returns a value that was set programmatically. */
     public T check(T value) throws InvalidValue {
         if (value == null || !valid.test(value)) {
             throw new InvalidValue(description);
@@ -294,26 +289,25 @@ public final class OptionType<T> {
         return value;
     }
 
-    /** Writes a value as {@link #parse} reads it. */
     public String format(T value) {
         return formatter.apply(value);
     }
 
-    /** The type of a list's elements; null if this is no list. */
+    /** Returns the element type, or null if this is not a list type. */
     public OptionType<?> element() {
         return element;
     }
 
-    /** Makes a list's value of elements that were parsed by {@link #element}. */
-    @SuppressWarnings("unchecked") // a type with an element is made by listOf alone, so T is a list of that element
+    /** Builds a list value from elements parsed by {@link #element}. */
+    @SuppressWarnings("unchecked") // only listOf sets an element type, so T is a list of it
     public T ofElements(List<?> values) {
         if (element == null) {
-            throw new IllegalStateException(description + " is no list");
+            throw new IllegalStateException("not a list option type: " + description);
         }
         return (T) List.copyOf(values);
     }
 
-    /** How values are ordered; null if they are not. */
+    /** Returns the ordering of values, or null if they are unordered. */
     Comparator<? super T> order() {
         return order;
     }
@@ -427,7 +421,7 @@ public final class OptionType<T> {
         return hours % 24 != 0 ? hours + "h" : hours / 24 + "d";
     }
 
-    /** Reads a value; an exception without words stands for the type's own. */
+    /** Parses a value. An empty exception message is replaced by the type's description. */
     @FunctionalInterface
     private interface Parser<T> {
         T parse(String text) throws InvalidValue;

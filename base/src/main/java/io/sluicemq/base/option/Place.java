@@ -1,20 +1,17 @@
 package io.sluicemq.base.option;
 
 /**
- * Where a value was written.
+ * The source location of a configuration value. Lines and columns start at 1, and are 0 if not applicable.
  *
- * @param source a file's name, or words such as {@code command line}
- * @param line counted from 1; 0 if the source has no lines
- * @param column counted from 1; 0 if the source has no lines
+ * @param source a file name, or a description such as {@code command line}
  */
 public record Place(String source, int line, int column) {
 
-    /** A place without lines. */
     public static Place of(String source) {
         return new Place(source, 0, 0);
     }
 
-    /** {@code sluicemq.yaml:7:11}, as editors and terminals understand it. */
+    /** Returns the format that editors recognise, such as {@code sluicemq.yaml:7:11}. */
     @Override
     public String toString() {
         return line == 0 ? source : source + ":" + line + ":" + column;

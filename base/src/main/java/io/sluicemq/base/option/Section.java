@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 
-/** A group of entries under one key. */
+/** The schema of a group of configuration entries under one key. */
 public record Section(String key, String doc, List<Entry> entries) implements Entry {
 
     public Section {
@@ -22,7 +22,6 @@ public record Section(String key, String doc, List<Entry> entries) implements En
         this(key, doc, List.of(entries));
     }
 
-    /** The entry of that key. */
     public Optional<Entry> find(String key) {
         return entries.stream().filter(entry -> entry.key().equals(key)).findFirst();
     }

@@ -1,10 +1,6 @@
 package io.sluicemq.base.option;
 
-/**
- * A list of sections of one kind, told apart by one of their options.
- *
- * @param identity the option of {@code item} that no two of them may have alike
- */
+/** A list of configuration sections of one type, in which the {@code identity} option must be unique. */
 public record SectionList(String key, String doc, Option<String> identity, Section item) implements Entry {
 
     public SectionList {

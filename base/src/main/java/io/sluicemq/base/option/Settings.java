@@ -7,11 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/**
- * The values given for one {@link Section}, each with the place it was written. Filled by one thread, then only read.
- *
- * <p>Invariant: a value for an option has passed that option's checks.
- */
+/** The validated values of one {@link Section} and their source locations. Filled by one thread, then read-only. */
 public final class Settings {
 
     private final Section section;
@@ -19,7 +15,6 @@ public final class Settings {
     private final Map<Entry, Object> values = new IdentityHashMap<>();
     private final Map<Entry, Place> places = new IdentityHashMap<>();
 
-    /** @param place where the section was written, or would have been */
     public Settings(Section section, Place place) {
         this.section = section;
         this.place = place;
@@ -33,7 +28,7 @@ public final class Settings {
         return place;
     }
 
-    /** Where an entry was written; the section's own place if it was not. */
+    /** Returns an entry's location, or the section's location if the entry is not set. */
     public Place place(Entry entry) {
         return places.getOrDefault(entry, place);
     }
@@ -42,7 +37,7 @@ public final class Settings {
         return values.containsKey(entry);
     }
 
-    /** Sets a value, in place of one that was set before. */
+    /** Validates and sets a value, replacing any previous one. */
     public <T> Settings set(Option<T> option, T value, Place where) throws InvalidValue {
         put(option, option.check(value), where);
         return this;
@@ -54,22 +49,21 @@ public final class Settings {
                 .orElseThrow(() -> new IllegalStateException(option.key() + " has neither value nor default"));
     }
 
-    /** As {@link #get} for an option that may have no value at all. */
-    @SuppressWarnings("unchecked") // set() alone stores values of options, and gives each the option's type
+    /** Like {@link #get}, for an option that may have neither a value nor a default. */
+    @SuppressWarnings("unchecked") // only set() stores option values, and it enforces their type
     public <T> Optional<T> find(Option<T> option) {
         requireOwn(option);
         Object value = values.get(option);
         return Optional.ofNullable(value != null ? (T) value : option.defaultValue());
     }
 
-    /** The values of a section within; without any if it was not written. */
+    /** Returns the values of a nested section, which are empty if the section is absent. */
     public Settings section(Section inner) {
         requireOwn(inner);
         Object value = values.get(inner);
         return value != null ? (Settings) value : new Settings(inner, place);
     }
 
-    /** The values of a section within, to set some; it counts as written from now on. */
     public Settings enter(Section inner, Place where) {
         if (!has(inner)) {
             put(inner, new Settings(inner, where), where);
@@ -77,15 +71,14 @@ public final class Settings {
         return section(inner);
     }
 
-    /** The sections that were given names, in the order written. */
-    @SuppressWarnings("unchecked") // enter() alone stores a value under NamedSections
+    /** Returns the named sections in source order. */
+    @SuppressWarnings("unchecked") // only getOrCreate() stores values for this entry type
     public Map<String, Settings> sections(NamedSections inner) {
         requireOwn(inner);
         return (Map<String, Settings>) values.getOrDefault(inner, Map.of());
     }
 
-    /** The values of the section of that name, to set some; new if there is none. */
-    @SuppressWarnings("unchecked") // enter() alone stores a value under NamedSections
+    @SuppressWarnings("unchecked") // only getOrCreate() stores values for this entry type
     public Settings enter(NamedSections inner, String name, Place where) {
         if (!has(inner)) {
             put(inner, new LinkedHashMap<String, Settings>(), where);
@@ -94,15 +87,14 @@ public final class Settings {
         return named.computeIfAbsent(name, key -> new Settings(inner.item(), where));
     }
 
-    /** The sections of a list, in the order written. */
-    @SuppressWarnings("unchecked") // add() alone stores a value under a SectionList
+    /** Returns the sections of a list in source order. */
+    @SuppressWarnings("unchecked") // only add() stores values for this entry type
     public List<Settings> list(SectionList inner) {
         requireOwn(inner);
         return (List<Settings>) values.getOrDefault(inner, List.of());
     }
 
-    /** Adds a section to a list. */
-    @SuppressWarnings("unchecked") // add() alone stores a value under a SectionList
+    @SuppressWarnings("unchecked") // only add() stores values for this entry type
     public Settings add(SectionList inner, Place where) {
         if (!has(inner)) {
             put(inner, new ArrayList<Settings>(), where);
@@ -112,7 +104,6 @@ public final class Settings {
         return added;
     }
 
-    /** Forgets what was written for an entry. */
     public void remove(Entry entry) {
         requireOwn(entry);
         values.remove(entry);

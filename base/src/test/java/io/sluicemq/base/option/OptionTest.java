@@ -13,7 +13,7 @@ class OptionTest {
             .defaultsTo(5672);
 
     @Test
-    void shouldSayWhatItExpectsInFull() {
+    void shouldDescribeAllConstraints() {
         Option<Integer> peers = Option.of("peers", OptionType.INT, "").counting("peers").atLeast(1);
         Option<Long> frame = Option.of("frame", OptionType.SIZE, "").between(4096L, 1L << 20);
 
@@ -24,7 +24,7 @@ class OptionTest {
     }
 
     @Test
-    void shouldKeepToItsBoundsHoweverAValueCame() throws InvalidValue {
+    void shouldEnforceBoundsOnParsedAndSetValues() throws InvalidValue {
         assertThat(PORT.parse("65535")).isEqualTo(65535);
         assertThat(PORT.check(0)).isZero();
         assertThatThrownBy(() -> PORT.parse("65536")).hasMessage("a whole number from 0 to 65535");
@@ -34,7 +34,7 @@ class OptionTest {
     }
 
     @Test
-    void shouldTellItsDefaultAsPeopleWriteIt() {
+    void shouldFormatDefault() {
         Option<Duration> time = Option.of("time", OptionType.DURATION, "").defaultsTo(Duration.ofSeconds(90));
         Option<Integer> cores = Option.of("cores", OptionType.INT, "").defaultsTo(() -> 7, "all of them");
 
@@ -44,14 +44,14 @@ class OptionTest {
     }
 
     @Test
-    void shouldNotTakeBoundsForValuesWithoutOrder() {
+    void shouldRejectBoundsForUnorderedType() {
         Option<String> name = Option.of("name", OptionType.STRING, "");
 
         assertThatThrownBy(() -> name.atLeast("a")).isInstanceOf(IllegalArgumentException.class);
     }
 
     @Test
-    void shouldFindTheKeyThatWasMeant() {
+    void shouldSuggestNearestKey() {
         List<String> keys = List.of("listeners", "virtual-hosts", "users", "limits", "loops");
 
         assertThat(Nearest.of("listner", keys)).contains("listeners");
@@ -64,7 +64,7 @@ class OptionTest {
     }
 
     @Test
-    void shouldGiveDefaultsForWhatWasNotSet() throws InvalidValue {
+    void shouldReturnDefaultsForUnsetOptions() throws InvalidValue {
         Section inner = new Section("amqp", "", PORT);
         Section root = new Section("", "", inner);
         Settings settings = new Settings(root, Place.of("test"));

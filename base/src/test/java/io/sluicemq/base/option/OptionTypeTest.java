@@ -39,7 +39,7 @@ class OptionTypeTest {
     @ParameterizedTest
     @ValueSource(strings = {"", "k", "-1", "1.5GiB", "10 Mi", "10MiBs", "1e3", "9223372036854775808", "8589934592g",
         "ten"})
-    void shouldRefuseWhatIsNoSize(String text) {
+    void shouldRejectInvalidSize(String text) {
         assertThatThrownBy(() -> OptionType.SIZE.parse(text))
                 .isInstanceOf(InvalidValue.class)
                 .hasMessage("a size such as 64KiB, 10MiB or a plain number of bytes");
@@ -54,7 +54,7 @@ class OptionTypeTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"", "10", "-1s", "1.5s", "1m30s", "10 seconds", "9999999999999s", "s"})
-    void shouldRefuseWhatIsNoDuration(String text) {
+    void shouldRejectInvalidDuration(String text) {
         assertThatThrownBy(() -> OptionType.DURATION.parse(text))
                 .isInstanceOf(InvalidValue.class)
                 .hasMessage("a duration such as 250ms, 10s or 5m");
@@ -62,7 +62,7 @@ class OptionTypeTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"", "1.0", "0x10", "1_000", " 1", "2147483648", "-2147483649", "one"})
-    void shouldRefuseWhatIsNoInt(String text) {
+    void shouldRejectInvalidInt(String text) {
         assertThatThrownBy(() -> OptionType.INT.parse(text))
                 .isInstanceOf(InvalidValue.class)
                 .hasMessage("a whole number");
@@ -70,7 +70,7 @@ class OptionTypeTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"", "yes", "on", "True", "1"})
-    void shouldTakeOnlyTrueAndFalse(String text) {
+    void shouldAcceptOnlyTrueAndFalse(String text) {
         assertThatThrownBy(() -> OptionType.BOOLEAN.parse(text))
                 .isInstanceOf(InvalidValue.class)
                 .hasMessage("true or false");
@@ -88,12 +88,12 @@ class OptionTypeTest {
     @ParameterizedTest
     @ValueSource(strings = {"", "host", ":5672", "host:", "host:65536", "host:-1", "::1:5672", "[host]:1", "a b:1",
         "host:+1"})
-    void shouldRefuseWhatIsNoHostWithPort(String text) {
+    void shouldRejectInvalidHostPort(String text) {
         assertThatThrownBy(() -> OptionType.HOST_PORT.parse(text)).isInstanceOf(InvalidValue.class);
     }
 
     @Test
-    void shouldReadListsAndNameTheElementThatIsWrong() throws InvalidValue {
+    void shouldParseListsAndReportInvalidElement() throws InvalidValue {
         OptionType<List<Integer>> type = OptionType.listOf(OptionType.INT);
 
         assertThat(type.parse("1, 2,3")).containsExactly(1, 2, 3);
@@ -103,7 +103,7 @@ class OptionTypeTest {
     }
 
     @Test
-    void shouldReadAShareOfAWhole() throws InvalidValue {
+    void shouldParsePercentageOfTotal() throws InvalidValue {
         OptionType<Long> type = OptionType.sizeOrShareOf(() -> 2000, "the heap");
 
         assertThat(type.parse("40%")).isEqualTo(800);
@@ -115,7 +115,7 @@ class OptionTypeTest {
     }
 
     @Test
-    void shouldCheckElementsOfListsThatWereNotReadFromText() {
+    void shouldValidateElementsOfProgrammaticLists() {
         OptionType<List<String>> type = OptionType
                 .listOf(OptionType.STRING.where("a short word", word -> word.length() < 5));
 
@@ -123,12 +123,12 @@ class OptionTypeTest {
     }
 
     @Property
-    void shouldReadBackTheSizesItWrites(@ForAll @LongRange(min = 0) long bytes) throws InvalidValue {
+    void shouldRoundTripSizes(@ForAll @LongRange(min = 0) long bytes) throws InvalidValue {
         assertThat(OptionType.SIZE.parse(OptionType.SIZE.format(bytes))).isEqualTo(bytes);
     }
 
     @Property
-    void shouldReadBackTheDurationsItWrites(@ForAll @LongRange(min = 0, max = 999_999_999_999L) long millis)
+    void shouldRoundTripDurations(@ForAll @LongRange(min = 0, max = 999_999_999_999L) long millis)
             throws InvalidValue {
         Duration duration = Duration.ofMillis(millis);
 
@@ -157,14 +157,14 @@ class OptionTypeTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"", "%", "80", "0.8", "101%", "-1%", "8e1%"})
-    void shouldRefuseWhatIsNoPercentage(String text) {
+    void shouldRejectInvalidPercentage(String text) {
         assertThatThrownBy(() -> OptionType.PERCENT.parse(text))
                 .isInstanceOf(InvalidValue.class)
                 .hasMessage("a percentage from 0% to 100%");
     }
 
     @Test
-    void shouldReadNoneAsTheHighestValueOfAll() throws InvalidValue {
+    void shouldOrderNoneAboveAllValues() throws InvalidValue {
         Option<Long> option = Option.of("limit", OptionType.SIZE.orNone(-1L), "A limit.").atLeast(1L);
 
         assertThat(option.parse("none")).isEqualTo(-1);

@@ -18,17 +18,17 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * What one client's user may do, by the rules of RabbitMQ's access control; owned by the client's loop. Every method answers null, or
- * why not.
+ * Checks one session's requests against its user's permissions. Each check returns the error, or null if the request is
+ * allowed. Owned by the session's loop.
  *
- * <p>Where the rules here differ:
+ * <p>The rules are those of RabbitMQ's access control, except:
  * <ul>
- * <li>the default exchange has no permissions of its own: what counts is the address, which is the routing key. That of
- *     {@code amq.topic} is allowed to whom the exchange is, or the address;
- * <li>a queue that the broker has named, or a temporary topic, can't be guessed: who knows its name may publish to it, and whose
- *     connection it belongs to alone may do with it what they like;
- * <li>a subscription, which a protocol makes, names and ends, needs no more than to be allowed to read from its topic; nor do queues
- *     that the configuration names for messages that nobody takes need anything.
+ * <li>The default exchange has no permissions; the routing key is checked as the address. For {@code amq.topic},
+ * permission on either the exchange or the address suffices.
+ * <li>Server-named queues and temporary topics have unguessable names, so any user may publish to them. The connection
+ * that owns one exclusively has full access to it.
+ * <li>A protocol-managed subscription needs only read permission on its topic. Auto-creating a configured dead-letter
+ * or expiry queue needs no permission.
  * </ul>
  */
 @LoopOwned
@@ -45,7 +45,7 @@ final class AccessChecks {
     private final VirtualHost host;
     private final LoopContext context;
     private final Client client;
-    /** Temporary topics that this client has declared, and not deleted. */
+    /** Temporary topics that this session declared and has not deleted. */
     private final Set<String> ownTopics = new HashSet<>(0);
 
     private Access seen;
@@ -58,7 +58,7 @@ final class AccessChecks {
         this.client = client;
     }
 
-    /** What the user may at this moment; the same object as long as nothing has changed. */
+    /** Returns the same instance until the user's permissions change. */
     Permissions permissions() {
         Access now = user.access().get();
         if (now != seen) {
@@ -69,7 +69,6 @@ final class AccessChecks {
         return permissions;
     }
 
-    /** Whether the user may be in this virtual host at all. */
     boolean mayStay() {
         return user.mayUse(host.name());
     }
@@ -114,7 +113,7 @@ final class AccessChecks {
         return mayReadFrom(exchange, key) ? null : refused(Permission.READ, Kind.EXCHANGE, exchange);
     }
 
-    /** @param topic the exchange that it is bound to in the same change: then it is a subscription; else null */
+    /** @param topic the initial binding if the queue is a subscription, otherwise null */
     BrokerError declareQueue(QueueSpec queue, Topology.BoundTo topic) {
         if (topic != null) {
             return bindFrom(topic.exchange(), topic.routingKey());
@@ -144,7 +143,7 @@ final class AccessChecks {
         return refused == null && expiry != null ? publishTo(DEFAULT_EXCHANGE, expiry.toString()) : refused;
     }
 
-    /** Whether a queue's messages that nobody takes go where the configuration says. */
+    /** Whether the dead-letter and expiry arguments match the address settings. */
     private boolean isConfigured(String queue, Map<String, Object> arguments) {
         Undeliverable configured = host.undeliverable(queue);
         Object exchange = arguments.get(DEAD_LETTER_EXCHANGE);
@@ -163,7 +162,7 @@ final class AccessChecks {
 
     // ---- messages
 
-    /** To consume from a queue, take a message from it, purge it. */
+    /** Checks consume, get and purge. */
     BrokerError.AccessRefused read(String queue) {
         return mayRead(queue) ? null : refused(Permission.READ, Kind.QUEUE, queue);
     }
@@ -172,7 +171,7 @@ final class AccessChecks {
         return permissions().allow(Permission.READ, queue) || isOwn(queue) || isReadableSubscription(queue);
     }
 
-    /** @param key null for any */
+    /** @param key the routing key, or null to require permission for all keys */
     BrokerError publishTo(String exchange, String key) {
         if (mayPublish(exchange, key)) {
             return null;
@@ -181,7 +180,6 @@ final class AccessChecks {
         return refused(Permission.WRITE, address ? Kind.QUEUE : Kind.EXCHANGE, address ? key : exchange);
     }
 
-    /** Whether a message may be published; with each of its keys. */
     boolean mayPublish(Message message) {
         if (!mayPublish(message.exchange(), message.routingKey())) {
             return false;
@@ -212,14 +210,14 @@ final class AccessChecks {
                 || exchange.equals(TOPICS) && key != null && mine.allow(Permission.WRITE, key);
     }
 
-    /** @param key a binding's, null for any */
+    /** @param key the binding key, or null to require permission for all keys */
     private boolean mayReadFrom(String exchange, String key) {
         return permissions().allow(Permission.READ, exchange)
                 || exchange.startsWith(Client.TEMPORARY_TOPIC)
                 || exchange.equals(TOPICS) && key != null && permissions().allowAllOf(Permission.READ, key);
     }
 
-    /** Whether the broker has named that queue for this client alone. */
+    /** Whether the queue is server-named and exclusive to this session. */
     private boolean isOwn(String queue) {
         if (!queue.startsWith(QueueSpec.GENERATED)) {
             return false;

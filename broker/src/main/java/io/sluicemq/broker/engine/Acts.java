@@ -21,17 +21,16 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 
 /**
- * What operators do with a broker: each thing by a client of its own, that comes in as the user who wants it, does it, and goes. Called from
- * any thread; the rest runs on a loop. Holds nothing that changes.
+ * Runs each admin action in its own short-lived session, with the requesting user's permissions. Immutable; may be
+ * called from any thread.
  *
- * <p>Invariant: a client is closed once, when its future has an end, be it that nobody waits for it any more.
+ * <p>Invariant: the session is closed exactly once, when the action's future completes or is cancelled.
  */
 final class Acts {
 
-    /** What operators' clients are called where others have a protocol's name. */
+    /** The protocol name of admin sessions. */
     private static final String PROTOCOL = "HTTP";
 
-    /** So long a publish waits for room. */
     private static final long ROOM_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     private final BrokerEngine engine;
@@ -44,11 +43,11 @@ final class Acts {
         this.publishable = publishable;
     }
 
-    /** One act: it is over when its future is complete. */
+    /** One action in progress. */
     static final class Act<T> implements ClientEvents {
 
         private final CompletableFuture<T> future;
-        /** Why publishers must wait; null if they need not. */
+        /** The reason for the active resource alarm, or null. */
         private String shortage;
         private ConnectedClient client;
 
@@ -64,7 +63,6 @@ final class Acts {
             return client.loop();
         }
 
-        /** Whether nobody waits for it any more, or it has been answered. */
         boolean isOver() {
             return future.isDone();
         }
@@ -77,7 +75,7 @@ final class Acts {
             future.completeExceptionally(new Refused(error));
         }
 
-        /** Runs a part of it; a defect ends it. */
+        /** Runs a step; an unexpected exception fails the action. */
         void guarded(Runnable part) {
             try {
                 part.run();
@@ -86,7 +84,7 @@ final class Acts {
             }
         }
 
-        /** A reply that leads on to more of it. */
+        /** Returns a callback that continues with {@code next} on success. */
         <R> Reply<R> then(java.util.function.Consumer<R> next) {
             return new Reply<>() {
                 @Override
@@ -101,7 +99,6 @@ final class Acts {
             };
         }
 
-        /** Fails it if publishers must wait; returns whether it has. */
         boolean isShort() {
             if (shortage != null) {
                 failed(new BrokerError.Unavailable(shortage));
@@ -125,7 +122,6 @@ final class Acts {
         }
     }
 
-    /** Does one thing that a client can ask for, and is answered once. */
     <T> CompletableFuture<T> as(Actor actor, String virtualHost, BiConsumer<Client, Reply<T>> what) {
         return begin(actor, virtualHost, act -> what.accept(act.client(), act.then(act::done)));
     }
@@ -155,7 +151,7 @@ final class Acts {
         return future;
     }
 
-    /** What waits still is given up, as whoever wanted it has been told: nothing is lost that anybody counts on. */
+    /** Rejecting blocked publishes is safe here: the caller never received a confirm for them. */
     private static void end(ConnectedClient client) {
         client.entrance().giveUp(0);
         client.close(nothingMore());
@@ -215,7 +211,7 @@ final class Acts {
         return reached == Client.NO_EXCHANGE
                 ? new BrokerError.NotFound(BrokerError.Kind.EXCHANGE, exchange, virtualHost)
                 : new BrokerError.NotAllowed(
-                        BrokerError.Kind.EXCHANGE, exchange, virtualHost, "it is internal: nobody may publish to it");
+                        BrokerError.Kind.EXCHANGE, exchange, virtualHost, "cannot publish to an internal exchange");
     }
 
     CompletableFuture<List<MessageView>> get(

@@ -34,26 +34,20 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 /**
- * Finds out what addresses hold, who waits for room in them, and which consumers could make it: each fact on the loop that
- * owns it. Consumers are looked at twice, a moment apart, to see how fast they are. Stateless.
+ * Collects the usage, blocked producers and consumers of addresses, reading each value on the loop that owns it.
+ * Consumers are sampled twice to measure their rate.
  */
 final class AddressStates {
 
     private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
-    /** How many queues are named of a virtual host, and of an exchange: those that hold most. */
     private static final int MOST_QUEUES = 5;
     private static final int MOST_BOUND = 100;
-    /** An address that uses so much of a limit is full for most messages. */
+    /** At this fraction of a limit, most messages no longer fit. */
     private static final double FULL = 0.95;
 
     private AddressStates() {}
 
-    /**
-     * Which addresses are asked about.
-     *
-     * @param virtualHost null for all
-     * @param name null for all
-     */
+    /** Selects addresses; a null virtual host or name matches all. */
     record Wanted(String virtualHost, String name, boolean waitingOnly) {
 
         boolean includes(Account account) {
@@ -72,7 +66,6 @@ final class AddressStates {
 
     private record AccountSample(Account account, List<Ticket> tickets, List<QueueSample> queues, long nowNanos) {}
 
-    /** @param telling what is to be told of each */
     static <T> CompletableFuture<List<T>> collect(
             Collection<VirtualHost> hosts, LoopContext[] contexts, Wanted wanted, Function<AddressState, T> telling) {
         List<CompletableFuture<List<AccountSample>>> parts = new ArrayList<>();
@@ -90,10 +83,7 @@ final class AddressStates {
         return Slices.joined(parts).thenCompose(samples -> told(samples, contexts, telling));
     }
 
-    /**
-     * What is to be told of them: a moment later, since consumers are looked at twice. So many at a time, so that no turn has more to do for very
-     * many than for some.
-     */
+    /** Takes the second sample after the interval, in batches to bound the work per loop iteration. */
     private static <T> CompletableFuture<List<T>> told(
             List<AccountSample> samples, LoopContext[] contexts, Function<AddressState, T> telling) {
         List<T> told = new ArrayList<>(samples.size());
@@ -119,13 +109,9 @@ final class AddressStates {
                 });
     }
 
-    // ---- those that need somebody
+    // ---- addresses under pressure
 
-    /**
-     * Addresses that a producer waits for, then those that are full.
-     *
-     * @param most of each virtual host
-     */
+    /** Returns addresses with blocked producers, then full ones; at most {@code max} per virtual host. */
     static CompletableFuture<Pressure> pressure(Collection<VirtualHost> hosts, LoopContext[] contexts, int most) {
         List<CompletableFuture<List<Found>>> parts = new ArrayList<>();
         for (LoopContext context : contexts) {
@@ -169,7 +155,7 @@ final class AddressStates {
         return account.isWaited() || share(account) >= FULL;
     }
 
-    /** How much of its tightest limit is used. */
+    /** The used fraction of the tightest limit. */
     private static double share(Account account) {
         AddressLimits limits = account.lastingLimits();
         return limits.policy() == FullPolicy.PAGE
@@ -183,7 +169,7 @@ final class AddressStates {
         return limit == AddressLimits.NONE ? 0 : limit == 0 ? 1 : (double) used / limit;
     }
 
-    /** What is found in a virtual host: no more is kept than can be told. For one loop at a time. */
+    /** A bounded selection of one virtual host's addresses. Used by one loop at a time. */
     private static final class Found {
 
         private final String host;
@@ -222,7 +208,7 @@ final class AddressStates {
 
     // ---- accounts
 
-    /** Queues of one name, of which there is one in a virtual host. */
+    /** Samples the queue with the filter's name in each virtual host. */
     private static CompletableFuture<List<AccountSample>> named(Collection<VirtualHost> hosts, Wanted wanted) {
         return Slices.joined(hosts.stream()
                 .map(host -> host.table().queue(wanted.name()))
@@ -237,7 +223,7 @@ final class AddressStates {
         return Slices.ask(context.loop, () -> List.copyOf(context.queues));
     }
 
-    /** Null if it is not asked about, or has gone. */
+    /** Returns null if the queue is filtered out or deleted. */
     private static AccountSample queueAccount(LoopContext context, Queue queue, Wanted wanted) {
         return queue.isRemoved() || !wanted.includes(queue.account())
                 ? null
@@ -246,7 +232,7 @@ final class AddressStates {
                         context.loop.nanoTime());
     }
 
-    /** An account of an exchange, or of a virtual host. */
+    /** A sample of an exchange's or virtual host's account. */
     private record Other(Account account, List<Ticket> tickets, long nowNanos, Set<String> bound) {
 
         AccountSample with(List<QueueSample> queues) {
@@ -254,7 +240,7 @@ final class AddressStates {
         }
     }
 
-    /** The accounts of exchanges and of the virtual host, with the queues that hold most. */
+    /** Samples the exchange and virtual host accounts, each with its largest queues. */
     private static CompletableFuture<List<AccountSample>> others(
             VirtualHost host, LoopContext[] contexts, Predicate<Account> wanted) {
         return Slices.ask(host.home().loop, () -> {
@@ -316,7 +302,6 @@ final class AddressStates {
 
     private record Compared(QueueSample before, QueueState state) {}
 
-    /** Looks a second time at all queues that were looked at. */
     private static CompletableFuture<Map<QueueSample, QueueState>> compared(List<AccountSample> samples) {
         Map<Loop, Set<QueueSample>> byLoop = new IdentityHashMap<>();
         samples.forEach(sample -> sample.queues().forEach(queue -> byLoop
@@ -332,7 +317,6 @@ final class AddressStates {
         });
     }
 
-    /** Completes, after a moment, what was found before. */
     private static CompletableFuture<AddressState> state(
             AccountSample sample, Map<QueueSample, QueueState> states, LoopContext[] contexts) {
         Account account = sample.account();
@@ -357,7 +341,7 @@ final class AddressStates {
             int position = parts.size() + 1;
             Ticket.Holder holder = ticket.holder();
             parts.add(Slices.ask(ticket.loop(), () -> !holder.waits(ticket)
-                    ? List.<Waiting>of() // it was served since
+                    ? List.<Waiting>of() // unblocked since the sample
                     : List.of(new Waiting(
                             holder.connection(), holder.producer(), limit,
                             TimeUnit.NANOSECONDS.toMillis(sample.nowNanos() - ticket.sinceNanos()), position,

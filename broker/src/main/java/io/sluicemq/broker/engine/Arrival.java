@@ -11,26 +11,22 @@ import java.util.IdentityHashMap;
 import java.util.Set;
 
 /**
- * What is to come into queues, all of it or nothing: one publish, a dead letter, a transaction's messages. It knows what room it
- * needs in which accounts. Owned by the loop that it comes from.
+ * An all-or-nothing request for capacity in a set of accounts: a publish, a dead-lettered message, a commit or a
+ * request for credit. Owned by the submitting loop. {@code target} parameters index {@link #targets()}.
  */
 abstract class Arrival {
 
     private static final Account[] NO_ACCOUNTS = {};
 
     private QueueProxy[] targets;
-    /** Accounts of exchanges, which count it beside its queues. */
+    /** Exchange accounts, which are charged once per message in addition to the queues. */
     private final Account[] commons;
     private boolean[] reserved = {};
-    /** At whose gates it has had its turn. Who needs room in several accounts could otherwise go from one to another for ever. */
+    /** Gates that already served this request. Without this it could move between several gates forever. */
     private Set<Account> turns = Set.of();
     private long seq;
     private long sinceNanos;
 
-    /**
-     * @param targets the queues
-     * @param commons accounts of exchanges, in which messages count once for all their queues
-     */
     Arrival(QueueProxy[] targets, Account... commons) {
         this.targets = targets;
         this.commons = commons;
@@ -40,51 +36,46 @@ abstract class Arrival {
         return targets;
     }
 
-    /** Bytes that it takes in the account of one of its targets. */
     abstract long bytes(int target);
 
-    /** Messages that it takes in the account of one of its targets. */
     abstract long messages(int target);
 
-    /** Bytes that it takes in the account of an exchange. */
     abstract long commonBytes(Account exchange);
 
-    /** Messages that it takes in the account of an exchange. */
     abstract long commonMessages(Account exchange);
 
-    /** Bytes of memory that it takes while it waits, if nobody counts them otherwise. */
+    /** Bytes of message memory to charge while blocked; 0 if they are charged elsewhere. */
     abstract long memoryBytes();
 
-    /** Whom to tell that it waits; null if nobody is to be told. */
+    /** The producer to notify when the request blocks, or null. */
     abstract Producer producer();
 
-    /** It begins to wait: in a line the first of which waits for room in {@code where}. */
+    /** Called once when the request blocks, because it or a predecessor lacks capacity in {@code account}. */
     abstract void waits(Account where);
 
-    /** Room is reserved for it: in each target of which {@link #isReserved} says so. */
+    /** Called once capacity is reserved in each target for which {@link #isReserved} is true. */
     abstract void admitted();
 
-    /** It is refused, and nothing is reserved. */
+    /** Called on rejection; nothing is reserved. */
     abstract void refused(BrokerError error);
 
-    /** It is refused, as it has waited as long as it may for room in an account; nothing is reserved. */
+    /** Called when the account's block timeout rejects the request; nothing is reserved. */
     abstract void heldTooLong(Account account);
 
-    /** Whoever it comes from has gone, and nothing is reserved. */
+    /** Called when the submitter closes or cancels the request; nothing is reserved. */
     abstract void dropped();
 
-    /** It is not to come into one of its targets, as {@code full} drops what is too much: the target's account, or its parent. */
+    /** Called when the drop policy of {@code full}, the target's account or its parent, removes a target. */
     abstract void droppedFor(int target, Account full);
 
-    /** What of it comes by an exchange is dropped, as that drops what is too much; returns the targets that are left. */
+    /** Drops the messages charged to a full exchange account and returns the remaining targets. */
     abstract QueueProxy[] droppedFor(Account exchange);
 
-    /** Asked when an account has no room: whether it has made some that is as good as its own. */
+    /** Called before blocking; returns true if the request freed capacity itself and should be retried. */
     boolean makesRoomIn(Account full) {
         return false;
     }
 
-    /** Whether room was reserved in the account of a target. */
     final boolean isReserved(int target) {
         return reserved[target];
     }
@@ -94,7 +85,6 @@ abstract class Arrival {
         sinceNanos = nowNanos;
     }
 
-    /** It has had its turn at the gate of an account. */
     final void hadTurn(Account account) {
         if (turns.isEmpty()) {
             turns = Collections.newSetFromMap(new IdentityHashMap<>(2));
@@ -110,32 +100,28 @@ abstract class Arrival {
         return sinceNanos;
     }
 
-    /** How much it takes in the account of one of its targets, in bytes. */
     long bytesFor(QueueProxy target) {
         return bytesIn(target.queue().account());
     }
 
-    /** How much it takes in the account of one of its targets, in messages. */
     long messagesFor(QueueProxy target) {
         return messagesIn(target.queue().account());
     }
 
-    /** How much it would take at most in an account that it waits for, in bytes. */
+    /** The most bytes that the request could use if the gate granted them. */
     long wantedBytes(Account account) {
         return bytesIn(account);
     }
 
-    /** How much it would take at most in an account that it waits for, in messages. */
     long wantedMessages(Account account) {
         return messagesIn(account);
     }
 
-    /** How many publishes it is. */
+    /** The number of parked messages that this request counts as. */
     int publishes() {
         return 1;
     }
 
-    /** How much it takes in an account, in bytes. */
     final long bytesIn(Account account) {
         if (account.kind() == Account.Kind.EXCHANGE) {
             return commonBytes(account);
@@ -149,7 +135,6 @@ abstract class Arrival {
         return bytes;
     }
 
-    /** How much it takes in an account, in messages. */
     final long messagesIn(Account account) {
         if (account.kind() == Account.Kind.EXCHANGE) {
             return commonMessages(account);
@@ -169,10 +154,10 @@ abstract class Arrival {
     }
 
     /**
-     * Reserves all that it needs, or nothing.
+     * Reserves capacity in all accounts or in none.
      *
-     * @param pool what was granted to who asks; null for nothing
-     * @return null if all is reserved, or an account that lacks room
+     * @param pool capacity already granted by a gate, or null
+     * @return null on success, otherwise an account that lacks capacity
      */
     Account reserve(Loop here, Account.Pool pool) {
         for (int i = 0; i < commons.length; i++) {
@@ -200,12 +185,12 @@ abstract class Arrival {
         return null;
     }
 
-    /** Whether any of it counts in the account of an exchange: nothing does if all of that was dropped, or if it reaches no queue. */
+    /** False if all messages through the exchange were dropped or reach no queue. */
     boolean isIn(Account exchange) {
         return commonMessages(exchange) > 0;
     }
 
-    /** Gives back what was reserved. */
+    /** Undoes {@link #reserve}. */
     final void giveBack(Loop here, Account.Pool pool) {
         for (int i = 0; i < targets.length; i++) {
             if (reserved[i]) {
@@ -224,12 +209,11 @@ abstract class Arrival {
         }
     }
 
-    /** The account of an exchange in which a message counts; null if there is none. */
     static Account[] commons(Account exchange) {
         return exchange == null ? NO_ACCOUNTS : new Account[] {exchange};
     }
 
-    /** Leaves out the targets whose account is {@code full} and drops what is too much. */
+    /** Applies the drop policy: removes the targets charged to {@code full}. */
     final void dropFor(Account full) {
         if (full.kind() == Account.Kind.EXCHANGE) {
             targets = droppedFor(full);
@@ -247,12 +231,12 @@ abstract class Arrival {
         targets = Arrays.copyOf(rest, kept);
     }
 
-    /** Whether there can be room for it in an account when that is empty. */
+    /** Whether the request would fit if the account were empty. */
     final boolean everFits(Account account) {
         return account.everFits(bytesIn(account), messagesIn(account));
     }
 
-    /** What the account does with what it has no room for. */
+    /** The policy that applies when a reservation fails. A paging address blocks at its page limit. */
     static FullPolicy policy(Account account) {
         return account.limits().policy() == FullPolicy.PAGE ? FullPolicy.BLOCK : account.limits().policy();
     }

@@ -12,17 +12,17 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
- * What the broker is told at its start.
+ * The engine's start-up configuration.
  *
- * @param virtualHosts their names
- * @param memoryBudgetBytes bytes of messages in memory beyond which publishers are held back
- * @param names makes names for queues and reply addresses that nobody can guess; called on any loop
- * @param formats of the messages that the log may hold
- * @param witness what answers wait for beside the log; null for nothing
- * @param addressSettings the limits of addresses, until they are changed
- * @param virtualHostLimits the limits of virtual hosts, by name; one that is not in it has none
- * @param filters reads a message filter as {@link io.sluicemq.broker.queue.QueueOptions#parse} wants it, on any loop; null for a
- *     broker without
+ * @param virtualHosts the virtual host names
+ * @param memoryBudgetBytes message memory above which producers are blocked
+ * @param names generates unguessable queue and reply address names; called on any loop
+ * @param formats the message formats that the journal may contain
+ * @param witness delays responses in addition to the journal; may be null
+ * @param addressSettings the initial address settings
+ * @param virtualHostLimits size limits by virtual host name; absent hosts are unlimited
+ * @param filters parses selectors on any loop (see {@link io.sluicemq.broker.queue.QueueOptions#parse}); null if
+ *     selectors are unsupported
  */
 public record BrokerConfig(
         List<String> virtualHosts,
@@ -40,42 +40,37 @@ public record BrokerConfig(
         virtualHostLimits = Map.copyOf(virtualHostLimits);
     }
 
-    /** Without a witness, for a broker that has no log. */
+    /** Creates a configuration without formats, limits or selectors. */
     public BrokerConfig(List<String> virtualHosts, long memoryBudgetBytes, Supplier<String> names) {
         this(virtualHosts, memoryBudgetBytes, names, List.of(), null, AddressSettings.NONE, Map.of(), null);
     }
 
-    /** The same with these formats. */
     public BrokerConfig withFormats(List<MessageFormat> all) {
         return new BrokerConfig(virtualHosts, memoryBudgetBytes, names, all, witness, addressSettings,
                 virtualHostLimits, filters);
     }
 
-    /** The same with a witness. */
     public BrokerConfig withWitness(Witness other) {
         return new BrokerConfig(virtualHosts, memoryBudgetBytes, names, formats, other, addressSettings,
                 virtualHostLimits, filters);
     }
 
-    /** The same with these limits of addresses. */
     public BrokerConfig withAddressSettings(AddressSettings settings) {
         return new BrokerConfig(virtualHosts, memoryBudgetBytes, names, formats, witness, settings, virtualHostLimits,
                 filters);
     }
 
-    /** The same with limits of virtual hosts, by name. */
     public BrokerConfig withVirtualHostLimits(Map<String, AddressLimits> limits) {
         return new BrokerConfig(virtualHosts, memoryBudgetBytes, names, formats, witness, addressSettings, limits,
                 filters);
     }
 
-    /** The same with a reader of message filters. */
     public BrokerConfig withFilters(Function<String, MessageFilter> reader) {
         return new BrokerConfig(virtualHosts, memoryBudgetBytes, names, formats, witness, addressSettings,
                 virtualHostLimits, reader);
     }
 
-    /** The format of that name, or null. */
+    /** Returns the named format, or null. */
     MessageFormat format(String name) {
         for (MessageFormat format : formats) {
             if (format.name().equals(name)) {
@@ -85,7 +80,7 @@ public record BrokerConfig(
         return null;
     }
 
-    /** With names of 128 random bits. */
+    /** Creates a configuration that generates names from 128 random bits. */
     public BrokerConfig(List<String> virtualHosts, long memoryBudgetBytes) {
         this(virtualHosts, memoryBudgetBytes, randomNames());
     }

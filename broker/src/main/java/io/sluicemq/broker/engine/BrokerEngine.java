@@ -22,9 +22,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
-/**
- * The broker: virtual hosts on a set of loops. Any loop may call it; it holds nothing that changes but what loops own.
- */
+/** Assembles the broker from virtual hosts and event loops. Callable from any loop; loops own all mutable state. */
 public final class BrokerEngine implements Broker {
 
     private final BrokerConfig config;
@@ -34,19 +32,14 @@ public final class BrokerEngine implements Broker {
 
     private Checkpoints checkpoints;
 
-    /**
-     * A broker that keeps everything in memory.
-     *
-     * @param loops the loops to spread over, each at its own {@link Loop#index}
-     */
+    /** Creates an in-memory broker. Each loop's position in the list must equal its {@link Loop#index}. */
     public BrokerEngine(BrokerConfig config, List<? extends Loop> loops) {
         this(config, loops, null, state -> {});
     }
 
     /**
-     * @param store what to begin with and where durable queues are kept; null to keep everything in memory. Its virtual hosts
-     *     must be in the configuration.
-     * @param storeWatch told on some loop when what the log takes has changed
+     * @param store the recovered journal, whose virtual hosts must all be configured; null for an in-memory broker
+     * @param storeWatch called on an event loop when the journal's state changes
      */
     public BrokerEngine(
             BrokerConfig config, List<? extends Loop> loops, BrokerStore store, Consumer<LogState> storeWatch) {
@@ -55,7 +48,7 @@ public final class BrokerEngine implements Broker {
         this.contexts = new LoopContext[loops.size()];
         for (int i = 0; i < contexts.length; i++) {
             if (loops.get(i).index() != i) {
-                throw new IllegalArgumentException("the loop at " + i + " has index " + loops.get(i).index());
+                throw new IllegalArgumentException("event loop at position " + i + " has index " + loops.get(i).index());
             }
             contexts[i] = new LoopContext(loops.get(i), contexts.length, memory, config.witness());
         }
@@ -74,11 +67,10 @@ public final class BrokerEngine implements Broker {
         }
     }
 
-    /** Puts back what the store has, and sets its log going. */
     private void begin(BrokerStore store, Consumer<LogState> watch) {
         for (String name : store.virtualHosts()) {
             if (!hosts.containsKey(name)) {
-                throw new IllegalArgumentException("the store has queues of the virtual host '" + name + "'");
+                throw new IllegalArgumentException("journal contains unconfigured virtual host '" + name + "'");
             }
         }
         for (LoopContext context : contexts) {
@@ -92,7 +84,7 @@ public final class BrokerEngine implements Broker {
                 public void stateChanged(LogState state) {
                     context.logState(state);
                     if (context == contexts[0]) {
-                        checkpoints.segmentEmptied(); // there may be some since long
+                        checkpoints.segmentEmptied(); // segments may have been emptied earlier
                         watch.accept(state);
                     }
                 }
@@ -108,8 +100,7 @@ public final class BrokerEngine implements Broker {
         Moving moving = new Moving(contexts);
         checkpoints = new Checkpoints(contexts, hosts.values(), store.log(), moving);
         store.log().start(moving);
-        // Messages that have expired meanwhile are read and become dead letters at once: for that the log must run, and all
-        // queues must be there.
+        // Starting a queue dead-letters its expired messages, which needs a running journal and all other queues.
         for (QueueProxy queue : queues) {
             queue.home().loop.execute(queue::begin);
         }
@@ -117,8 +108,8 @@ public final class BrokerEngine implements Broker {
     }
 
     /**
-     * Ends the engine's use of its log by a checkpoint, so that the next start reads little; publishes that wait for room in the
-     * log come before it. Clients must be gone; the loops may end when it is done.
+     * Waits for parked journal writes, then writes a checkpoint to shorten the next recovery. All sessions must be
+     * closed first. The loops may stop once the future completes.
      */
     public CompletableFuture<Void> rest() {
         CompletableFuture<Void> done = new CompletableFuture<>();
@@ -197,12 +188,11 @@ public final class BrokerEngine implements Broker {
         host.takeIdentity(loop, spec.identity(), spec.sole(), new Relay<>(loop, admission));
     }
 
-    /** Tells that somebody has as many of something as they may. */
     BrokerError limitReached(
             LoopContext context, String what, String whose, String virtualHost, long limit, Object client) {
         context.tally.refusedByUserLimit++;
         context.limits.refused(
-                "one more of " + what + ", of which '" + whose + "' may have " + limit + ", to " + client,
+                "request by " + client + " over the limit of " + limit + " " + what + " for '" + whose + "'",
                 context.loop.nanoTime());
         return new BrokerError.LimitReached(what, whose, virtualHost, limit);
     }
@@ -213,17 +203,17 @@ public final class BrokerEngine implements Broker {
         client.came();
         reply.done(client);
         client.resources(context.shortage());
-        client.accessChanged(); // since it was let in, which may have taken a while
+        client.accessChanged(); // permissions may have changed while the client ID was acquired
     }
 
-    /** The broker as its operators see it. */
+    /** Returns the admin interface of this broker. */
     public Operations operations(Publishable publishable) {
         return new EngineOperations(this, hosts, contexts, publishable);
     }
 
     /**
-     * What users may do has changed: who may not be where they are, or not read what they read, ends. A few clients in each turn of a loop
-     * are looked at, and then their consumers. Done when all have been told; one that fails stops none. Any thread.
+     * Rechecks permissions in batches, closing sessions and consumers that lost access. One failing check does not stop
+     * the others. May be called from any thread.
      */
     public CompletableFuture<Void> accessChanged() {
         List<CompletableFuture<?>> all = new ArrayList<>();
@@ -240,7 +230,7 @@ public final class BrokerEngine implements Broker {
         return CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new));
     }
 
-    /** The broker's numbers, gathered from all loops; they are of slightly different moments while there is traffic. */
+    /** Sums the counters of all loops. The result is not an atomic snapshot. */
     public CompletableFuture<BrokerCounters> counters() {
         CompletableFuture<Tally> sum = CompletableFuture.completedFuture(new Tally());
         for (LoopContext context : contexts) {
@@ -258,15 +248,15 @@ public final class BrokerEngine implements Broker {
         return sum.thenApply(Tally::toCounters);
     }
 
-    /** What every publish waits for; empty if that is nothing. Any thread. */
+    /** Returns the active resource alarm, if any. May be called from any thread. */
     public CompletableFuture<Optional<Shortage>> shortage() {
         CompletableFuture<Optional<Shortage>> found = new CompletableFuture<>();
-        LoopContext first = contexts[0]; // all are told the same
+        LoopContext first = contexts[0]; // all loops see the same alarm
         first.loop.execute(() -> found.complete(Optional.ofNullable(first.shortageNow())));
         return found;
     }
 
-    /** Has these limits hold for all addresses, those there are and those to come; done when they do. Any thread. */
+    /** Applies the settings to existing and future addresses. May be called from any thread. */
     public CompletableFuture<Void> addressSettings(AddressSettings settings) {
         List<CompletableFuture<Void>> all = new ArrayList<>();
         for (VirtualHost host : hosts.values()) {
@@ -281,9 +271,9 @@ public final class BrokerEngine implements Broker {
     }
 
     /**
-     * Has these limits hold for virtual hosts, by name; one that is not in it has none. Any thread.
+     * Applies size limits by virtual host name; absent hosts become unlimited. May be called from any thread.
      *
-     * @return virtual hosts that are to have limits and had none at the start: for these the broker must be started again
+     * @return hosts that started without limits and need a restart for the new ones to apply
      */
     public List<String> virtualHostLimits(Map<String, AddressLimits> limits) {
         List<String> needRestart = new ArrayList<>();
@@ -299,8 +289,8 @@ public final class BrokerEngine implements Broker {
     }
 
     /**
-     * How many connections and queues virtual hosts may have, and how large messages may be, by name; one that is not in it has no limits.
-     * Takes nothing away that is there. Any thread.
+     * Applies quotas by virtual host name; absent hosts become unlimited. Existing connections and queues are
+     * unaffected. May be called from any thread.
      */
     public void hostLimits(Map<String, HostLimits> limits) {
         hosts.forEach((name, host) -> {
@@ -312,18 +302,18 @@ public final class BrokerEngine implements Broker {
     }
 
     /**
-     * What addresses hold, and who waits for them. Any thread.
+     * Returns the usage and blocked producers of addresses. May be called from any thread.
      *
-     * @param virtualHost of this virtual host only; null for all
-     * @param name of this name only; null for all
-     * @param waitingOnly those only that a producer waits for
+     * @param virtualHost null for all virtual hosts
+     * @param name null for all addresses
+     * @param waitingOnly whether to return only addresses with blocked producers
      */
     public CompletableFuture<List<AddressState>> addressStates(String virtualHost, String name, boolean waitingOnly) {
         return AddressStates.collect(hosts.values(), contexts,
                 new AddressStates.Wanted(virtualHost, name, waitingOnly), Function.identity());
     }
 
-    /** On the first loop: runs {@code task} there when no loop has publishes that wait for room in the log. */
+    /** Runs {@code task} on the first loop once every loop has drained its parked journal writes. */
     private void afterParked(int next, Runnable task) {
         if (next == contexts.length) {
             task.run();

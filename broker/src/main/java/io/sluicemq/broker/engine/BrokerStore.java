@@ -11,8 +11,8 @@ import java.io.UncheckedIOException;
 import java.util.Collection;
 
 /**
- * The log that a broker keeps its durable queues in, opened and read: what a {@link BrokerEngine} begins with. The engine takes it
- * over; it is {@linkplain #close closed} when the engine {@linkplain BrokerEngine#rest rests}, before its loops end.
+ * An open journal and the state recovered from it, from which the engine starts. Close it after the engine's final
+ * checkpoint and before the loops stop.
  */
 public final class BrokerStore implements AutoCloseable {
 
@@ -25,11 +25,10 @@ public final class BrokerStore implements AutoCloseable {
     }
 
     /**
-     * Opens the log of a folder that belongs to this process alone. Takes as long as it takes to read the last checkpoint and
-     * what was written since.
+     * Opens the journal and replays it from the last checkpoint. Blocks; needs exclusive use of the data directory.
      *
-     * @throws DamagedLog if something is missing that had been promised; nothing was changed
-     * @throws IOException if the log can't be read, or says what no broker of this version has written
+     * @throws DamagedLog if durable data is missing; no file is modified
+     * @throws IOException if the journal is unreadable or contains records unknown to this version
      */
     public static BrokerStore open(Disk disk, LogOptions options, Workers workers) throws IOException {
         Recovery recovery = new Recovery();
@@ -42,12 +41,11 @@ public final class BrokerStore implements AutoCloseable {
         }
     }
 
-    /** What opening has found. */
     public RecoveryReport report() {
         return log.recovery();
     }
 
-    /** Names of the virtual hosts of which there is something. */
+    /** Names of the virtual hosts with recovered queues or exchanges. */
     public Collection<String> virtualHosts() {
         return recovery.hosts();
     }
@@ -56,12 +54,11 @@ public final class BrokerStore implements AutoCloseable {
         return recovery.queueCount();
     }
 
-    /** How many messages there are in all queues. */
+    /** The number of recovered messages in all queues. */
     public long messages() {
         return recovery.messageCount();
     }
 
-    /** The log itself, for what watches it. */
     public Log log() {
         return log;
     }
@@ -70,7 +67,7 @@ public final class BrokerStore implements AutoCloseable {
         return recovery;
     }
 
-    /** Writes and syncs what is left. Waits for the disk; loops find no room in the log from now on. */
+    /** Flushes and syncs the journal, blocking until done. Later appends are rejected. */
     @Override
     public void close() {
         log.close();

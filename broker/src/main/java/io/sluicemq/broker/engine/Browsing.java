@@ -13,7 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
-/** A look at the first messages of a queue, by a consumer that leaves them where they are. Owned by its client's loop. */
+/** Reads a queue's first messages for an admin request without removing them. Owned by the session's loop. */
 @LoopOwned
 final class Browsing implements ConsumerSink {
 
@@ -80,7 +80,7 @@ final class Browsing implements ConsumerSink {
 
     @Override
     public void tooSlow(Cut cut) {
-        // One that only looks is never judged by how fast it is.
+        // Browsers are exempt from slow consumer detection.
     }
 
     @Override
@@ -90,11 +90,11 @@ final class Browsing implements ConsumerSink {
 
     @Override
     public void creditWanted() {
-        throw new IllegalStateException("it has a limit, and no shared credit");
+        throw new IllegalStateException("a queue browser does not use shared credit");
     }
 
     @Override
     public void creditReturned(int messages) {
-        throw new IllegalStateException("it has a limit, and no shared credit");
+        throw new IllegalStateException("a queue browser does not use shared credit");
     }
 }

@@ -1,12 +1,11 @@
 package io.sluicemq.broker.engine;
 
 /**
- * The kinds of a checkpoint's pieces beside the sections of queues, by their first byte. Their numbers are part of the format.
- *
+ * The first byte of checkpoint chunks other than queue sections. The values are part of the on-disk format.
  * <pre>
- *  topology       = 3 (u8) { length (i32) a topology record }     of one virtual host, over any number of pieces
- *  moves          = 4 (u8) { from (i64) to (i64) }                records that were copied of late
- *  highest queue  = 5 (u8) number (i64)                           no queue had a higher one
+ *  topology       = 3 (u8) { length (i32) topology record }   one virtual host; may span several chunks
+ *  moves          = 4 (u8) { from (i64) to (i64) }            records recently copied by compaction
+ *  highest queue  = 5 (u8) id (i64)                           upper bound of all queue ids used
  * </pre>
  */
 final class CheckpointPiece {

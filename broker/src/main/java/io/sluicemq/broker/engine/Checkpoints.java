@@ -23,21 +23,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Writes what the broker is into checkpoints of the log, so that a start reads little. Owned by the broker's first loop; each
- * loop's part is collected there.
+ * Schedules checkpoints and collects their contents from each loop in turn, a bounded amount per iteration. Owned by
+ * the first loop.
  *
- * <p>How a checkpoint of position P gets all that records below P have led to. A record is written by one loop and its effect
- * may be on the way to another. So first every loop sends a mark to every other: work sent before P was chosen is ahead of the
- * marks. When a loop has the marks of all, its queues hold all messages below P. They may hold some at P and behind it, too: new
- * ones, which the log has there once more and a recovery takes once, and ones from below P that compaction has copied, of which
- * the log has but the copy there. What leaves a queue after that has its removal behind P, and a removal of what isn't there
- * means nothing.
+ * <p>A checkpoint at position P must include the effects of all records below P, which may still be in flight between
+ * loops. Every loop therefore first sends a barrier to every loop; once a loop has all barriers, its queues contain all
+ * messages below P. They may also contain positions from P onwards: new messages, which recovery deduplicates, and
+ * copies made by compaction. Later removals are journaled after P, and recovery ignores the removal of an absent
+ * message.
  *
- * <p>The loops are asked one after the other, and each gives a bounded part a turn.
- *
- * <p>One is written when the log has grown; and when segments are left of which nothing is needed, for these go with the older of
- * two checkpoints only. Without that a disk that consumers have emptied would stay full: what they take lets the log grow by
- * little, and nobody who publishes may.
+ * <p>Journal growth triggers a checkpoint, and so do empty segments, which can be deleted only when two checkpoints
+ * follow them. Otherwise a full disk would stay full after consumers drained it: acknowledgements barely grow the
+ * journal, and producers are blocked.
  */
 @LoopOwned
 final class Checkpoints {
@@ -48,19 +45,19 @@ final class Checkpoints {
     private static final int MOST_PENDING_BYTES = 8 << 20;
     private static final long BREATH_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
     private static final long RETRY_BYTES = 16L << 20;
-    /** The least time between checkpoints that are to make room on a full disk. */
+    /** Minimum interval between checkpoints that reclaim space on a full disk. */
     private static final long FULL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
-    /** A segment can go when two checkpoints are behind its end: so there are some to each segment. */
+    /** Several per segment, because deleting a segment needs two checkpoints after its end. */
     private static final int SEGMENT_PARTS = 8;
 
     private static final int LEAST_INTERVAL_BYTES = 1 << 20;
-    /** The log pauses when it grows by less than so much in that time. */
+    /** The journal is idle if it grows by less than {@code IDLE_BYTES} in this time. */
     private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     private static final int PAUSE_BYTES = 1 << 20;
-    /** The next checkpoint comes when the log has grown by this many times the last one's size. */
+    /** The next checkpoint is due when the journal has grown by this multiple of the last one's size. */
     private static final int LOG_FOR_CHECKPOINT = 4;
-    /** How long such space may wait for a checkpoint that comes anyway, while there is room. */
+    /** Unless the disk is full, reclaiming space waits this long for a regular checkpoint. */
     private static final long SPACE_WAIT_NANOS = TimeUnit.SECONDS.toNanos(5);
     private static final long FAILED_WAIT_NANOS = TimeUnit.SECONDS.toNanos(10);
 
@@ -81,9 +78,8 @@ final class Checkpoints {
     private int marked;
     private List<Runnable> whenDone = new ArrayList<>();
     private boolean again;
-    /** Whether the last one could not be written: on a full disk, the next would not be, either, for a while. */
+    /** Delays the next attempt, which on a full disk would probably fail too. */
     private boolean lastFailed;
-    /** How much was written for the last one. */
     private long lastBytes;
 
     Checkpoints(LoopContext[] contexts, Collection<VirtualHost> hosts, Log log, Moving moving) {
@@ -96,7 +92,6 @@ final class Checkpoints {
         this.interval = leastInterval;
     }
 
-    /** Where the log's end must be for the next one; on the first loop. */
     void start() {
         home.assertCurrent();
         last = log.recovery().checkpoint();
@@ -108,10 +103,10 @@ final class Checkpoints {
         plan(last + leastInterval);
     }
 
-    /** Has the next one begun when a loop writes at that position or behind it. */
+    /** Triggers {@link #due} when any loop appends at or after the position. */
     private void plan(long at) {
         for (LoopContext context : contexts) {
-            // As a task of its own: it is told in the middle of a publish, whose queues do not have the message yet.
+            // Use a separate task: the callback fires during a publish, before its queues have the message.
             home.send(context.loop, () -> context.journal().watchEnd(at, () -> home.execute(this::due)));
         }
     }
@@ -131,7 +126,7 @@ final class Checkpoints {
         }
     }
 
-    /** While the log grows, a large checkpoint waits until that is worth it; when it pauses, it is written. */
+    /** A large checkpoint is deferred while the journal grows, but written once the journal is idle. */
     private void watchPause(long seen) {
         home.schedule(PAUSE_NANOS, () -> {
             if (current != null || log.state().isFinal() || log.end() - last < leastInterval) {
@@ -145,7 +140,7 @@ final class Checkpoints {
         });
     }
 
-    /** Space may be had by a checkpoint: looks at it at once on a full disk, else when the last one is some seconds old. */
+    /** Schedules an attempt to reclaim space: promptly on a full disk, otherwise after a delay. */
     void segmentEmptied() {
         home.assertCurrent();
         if (lookPlanned) {
@@ -160,21 +155,20 @@ final class Checkpoints {
         return log.state().kind() == LogState.Kind.FULL;
     }
 
-    /** Begins one if that frees space and is worth it. */
     private void look() {
         lookPlanned = false;
         if (current != null || log.state().isFinal()) {
-            return; // it is looked at again when that is written
+            return; // rechecked when the current checkpoint commits
         }
         long freed = log.bytesBehindCheckpoints();
         long worthIt = isFull() ? 1 : Math.max(1, lastBytes * LOG_FOR_CHECKPOINT);
-        // It takes two, which must not be of the same position.
+        // Deleting a segment needs two checkpoints at different positions.
         if (freed >= worthIt && (log.end() != last || contexts[0].journal().moveOn())) {
             begin();
         }
     }
 
-    /** Writes one that has all that was done until now, and then runs {@code task}. On the first loop. */
+    /** Writes a checkpoint covering all work so far, then runs {@code task}. Call on the first loop. */
     void now(Runnable task) {
         home.assertCurrent();
         whenDone.add(task);
@@ -200,7 +194,6 @@ final class Checkpoints {
         }
     }
 
-    /** On a loop: one of the marks has come. */
     private void mark(LoopContext at) {
         if (++at.checkpointMarks == contexts.length) {
             at.checkpointMarks = 0;
@@ -212,7 +205,6 @@ final class Checkpoints {
         }
     }
 
-    /** All loops have what is below the position. */
     private void collect() {
         moving.encode(home, this::append);
         collectHosts(List.copyOf(hosts), 0);
@@ -272,7 +264,7 @@ final class Checkpoints {
         home.send(context.loop, () -> new QueueCollector(context, index).run());
     }
 
-    /** Collects the queues of one loop, a part of them a turn. Owned by that loop. */
+    /** Snapshots one loop's queues over several iterations. Owned by that loop. */
     private final class QueueCollector implements Runnable {
 
         private final LoopContext context;
@@ -310,7 +302,7 @@ final class Checkpoints {
                 }
                 space.flip();
                 bytes += Math.max(space.remaining(), PIECE_BYTES / 64);
-                // Of most queues it is a few bytes, and there may be very many of them.
+                // Copy to an exact-size buffer: there may be many queues, and most need only a few bytes.
                 pieces.add(piece(space.remaining()).put(space).flip());
             }
             boolean done = snapshot == null && left.isEmpty();
@@ -344,9 +336,9 @@ final class Checkpoints {
             long times = failures.take(home.nanoTime());
             if (times > 0) {
                 LogEvent.CHECKPOINT_FAILED.log(LOG,
-                        "a checkpoint could not be written; a restart reads the log from the one before: {}{}",
+                        "Checkpoint write failed; recovery will start from the previous checkpoint. Cause: {}{}",
                         failure.toString(),
-                        times == 1 ? "" : " (so it was " + (times - 1) + " more times since the last such line)");
+                        times == 1 ? "" : " (" + (times - 1) + " similar messages suppressed)");
             }
             spaceNotBeforeNanos = home.nanoTime() + FAILED_WAIT_NANOS;
             plan(log.end() + RETRY_BYTES);

@@ -30,7 +30,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/** A client in a virtual host; owned by its connection's loop. */
+/** The broker's side of one client connection to a virtual host. Owned by the connection's loop. */
 @LoopOwned
 final class ConnectedClient implements Client {
 
@@ -41,7 +41,7 @@ final class ConnectedClient implements Client {
     private final RouteCache routeCache = new RouteCache();
     private Route found = Route.NOWHERE;
     private final Set<ConsumerPort> consumers = new HashSet<>();
-    /** Queues that end with this client. */
+    /** Queues that are deleted when this session closes. */
     private final Set<QueueProxy> ownedQueues = new LinkedHashSet<>();
 
     private final Set<Credit> creditLines = new LinkedHashSet<>(0);
@@ -50,7 +50,7 @@ final class ConnectedClient implements Client {
     private final Publishes publishes;
     private final ProtocolTally protocol;
     private final long connectedMillis;
-    /** Whether it is an operator's, who is there to do one thing: it does not count as a connection. */
+    /** Admin sessions perform a single action and do not count as connections. */
     private final boolean operates;
     private final AccessChecks access;
     private boolean closed;
@@ -86,7 +86,6 @@ final class ConnectedClient implements Client {
         return context;
     }
 
-    /** By which its messages come into queues. */
     Entrance entrance() {
         return entrance;
     }
@@ -126,12 +125,12 @@ final class ConnectedClient implements Client {
         long ofHost = host.usage().messageBytes().get();
         context.tally.refusedByUserLimit++;
         context.limits.refused(
-                "a message of more than the " + Math.min(ofUser, ofHost) + " bytes that '"
-                        + (ofUser <= ofHost ? user() : host.name()) + "' may have, by " + this,
+                "message over the limit of " + Math.min(ofUser, ofHost) + " bytes for '"
+                        + (ofUser <= ofHost ? user() : host.name()) + "', sent by " + this,
                 context.loop.nanoTime());
     }
 
-    /** @param shortage why publishers must wait; null if they need not */
+    /** @param shortage the reason for the resource alarm, or null if there is none */
     void resources(String shortage) {
         boolean low = shortage != null;
         if (closed || low == resourcesLow) {
@@ -150,7 +149,6 @@ final class ConnectedClient implements Client {
         return new Relay<>(context.loop, reply);
     }
 
-    /** Fails the reply with a refusal, if it is one. */
     private static boolean refuses(BrokerError refusal, Reply<?> reply) {
         if (refusal != null) {
             reply.failed(refusal);
@@ -158,11 +156,7 @@ final class ConnectedClient implements Client {
         return refusal != null;
     }
 
-    /**
-     * What its user may do has perhaps changed: if they may not be here any more it ends.
-     *
-     * @return its consumers, which are to be looked at likewise; null if there are none
-     */
+    /** Requests a close if the user lost access. Returns the consumers to recheck, or null if there are none. */
     List<ConsumerPort> accessChanged() {
         if (closed) {
             return null;
@@ -175,7 +169,7 @@ final class ConnectedClient implements Client {
         return consumers.isEmpty() ? null : List.copyOf(consumers);
     }
 
-    /** Why its user may not read from a queue; null if they may, or the client has gone. */
+    /** Returns null if the user may read the queue or the session is closed. */
     BrokerError.AccessRefused readRefusal(String queue) {
         return closed ? null : access.read(queue);
     }
@@ -284,7 +278,7 @@ final class ConnectedClient implements Client {
         try {
             options = QueueOptions.parse(queue, host.name(), host.filters());
         } catch (QueueOptions.Invalid e) {
-            // Of a queue that exists, what differs says more than what would be wrong with a new one.
+            // For an existing queue, the mismatch is a more useful error than the invalid argument.
             QueueProxy existing = host.table().queue(queue.name());
             BrokerError difference = existing == null
                     ? null
@@ -295,7 +289,6 @@ final class ConnectedClient implements Client {
         host.change(context.loop, topology -> topology.declareQueue(this, queue, options, bound, relay));
     }
 
-    /** A queue was made that ends with this client. */
     void owns(QueueProxy queue) {
         if (closed) {
             queue.run(context, queue.queue()::remove);
@@ -308,7 +301,7 @@ final class ConnectedClient implements Client {
         ownedQueues.remove(queue);
     }
 
-    /** The queue of that name, if it exists and is not locked; else fails the reply and returns null. */
+    /** Returns the queue, or fails the callback and returns null if it is missing or locked. */
     private QueueProxy usable(String name, Reply<?> reply) {
         context.loop.assertCurrent();
         QueueProxy proxy = host.table().queue(name);
@@ -334,7 +327,7 @@ final class ConnectedClient implements Client {
                 relay.answer(queue.loop(), queue.isRemoved() ? host.noQueue(name) : null, queue.status());
             };
             if (proxy.home() == context) {
-                // Behind what others have sent to the queue by now: who has heard that they are done counts on finding it.
+                // Run after work already sent to the queue, which the caller may have seen confirmed.
                 context.loop.execute(look);
             } else {
                 proxy.run(context, look);
@@ -400,7 +393,6 @@ final class ConnectedClient implements Client {
         }
     }
 
-    /** Stops a queue's deliveries, or has them go on. */
     void pauseQueue(String name, boolean paused, Reply<Void> reply) {
         QueueProxy proxy = usable(name, reply);
         if (proxy != null) {
@@ -465,7 +457,7 @@ final class ConnectedClient implements Client {
     public CreditLine openCredit(String exchange, String routingKey, Producer producer, CreditLine.Sink sink) {
         context.loop.assertCurrent();
         if (producer.credit() != null) {
-            throw new IllegalStateException(producer.description() + " has a credit line already");
+            throw new IllegalStateException(producer.description() + " already has a credit reservation");
         }
         Credit line = new Credit(this, exchange, routingKey, producer, sink);
         creditLines.add(line);
@@ -477,7 +469,7 @@ final class ConnectedClient implements Client {
         creditLines.remove(line);
     }
 
-    /** Routes a message, to where {@link #found} says; returns how many queues it reaches, or what is wrong. */
+    /** Routes a message into {@link #found}; returns the number of queues or a negative error code. */
     int find(Message message) {
         int size = routeCache.find(host.table(), message, context, access);
         found = routeCache.route();
@@ -488,12 +480,11 @@ final class ConnectedClient implements Client {
         return size;
     }
 
-    /** Where messages like this one may go, whatever filters say of each. */
+    /** Routes by exchange and key only, ignoring filters and permissions. */
     Route routeFor(Message example) {
         return routeCache.find(host.table(), example, context, null) < 0 ? Route.NOWHERE : routeCache.route();
     }
 
-    /** What {@link #find} has found. */
     Route found() {
         return found;
     }
@@ -608,7 +599,7 @@ final class ConnectedClient implements Client {
         });
     }
 
-    /** Where the one message of a get arrives. */
+    /** Receives the single message of a get. */
     private record GetSink(Reply<Delivery> reply) implements ConsumerSink {
 
         @Override
@@ -618,12 +609,12 @@ final class ConnectedClient implements Client {
 
         @Override
         public void cancelled(String reason) {
-            throw new IllegalStateException("a get is no consumer");
+            throw new IllegalStateException("a get request cannot be cancelled");
         }
 
         @Override
         public void tooSlow(Cut cut) {
-            throw new IllegalStateException("a get is no consumer");
+            throw new IllegalStateException("a get request cannot be a slow consumer");
         }
 
         @Override
@@ -633,12 +624,12 @@ final class ConnectedClient implements Client {
 
         @Override
         public void creditWanted() {
-            throw new IllegalStateException("a get needs no credit");
+            throw new IllegalStateException("a get request does not use credit");
         }
 
         @Override
         public void creditReturned(int messages) {
-            throw new IllegalStateException("a get needs no credit");
+            throw new IllegalStateException("a get request does not use credit");
         }
     }
 
@@ -654,7 +645,7 @@ final class ConnectedClient implements Client {
         return unwrittenReplyBytes;
     }
 
-    /** So many more bytes of replies (fewer, if negative) wait for the client's socket. */
+    /** Adjusts the bytes of direct replies not yet written to the socket. */
     void unwrittenReplies(long differenceBytes) {
         long before = unwrittenReplyBytes;
         unwrittenReplyBytes += differenceBytes;
@@ -674,7 +665,7 @@ final class ConnectedClient implements Client {
         context.loop.send(target.loop, () -> relay.done(target.loop, target.replyTargets.containsKey(name)));
     }
 
-    // ---- the end
+    // ---- closing
 
     @Override
     public void abandon() {
@@ -690,11 +681,11 @@ final class ConnectedClient implements Client {
     public void close(Reply<Void> reply) {
         context.loop.assertCurrent();
         if (closed) {
-            throw new IllegalStateException("client " + spec.name() + " was closed twice");
+            throw new IllegalStateException("session " + spec.name() + " is already closed");
         }
         closed = true;
         context.clients.remove(this);
-        counted(-1, Event.Kind.CONNECTION_CLOSED, " has gone");
+        counted(-1, Event.Kind.CONNECTION_CLOSED, " disconnected");
         holds(-heldBytes);
         abandon();
         replyTargets.forEach(ReplyTarget::close);
@@ -730,7 +721,7 @@ final class ConnectedClient implements Client {
         ended.handedOut();
     }
 
-    /** Nothing is left of it: another may have its identity, and its place. */
+    /** Releases the quotas and the client ID last, once consumers and owned queues are gone. */
     private void gone(Reply<Void> reply) {
         spec.user().usage().channels().give(openChannels);
         spec.user().usage().connections().give(1);
@@ -742,11 +733,10 @@ final class ConnectedClient implements Client {
         }
     }
 
-    // ---- for operators
+    // ---- admin
 
-    /** It is there. */
     void came() {
-        counted(1, Event.Kind.CONNECTION_OPENED, " has come");
+        counted(1, Event.Kind.CONNECTION_OPENED, " connected");
     }
 
     private void counted(int difference, Event.Kind kind, String words) {
@@ -757,7 +747,6 @@ final class ConnectedClient implements Client {
         }
     }
 
-    /** Whether it is a connection of that name. */
     boolean isOf(String name) {
         return !operates && spec.name().equals(name);
     }
@@ -766,7 +755,6 @@ final class ConnectedClient implements Client {
         spec.events().closeRequested(reason);
     }
 
-    /** The name of its user. */
     Principal principal() {
         return spec.user();
     }
@@ -775,7 +763,7 @@ final class ConnectedClient implements Client {
         return spec.user().name();
     }
 
-    /** What there is to know of it; null if it is an operator's. */
+    /** Returns null for an admin session. */
     ConnectionView view() {
         context.loop.assertCurrent();
         return operates
@@ -785,7 +773,6 @@ final class ConnectedClient implements Client {
                         connectedMillis, context.loop.index(), consumers.size(), spec.events().details());
     }
 
-    /** Who it is, for people. */
     String description() {
         return spec.name() + " (user " + spec.user().name() + ", " + spec.protocol()
                 + (spec.product().isEmpty() ? "" : ", " + spec.product())

@@ -11,7 +11,7 @@ import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.QueueConsumer;
 import io.sluicemq.broker.queue.QueueEntry;
 
-/** A consumer on its client's side: what the client says of it goes to the queue's loop. */
+/** A consumer's handle on the session's loop; forwards each call to the queue's loop. */
 @LoopOwned
 final class ConsumerPort implements Consumer {
 
@@ -27,12 +27,11 @@ final class ConsumerPort implements Consumer {
         this.sink = sink;
     }
 
-    /** The name of its queue. */
     String queue() {
         return consumer.spec().queue();
     }
 
-    /** What its user may do has perhaps changed: it ends if they may not read there any more. Has no answer. */
+    /** Cancels the consumer if its user lost read permission. Always returns null. */
     Void accessChanged() {
         BrokerError.AccessRefused refusal = client.has(this) ? client.readRefusal(queue()) : null;
         if (refusal != null) {
@@ -58,7 +57,7 @@ final class ConsumerPort implements Consumer {
             Queue queue = proxy.queue();
             queue.cancel(consumer);
             if (queue.isRemoved()) {
-                // It went with its last consumer: the answer takes the way of the news, to come after it.
+                // The queue was auto-deleted; respond only after the routing table reflects that.
                 client.host().answerAfterRemoval(queue.loop(), relay, null);
             } else {
                 relay.done(queue.loop(), null);
@@ -89,7 +88,7 @@ final class ConsumerPort implements Consumer {
 
     private void requireLimit() {
         if (consumer.spec().credit() != ConsumerSpec.Credit.LIMIT) {
-            throw new IllegalStateException("the consumer " + consumer.spec().tag() + " has no limit");
+            throw new IllegalStateException("consumer " + consumer.spec().tag() + " does not use a delivery limit");
         }
     }
 

@@ -16,10 +16,10 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Which rule about slow consumers holds for which queue of a virtual host: by its name, or by what it is bound to. Each queue is told
- * when that changes. Owned by the topology's loop.
+ * Resolves each queue's slow consumer settings from its name or topic bindings and sends changes to the queue. Owned by
+ * the topology's loop.
  *
- * <p>Invariant: what a queue has been told last is what follows of the table and the settings, when a change of either has ended.
+ * <p>Invariant: after each change, the value last sent to a queue matches the routing table and address settings.
  */
 @LoopOwned
 final class ConsumerRules {
@@ -31,10 +31,10 @@ final class ConsumerRules {
     private final LoopContext home;
     private final Map<QueueProxy, Told> told = new HashMap<>();
     private AddressSettings settings;
-    /** What queues are bound to; null while nothing is said about consumers of any. */
+    /** Null while no address has slow consumer settings. */
     private TopicBindings topics;
 
-    /** @param table of a virtual host that has no queues yet */
+    /** @param table a routing table without queues */
     ConsumerRules(LoopContext home, AddressSettings settings, RoutingTable<QueueProxy> table) {
         this.home = home;
         know(settings, table);
@@ -45,7 +45,6 @@ final class ConsumerRules {
         topics = next.haveConsumerRules() ? new TopicBindings(next.topics(), table) : null;
     }
 
-    /** Other settings hold. */
     void settings(AddressSettings next, RoutingTable<QueueProxy> table) {
         know(next, table);
         if (topics != null || !told.isEmpty()) {
@@ -53,19 +52,16 @@ final class ConsumerRules {
         }
     }
 
-    /** Queues were put back at the start. */
     void restored(RoutingTable<QueueProxy> table) {
         settings(settings, table);
     }
 
-    /** A queue is there. */
     void added(QueueProxy queue) {
         if (topics != null) {
             look(queue);
         }
     }
 
-    /** There is a binding more. */
     void bound(Binding binding, RoutingTable<QueueProxy> table) {
         if (topics != null && binding.kind() == Binding.Kind.QUEUE) {
             topics.bound(binding, table);
@@ -73,7 +69,7 @@ final class ConsumerRules {
         }
     }
 
-    /** Bindings are gone; a queue that was bound by them may be, too. */
+    /** Called after bindings were removed; their queues may be deleted too. */
     void unbound(List<Binding> bindings, RoutingTable<QueueProxy> before, RoutingTable<QueueProxy> now) {
         if (topics == null) {
             return;
@@ -86,11 +82,10 @@ final class ConsumerRules {
                 concerned.add(queue);
             }
         }
-        // When all of them are gone: no queue is told of what holds between one and the next.
+        // Refresh after all removals, so that no queue sees an intermediate state.
         concerned.forEach(this::look);
     }
 
-    /** A queue is gone. */
     void removed(QueueProxy queue) {
         told.remove(queue);
         if (topics != null) {
@@ -117,7 +112,7 @@ final class ConsumerRules {
         return rule == null ? NOTHING : new Told(rule, kind(queue, topics.has(queue.name())));
     }
 
-    /** On the queue's loop. */
+    /** Runs on the queue's loop. */
     private static void tell(QueueProxy proxy, Told next) {
         Queue queue = proxy.queue();
         if (queue.isRemoved()) {

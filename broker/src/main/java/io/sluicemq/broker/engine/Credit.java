@@ -15,20 +15,19 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Room that one producer's messages will find when they come. It is reserved in all accounts of its {@link CreditPlan} alike; a
- * message that the line has room for touches none of them.
+ * Capacity reserved in advance for one producer, in every account of its {@link CreditPlan}. A publish covered by the
+ * reservation does not touch the accounts. Owned by the session's loop.
  *
- * <p>A request takes what is free. If that is nothing, a line that has no credit waits at a gate, as a publish does; one that has
- * some tries again when half of that is spent, so that nobody waits for room while holding some.
+ * <p>A request takes free capacity. If there is none, a producer without credit blocks at a gate like a publish. A
+ * producer with credit retries after spending half of it, so it never waits while holding capacity.
  *
- * <p>What it holds it gives back when others wait for it and it does not use it: at once what is more than its fair part, and all
- * of it when it has published nothing for {@value #IDLE_MILLIS} ms. Such a line may ask again, and waits its turn; but it gets one
- * message only, and twice as many each time it has used what it had: so many idle lines together hold little. Room that is too
- * small for one message of each goes round, at that pace.
+ * <p>When other producers are blocked, credit above the fair share is revoked immediately, and all credit after
+ * {@value #IDLE_MILLIS} ms without a publish. An idle producer restarts with one message and doubles its limit each
+ * time it uses its credit. Idle producers therefore reserve little, and scarce capacity rotates among them.
  *
- * <p>Owned by the client's loop. Invariants: in each account of the plan exactly what its messages and bytes count for there is
- * reserved, if there are any, and then it is listed in {@link Credits}. While it holds room and somebody waits for that, a timer
- * looks whether it is idle, or word of it is on its way. It holds none while it, or a message of its own, waits at a gate.
+ * <p>Invariants: each account of the plan has exactly this reservation's charge reserved, and a non-empty reservation
+ * is registered in {@link Credits}. While another producer waits for that capacity, an idle check is scheduled or a
+ * recall is in flight. Nothing is reserved while this producer's request or message waits at a gate.
  */
 @LoopOwned
 final class Credit implements CreditLine {
@@ -42,34 +41,33 @@ final class Credit implements CreditLine {
     private final LoopContext context;
     private final Producer producer;
     private final Sink sink;
-    /** What its messages are routed like. */
+    /** An empty message used to look up the producer's route. */
     private final Message example;
 
     private RoutingTable<QueueProxy> table;
     private CreditPlan plan = new CreditPlan(Route.NOWHERE, null);
     private boolean listed;
-    /** For how many messages it may publish, and for how many of these room is reserved. */
+    /** The producer's credit; {@code reserved} of these messages are backed by capacity. */
     private int messages;
 
     private int reserved;
-    /** How many bytes these may have together. */
+    /** Total bytes reserved. */
     private long bytes;
-    /** As how large one was expected when it asked last. */
+    /** The expected message size in the last request. */
     private long bytesEach = 1;
 
-    /** How many more messages were asked for, without an answer yet; 0 for none. */
+    /** Messages requested but not yet granted. */
     private int asked;
 
-    /** Since when it has had no credit, but the request. */
     private long askedNanos;
 
-    /** The request at the entrance; null if it is not there. */
+    /** The request submitted for admission, or null. */
     private Request request;
-    /** When it has no more than so many messages, a request that has found no room tries again. */
+    /** An unsatisfied request is retried when the credit falls to this value. */
     private int retryAt = NEVER;
-    /** How many messages it may have at most. */
+    /** The credit limit; reset to 1 when idle credit is revoked. */
     private int most = MOST;
-    /** Whether something was published since it was last said how many it may have. */
+    /** Whether the producer has published since {@code max} last changed. */
     private boolean grows;
 
     private boolean asking;
@@ -81,7 +79,7 @@ final class Credit implements CreditLine {
     private boolean used;
     private long activeNanos;
     private Loop.Timer idleTimer;
-    /** Whether its next message has waited as long as it may, before it came; and since when. */
+    /** Whether the block timeout expired while waiting for credit; the next message inherits that wait. */
     private boolean overdue;
 
     private long overdueNanos;
@@ -103,16 +101,16 @@ final class Credit implements CreditLine {
         return client.host();
     }
 
-    // ---- what the producer's protocol does
+    // ---- called by the protocol
 
     @Override
     public int ask(int more, long expectedBytes) {
         context.loop.assertCurrent();
         if (more < 1 || expectedBytes < 1) {
-            throw new IllegalArgumentException("credit for " + more + " messages of " + expectedBytes + " bytes");
+            throw new IllegalArgumentException("invalid credit request: " + more + " x " + expectedBytes + " bytes");
         }
         if (closed || isAsking()) {
-            throw new IllegalStateException(this + (closed ? " is closed" : " asks already"));
+            throw new IllegalStateException(this + (closed ? " is closed" : " already has a pending request"));
         }
         bytesEach = expectedBytes;
         follow();
@@ -178,13 +176,9 @@ final class Credit implements CreditLine {
         producer.credit(null);
     }
 
-    // ---- what it is spent for
+    // ---- spending credit
 
-    /**
-     * A message is published.
-     *
-     * @return in which of its targets it has its room now; null if it is to find room itself
-     */
+    /** Spends one credit. Returns which targets have capacity reserved, or null if the message needs admission. */
     boolean[] spend(int sizeBytes, Route route, Account exchange) {
         if (messages == 0) {
             return null;
@@ -192,7 +186,7 @@ final class Credit implements CreditLine {
         if (host().table() != table) {
             follow();
             if (messages == 0) {
-                // There is no room where it goes now: this one is spent nevertheless, and the others are revoked.
+                // The new route has no capacity: spend this credit anyway and revoke the rest.
                 messages = 1;
                 toTellRevoked--;
             }
@@ -219,7 +213,7 @@ final class Credit implements CreditLine {
         return plan.reserved();
     }
 
-    /** A message is published, and goes where the line holds no room for it. */
+    /** Spends one credit on a message that does not use the reserved capacity. */
     void spendElsewhere() {
         if (messages > 0) {
             if (reserved > 0) {
@@ -229,7 +223,7 @@ final class Credit implements CreditLine {
         }
     }
 
-    /** A message is published that has to wait: the line keeps nothing meanwhile. */
+    /** Spends one credit on a message that must block, and revokes the rest. */
     void spendBehindOthers() {
         if (messages > 0) {
             giveBack(reserved, bytes);
@@ -249,20 +243,19 @@ final class Credit implements CreditLine {
         }
     }
 
-    /** Whether the next message has waited as long as it may. */
     boolean isOverdue() {
         return overdue;
     }
 
-    /** Since when the message at hand has waited, which is no more overdue. */
+    /** Clears the timeout flag and returns the time at which the producer blocked. */
     long takeOverdueNanos() {
         overdue = false;
         return overdueNanos;
     }
 
-    // ---- what it holds
+    // ---- reserved capacity
 
-    /** For another message than it was expected; all or nothing. */
+    /** Reserves extra bytes, all or nothing, for a message larger than expected. */
     private boolean reserveMore(long moreBytes) {
         Request more = new Request(0);
         more.extraBytes = moreBytes;
@@ -273,7 +266,6 @@ final class Credit implements CreditLine {
         return true;
     }
 
-    /** Room for so many messages and bytes is reserved no more. */
     private void giveBack(int fewerMessages, long fewerBytes) {
         reserved -= fewerMessages;
         bytes -= fewerBytes;
@@ -290,7 +282,7 @@ final class Credit implements CreditLine {
         unlistIfEmpty();
     }
 
-    /** Its messages were smaller than it thought. */
+    /** Releases bytes left over because messages were smaller than expected. */
     private void giveBackSpare() {
         if (reserved > 0 && bytes > reserved * bytesEach) {
             giveBack(0, bytes - reserved * bytesEach);
@@ -323,13 +315,12 @@ final class Credit implements CreditLine {
         return plan.messagesIn(account, reserved);
     }
 
-    // ---- where it holds it
 
     void routesChanged() {
         follow();
     }
 
-    /** Has the line hold its room where its messages go now, as they are limited now; what it finds none for there is revoked. */
+    /** Moves the reservation to the current route and limits, revoking credit that no longer fits. */
     private void follow() {
         RoutingTable<QueueProxy> now = host().table();
         Route route = client.routeFor(example);
@@ -367,9 +358,9 @@ final class Credit implements CreditLine {
         }
     }
 
-    // ---- what it waits for
+    // ---- acquiring credit
 
-    /** Gets what was asked for, or as much as there is, or waits. */
+    /** Grants as much of the request as fits, or waits for capacity. */
     private void tryToGet() {
         retryAt = NEVER;
         if (context.shortage() != null) {
@@ -394,14 +385,12 @@ final class Credit implements CreditLine {
         }
     }
 
-    /** Gets what there is, or waits at a gate. */
     private void stand(long sinceNanos) {
         askedNanos = sinceNanos;
         request = new Request(Math.min(asked, most));
         client.entrance().enter(request, this, sinceNanos);
     }
 
-    /** Nothing is waited for any more. */
     private void withdraw() {
         request = null;
         asked = 0;
@@ -443,7 +432,7 @@ final class Credit implements CreditLine {
         }
     }
 
-    /** By itself and not from within whatever the protocol is doing. */
+    /** Runs at the end of the iteration, so that the protocol is never called re-entrantly. */
     private void tell() {
         telling = false;
         int granted = toTellGranted;
@@ -461,9 +450,9 @@ final class Credit implements CreditLine {
         }
     }
 
-    // ---- others wait
+    // ---- revoking credit
 
-    /** Somebody waits for room in an account in which this holds some, or its limits have changed. */
+    /** Called when a producer blocks on an account of this reservation, or the account's limits change. */
     void recall(Account account) {
         if (!plan.isAsLimited()) {
             follow();
@@ -488,7 +477,7 @@ final class Credit implements CreditLine {
         tellRevoked(count);
     }
 
-    /** The part of its bytes that so many of its messages have. */
+    /** The proportional share of the reserved bytes, computed without overflow. */
     private long bytesOf(int count) {
         return bytes / reserved * count + bytes % reserved * count / reserved;
     }
@@ -540,30 +529,29 @@ final class Credit implements CreditLine {
         }
     }
 
-    // ---- for people
 
     @Override
     public String toString() {
         return "credit of " + producer.description();
     }
 
-    /** A request for room, for as many messages as there is room for, and at least one. */
+    /** Requests capacity for as many messages as fit, and at least one. */
     private final class Request extends Arrival {
 
         private final CreditPlan where = plan;
         private final int wanted;
         private final long each = bytesEach;
-        /** For how many messages room is asked for at this moment. */
+        /** The number of messages in the current attempt. */
         private int size = 1;
-        /** Bytes beside those, for a message that there is room for already. */
+        /** Additional bytes for a message that already has a reservation. */
         private long extraBytes;
 
-        /** Whether some of its targets would refuse or drop its message. */
+        /** Whether a target would reject or drop the message. */
         private boolean isRefused;
-        /** Whether some of its targets need no room to be reserved any more, and so none is. */
+        /** Whether a target no longer needs a reservation, in which case none is kept. */
         private boolean isNeedless;
 
-        /** @param wanted for how many messages; 0 for none, but more bytes */
+        /** @param wanted the number of messages, or 0 to reserve only extra bytes */
         Request(int wanted) {
             super(plan.held(), commons(plan.heldExchange()));
             this.wanted = wanted;
@@ -584,7 +572,7 @@ final class Credit implements CreditLine {
                 lacking = super.reserve(here, pool);
             }
             if (lacking == null && !isAllNeeded()) {
-                // Limits or policies have changed since the plan was made, of which word is on its way: then it is not needed.
+                // Limits or policies changed since the plan was created; the recall is still in flight.
                 giveBack(here, pool);
                 isNeedless = true;
             }
@@ -616,7 +604,7 @@ final class Credit implements CreditLine {
             return (int) Math.max(1, most);
         }
 
-        /** What there is room for at this moment; returns for how many messages. */
+        /** Reserves without blocking and returns the number of messages reserved. */
         int reserveNow() {
             if (reserve(context.loop, null) != null) {
                 return 0;
@@ -641,7 +629,7 @@ final class Credit implements CreditLine {
             granted(size);
         }
 
-        /** Whatever its message will find, its producer is to learn of it: that will be refused, or be dropped. */
+        /** Grants one unreserved credit, so that the producer sends a message and sees its outcome. */
         @Override
         void refused(BrokerError error) {
             unlistIfEmpty();
@@ -725,7 +713,7 @@ final class Credit implements CreditLine {
         }
     }
 
-    /** Says nothing about a message: only its keys count. */
+    /** The probe has no content; only its exchange and routing key matter. */
     private enum Example implements MessageFormat {
         FORMAT;
 

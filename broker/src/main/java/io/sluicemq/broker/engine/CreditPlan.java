@@ -9,9 +9,9 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * Where a credit line reserves room for its messages: in each queue's account, with what that is a part of, and in the
- * exchange's, as far as these have a limit and have producers wait. Where what is too much is refused or dropped nothing is
- * reserved: a producer without credit would never learn of it. Immutable.
+ * The accounts in which a producer's credit is reserved: the queue, virtual host and exchange accounts that are limited
+ * and block when full. Accounts that reject or drop are excluded, because a producer without credit would never see
+ * that outcome. Immutable.
  */
 final class CreditPlan {
 
@@ -22,16 +22,16 @@ final class CreditPlan {
     private final Account heldExchange;
     private final boolean[] reserved;
     private final QueueProxy[] held;
-    /** All accounts in which room is reserved, each once; and how often a message counts there. */
+    /** The distinct accounts; {@code weights} gives how many times a message is charged to each. */
     private final Account[] accounts;
 
     private final int[] weights;
-    /** By target, the limits of its account, and of what that is a part of; then those of the exchange. */
+    /** For each target, the limits of its account and its parent; then those of the exchange. */
     private final AddressLimits[] limits;
-    /** Whether room is reserved wherever it must be. */
+    /** Whether the plan includes every limited account on the route. */
     private final boolean complete;
 
-    /** @param exchange the account of the exchange that the messages come by; null if it has no limit */
+    /** @param exchange the exchange's account, or null if it is unlimited */
     CreditPlan(Route route, Account exchange) {
         QueueProxy[] targets = route.targets();
         this.route = route;
@@ -80,7 +80,6 @@ final class CreditPlan {
         counts[index]++;
     }
 
-    /** Whether those wait for whom there is no room in an account. */
     static boolean waits(Account account) {
         return account.limits().policy() != FullPolicy.RING && Arrival.policy(account) == FullPolicy.BLOCK;
     }
@@ -97,27 +96,24 @@ final class CreditPlan {
         return found;
     }
 
-    /** Whether nothing is to be reserved. */
     boolean isEmpty() {
         return accounts.length == 0;
     }
 
-    /** The targets in whose accounts room is reserved. */
     QueueProxy[] held() {
         return held;
     }
 
-    /** The account of the exchange, if room is reserved there; else null. */
+    /** Returns null if nothing is reserved in the exchange's account. */
     Account heldExchange() {
         return heldExchange;
     }
 
-    /** All accounts in which room is reserved, each once. */
     Account[] accounts() {
         return accounts;
     }
 
-    /** By target of the route, whether room is reserved for it. */
+    /** For each target of the route, whether capacity is reserved in it. */
     boolean[] reserved() {
         return reserved;
     }
@@ -131,19 +127,18 @@ final class CreditPlan {
         return false;
     }
 
-    /** What messages of so many bytes in all count for in one of the accounts, in bytes. */
+    /** The bytes charged to {@code account} for messages totalling {@code bytes}. */
     long bytesIn(Account account, long bytes, long messages) {
         return account == heldExchange
                 ? bytes + messages * SharedCharge.bytes(0, route.size())
                 : bytes * weights[List.of(accounts).indexOf(account)];
     }
 
-    /** What so many messages count for in one of the accounts, in messages. */
     long messagesIn(Account account, long messages) {
         return account == heldExchange ? messages : messages * weights[List.of(accounts).indexOf(account)];
     }
 
-    /** Whether a message that goes there counts where this reserves room, and nowhere else where it would have to. */
+    /** Whether a message on that route needs capacity in exactly this plan's accounts. */
     boolean covers(Route other, Account otherExchange) {
         if (!complete || otherExchange != exchange || !leadsTo(other)) {
             return false;
@@ -157,17 +152,14 @@ final class CreditPlan {
         return true;
     }
 
-    /** Whether a route is to the same queues. */
     private boolean leadsTo(Route other) {
         return other == route || Arrays.equals(other.targets(), route.targets());
     }
 
-    /** Whether it is still what it would be for messages that go there. */
     boolean isFor(Route other, Account otherExchange) {
         return otherExchange == exchange && leadsTo(other) && isAsLimited();
     }
 
-    /** Whether the limits are those that it was made for. */
     boolean isAsLimited() {
         QueueProxy[] targets = route.targets();
         for (int i = 0; i < targets.length; i++) {

@@ -9,9 +9,9 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * The credit lines of one loop, and in which accounts they hold room. Owned by the loop.
+ * One loop's credit reservations, indexed by account. Owned by that loop.
  *
- * <p>Invariant: a line stands under an account as long as it holds room there, and that account counts it.
+ * <p>Invariant: a reservation is registered under, and counted by, each account in which it has capacity.
  */
 @LoopOwned
 final class Credits {
@@ -31,13 +31,12 @@ final class Credits {
         awaitingResources.remove(line);
     }
 
-    /** A line is about to reserve room in an account. */
+    /** Must be called before reserving capacity in the account. */
     void holds(Account account, Credit line) {
         account.creditLines(1);
         holders.computeIfAbsent(account, key -> new LinkedHashSet<>(2)).add(line);
     }
 
-    /** A line holds nothing in an account any more. */
     void holdsNoMore(Account account, Credit line) {
         account.creditLines(-1);
         Set<Credit> lines = holders.get(account);
@@ -47,7 +46,7 @@ final class Credits {
         }
     }
 
-    /** How much is reserved in an account by lines of this loop: bytes and messages. */
+    /** Returns the bytes and messages reserved in the account by this loop's producers. */
     long[] heldIn(Account account) {
         long[] sum = {0, 0};
         for (Credit line : holders.getOrDefault(account, Set.of())) {
@@ -57,17 +56,15 @@ final class Credits {
         return sum;
     }
 
-    /** The accounts in which lines of this loop hold room. */
     List<Account> accounts() {
         return List.copyOf(holders.keySet());
     }
 
-    /** How many lines there are. */
     int size() {
         return all.size();
     }
 
-    /** What is to be run on this loop when somebody waits for room in an account, or its limits have changed. */
+    /** Returns the task to run on this loop when a producer blocks on the account or its limits change. */
     Runnable recalling(Account account) {
         return () -> recall(account);
     }
@@ -81,7 +78,6 @@ final class Credits {
         }
     }
 
-    /** The table of a virtual host is another. */
     void routesChanged(VirtualHost host) {
         for (Credit line : all.toArray(NONE)) {
             if (line.host() == host) {
@@ -90,7 +86,7 @@ final class Credits {
         }
     }
 
-    /** A line asks anew when memory and disk have room. */
+    /** Retries the reservation's request when the resource alarm clears. */
     void awaitResources(Credit line) {
         awaitingResources.add(line);
     }
@@ -99,7 +95,6 @@ final class Credits {
         awaitingResources.remove(line);
     }
 
-    /** Memory and disk have room. */
     void resourcesRecovered() {
         if (!awaitingResources.isEmpty()) {
             Credit[] lines = awaitingResources.toArray(NONE);

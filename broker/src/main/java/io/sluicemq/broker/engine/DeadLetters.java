@@ -20,31 +20,27 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Publishes messages again that died in a queue: with their history, by the queue's dead-letter exchange, one after the
- * other in the order in which they left, however many dead letters that causes in turn.
+ * Republishes messages, with their death history, through their queue's dead-letter exchange, in the order in which
+ * they left the queue.
  *
- * <p>A cycle is cut where RabbitMQ cuts it: a message does not enter a queue in which it died before, if it has come round
- * without a consumer's rejection on the way. A history that a sender has put into a message is continued and counted, as
- * applications that send on what they received expect, but is no proof of a cycle.
+ * <p>Cycles are broken as in RabbitMQ: a message does not re-enter a queue that dead-lettered it, unless a consumer
+ * rejected it in between. A history supplied by the producer is continued, as republishing applications expect, but is
+ * not evidence of a cycle.
  *
- * <p>A letter that finds no room where it goes waits in the order of its queue's letters and holds back nothing else. Until it
- * has found room it counts where it died. Where that would keep letters waiting for each other in a circle, some of them are let
- * out of that count ({@link #letGo}).
+ * <p>A full target blocks only later dead-lettered messages of the same source queue. A blocked message stays charged
+ * to its source; where that would deadlock, some are {@linkplain #letGo uncharged}.
  */
 @LoopOwned
 final class DeadLetters {
 
-    /**
-     * @param position where the message that died is in the log, or {@link Journal#NONE}: it leaves there after its letter has
-     *     come there
-     */
+    /** @param position the source's journal position or {@link Journal#NONE}; removed after the copy is appended */
     private record Dead(
             Queue queue, Message message, Death.Reason reason, long position, int share, Completion completion) {}
 
-    /** How many of a queue's waiting letters may count nowhere so that others come in their place. */
+    /** Per source queue, the most blocked messages that may be uncharged to admit others. */
     private static final int MOST_LET_GO = 64;
 
-    /** A letter that has room in its queues and waits for room in the log. */
+    /** An admitted message waiting for journal capacity. */
     private record Blocked(Letter letter, Route route) {}
 
     private final VirtualHost host;
@@ -53,16 +49,15 @@ final class DeadLetters {
     private final RouteSet<QueueProxy> routes = new RouteSet<>();
     private final ArrayDeque<Blocked> blocked = new ArrayDeque<>();
     private final Entrance entrance;
-    /** What is known of the letters of a queue that wait or count no more; there is one while there are any. */
+    /** Has an entry while a queue has blocked or uncharged messages. */
     private final Map<Queue, Waiting> byQueue = new IdentityHashMap<>(0);
     private boolean sending;
 
-    /** The letters of one queue that have had to wait, until they are where they belong. */
     private static final class Waiting {
         private int letters;
-        /** How many of them count no more, so that others may come in their place. */
+        /** Messages uncharged to admit others. */
         private int replaced;
-        /** The account of more than a queue that had no room for one of them lately; null if there was none. */
+        /** The exchange or virtual host account that last blocked one of them, or null. */
         private Account shared;
     }
 
@@ -76,7 +71,7 @@ final class DeadLetters {
             Queue queue, Message message, Death.Reason reason, long position, int share, Completion completion) {
         waiting.addLast(new Dead(queue, message, reason, position, share, completion));
         if (sending) {
-            // A dead letter has caused another: it waits its turn rather than nest.
+            // Re-entrant call: the outer call publishes this message, which avoids recursion.
             return;
         }
         sending = true;
@@ -89,27 +84,25 @@ final class DeadLetters {
         }
     }
 
-    /** Whether letters of the queue wait for room. */
+    /** Whether dead-lettering from the queue is waiting for address or journal capacity. */
     boolean wait(Queue queue) {
         return !blocked.isEmpty() || !entrance.waiting(queue).isEmpty();
     }
 
-    /** How many letters of the queue wait for room in their queues. */
+    /** The number of the queue's messages waiting for address capacity. */
     int waiting(Queue queue) {
         return entrance.isIdle() ? 0 : entrance.waiting(queue).size();
     }
 
-    /** The way that letters take. */
     Entrance entrance() {
         return entrance;
     }
 
     /**
-     * Has waiting letters of the queue count there no more, for so many bytes. What exceeds a lowered limit goes whatever it is, since
-     * nothing comes in its place; for what does come in their place only {@link #MOST_LET_GO} go.
+     * Stops charging blocked messages to their source queue and returns the bytes freed. At most {@link #MOST_LET_GO}
+     * are uncharged to admit others; the excess over a lowered limit is always uncharged, as nothing replaces it.
      *
-     * @param full where room is needed: the queue's account, or one that counts its messages, too
-     * @return how many bytes count no more
+     * @param full the account that needs capacity: the queue's, or another that its messages are charged to
      */
     long letGo(Queue queue, Account full, long bytes) {
         long freed = 0;
@@ -123,7 +116,6 @@ final class DeadLetters {
         return freed;
     }
 
-    /** Whether as many of its letters count no more as may, so that others may come in their place. */
     private boolean isAllReplaced(Queue queue) {
         Waiting letters = byQueue.get(queue);
         return letters != null && letters.replaced >= MOST_LET_GO;
@@ -133,7 +125,6 @@ final class DeadLetters {
         return byQueue.computeIfAbsent(queue, q -> new Waiting());
     }
 
-    /** There may be room in the log for letters that wait. */
     void room() {
         if (blocked.isEmpty()) {
             return;
@@ -200,7 +191,6 @@ final class DeadLetters {
         }
     }
 
-    /** A dead letter on its way. */
     private final class Letter extends MessageArrival {
 
         private final Dead dead;
@@ -214,7 +204,7 @@ final class DeadLetters {
             this.dead = dead;
         }
 
-        /** It counts no more where it died; returns how many bytes that are, 0 if it didn't before. */
+        /** Returns the bytes freed in the source queue, or 0 if already uncharged. */
         long letGo(boolean forAnother) {
             if (letGo) {
                 return 0;
@@ -239,10 +229,7 @@ final class DeadLetters {
             makesRoomIn(where);
         }
 
-        /**
-         * While messages count where they died, their letters may themselves be what there is no room for: in the virtual host, or in
-         * an exchange by which the messages came. They then count there no more, this one and the next ones.
-         */
+        /** A shared account may be full of the very messages being dead-lettered, so uncharge them. */
         @Override
         boolean makesRoomIn(Account full) {
             if (full.kind() == Account.Kind.QUEUE) {
@@ -252,12 +239,12 @@ final class DeadLetters {
             long freed = DeadLetters.this.letGo(dead.queue(), full, Long.MAX_VALUE);
             boolean exceeds = full.isExceeded();
             if (exceeds || !isAllReplaced(dead.queue())) {
-                freed += letGo(!exceeds); // it may not be one of those who wait yet
+                freed += letGo(!exceeds); // this request may not be in the wait queue yet
             }
             return freed > 0;
         }
 
-        /** It is where it belongs: where others wait for room that they take themselves, the next one may be let go. */
+        /** Finishing this request may allow the next blocked one to be uncharged. */
         private void letNextGo() {
             Waiting others = byQueue.get(dead.queue());
             if (others == null) {
@@ -272,7 +259,7 @@ final class DeadLetters {
             }
         }
 
-        /** Letters that wait for room in its queue may have it: those of the queue that can be let go of are others now. */
+        /** Other messages can now be uncharged, which may unblock dead-lettering into the source queue. */
         private void letGoMayHelp() {
             dead.queue().account().gate().plan();
         }
@@ -297,7 +284,7 @@ final class DeadLetters {
             }
         }
 
-        /** Hands it to its queues, unless the log has no room for it; then the message that died leaves the log. */
+        /** Enqueues the message and removes its source; returns false if the journal has no capacity. */
         boolean hand(Route route) {
             Message message = message();
             long position = Journal.NONE;
@@ -319,7 +306,7 @@ final class DeadLetters {
 
         private void ends() {
             leave(dead, !letGo);
-            letGo = true; // it is still among those who wait, for a moment
+            letGo = true; // the request briefly remains in the wait queue
             letNextGo();
             if (waited) {
                 letGoMayHelp();
@@ -335,7 +322,7 @@ final class DeadLetters {
 
         @Override
         void dropped() {
-            throw new IllegalStateException("the broker's own way was closed");
+            throw new IllegalStateException("a dead-letter admission request must not be cancelled");
         }
     }
 
@@ -393,7 +380,7 @@ final class DeadLetters {
         return List.copyOf(after);
     }
 
-    /** Whether a message with this history, the latest first, has come back to {@code queue} without any rejection. */
+    /** Whether the history, newest first, leads back to {@code queue} without a rejection. */
     private static boolean comesRound(String queue, List<Death> deaths) {
         for (Death death : deaths) {
             if (death.claimed()) {

@@ -45,8 +45,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
 
 /**
- * The engine as its operators see it. Called from any thread: facts that loops publish are read at once; the rest is asked on the loops that
- * own it, in {@link Slices}. Holds nothing that changes.
+ * Implements the admin API. Immutable; may be called from any thread. Topology is read from the published routing
+ * table, and loop-owned state through {@link Slices}.
  */
 final class EngineOperations implements Operations {
 
@@ -71,7 +71,7 @@ final class EngineOperations implements Operations {
         return host;
     }
 
-    // ---- what there is
+    // ---- queries
 
     @Override
     public CompletableFuture<Overview> overview() {
@@ -112,7 +112,6 @@ final class EngineOperations implements Operations {
         return CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new));
     }
 
-    /** All that is counted, by its name. */
     static Map<String, Long> named(Tally tally) {
         Map<String, Long> named = CounterNames.of(tally.toCounters());
         named.put("acknowledged", tally.acknowledged);
@@ -163,7 +162,6 @@ final class EngineOperations implements Operations {
                 });
     }
 
-    /** Of the queues of a virtual host. */
     private static final class Sums {
 
         private Rates rates = Rates.NONE;
@@ -244,7 +242,7 @@ final class EngineOperations implements Operations {
                 .thenApply(lists -> lists.stream().flatMap(List::stream).toList());
     }
 
-    /** Asks each queue that is still there, on its loop. */
+    /** Queries each queue on its loop, skipping deleted ones. */
     private <T> CompletableFuture<List<T>> onQueues(
             Collection<QueueFacts> which, BiFunction<QueueFacts, Queue, T> question) {
         List<T> found = new ArrayList<>(which.size());
@@ -301,7 +299,7 @@ final class EngineOperations implements Operations {
         contexts[0].loop.execute(() -> contexts[0].events.add(kind, virtualHost, subject, text));
     }
 
-    // ---- what is to be done
+    // ---- actions
 
     @Override
     public CompletableFuture<QueueStatus> declareQueue(Actor actor, String virtualHost, QueueSpec spec) {
@@ -357,8 +355,8 @@ final class EngineOperations implements Operations {
         CompletableFuture<List<MessageView>> got = acts.get(actor, virtualHost, queue, most, mode, mostBodyBytes);
         return switch (mode) {
             case REQUEUE -> got;
-            case ACCEPT -> noted(actor, virtualHost, queue, "took messages of the queue", got);
-            case REJECT -> noted(actor, virtualHost, queue, "rejected messages of the queue", got);
+            case ACCEPT -> noted(actor, virtualHost, queue, "consumed messages from the queue", got);
+            case REJECT -> noted(actor, virtualHost, queue, "rejected messages from the queue", got);
         };
     }
 
@@ -371,7 +369,7 @@ final class EngineOperations implements Operations {
     @Override
     public CompletableFuture<Moved> move(
             Actor actor, String virtualHost, String queue, long most, MoveTarget to) {
-        return noted(actor, virtualHost, queue, "moved messages of the queue",
+        return noted(actor, virtualHost, queue, "moved messages from the queue",
                 acts.move(actor, virtualHost, queue, most, to));
     }
 
@@ -397,7 +395,7 @@ final class EngineOperations implements Operations {
         });
     }
 
-    /** Remembers what an operator has done, when it is done, and tells the audit log. */
+    /** Records an event and an audit log line if the action succeeds. */
     private <T> CompletableFuture<T> noted(
             Actor actor, String virtualHost, String subject, String what, CompletableFuture<T> act) {
         act.thenRun(() -> {
@@ -408,7 +406,6 @@ final class EngineOperations implements Operations {
         return act;
     }
 
-    /** The counters by their names. */
     private static final class CounterNames {
 
         static Map<String, Long> of(BrokerCounters counters) {
@@ -417,7 +414,7 @@ final class EngineOperations implements Operations {
                 try {
                     named.put(component.getName(), (Long) component.getAccessor().invoke(counters));
                 } catch (ReflectiveOperationException e) {
-                    throw new IllegalStateException("a counter can't be read: " + component.getName(), e);
+                    throw new IllegalStateException("cannot read counter " + component.getName(), e);
                 }
             }
             return named;

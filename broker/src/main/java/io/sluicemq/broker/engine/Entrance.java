@@ -11,25 +11,23 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The one way into queues for what comes from one client, or for the dead letters of a virtual host on one loop: room is
- * reserved in every account that it counts in, all or nothing; if there is none, what its policy says is done. What waits stands
- * in the {@link Lane} of its producer, so that the messages of one producer to one queue keep their order, and those to others
- * need not wait.
+ * Admits, blocks, rejects or drops the requests of one session, or the dead-lettered messages of one virtual host on
+ * one loop. Capacity is reserved in all accounts or none; if one is full, its policy applies. Blocked requests wait in
+ * their producer's {@link Lane}. Owned by the submitting loop.
  *
- * <p>Owned by the loop that things come from. Invariant: who stands behind nobody is at a gate, or about to be.
+ * <p>Invariant: a request with no predecessor is waiting at an account's gate, or is about to.
  */
 @LoopOwned
 final class Entrance {
 
     private final LoopContext context;
-    /** For people: where this comes from. */
     private final String name;
-    /** By what order is kept for, each of which is equal to itself alone: a producer, the queue of dead letters, a transaction. */
+    /** Keyed by the identity of the ordering scope: a producer, a transaction or a dead-letter source queue. */
     private final Map<Object, Lane> lanes = new LinkedHashMap<>(0);
     private final boolean internal;
     private long nextSequence;
 
-    /** @param internal whether the broker's own moves come by it, which stand before those of producers */
+    /** @param internal whether the requests are the broker's own, which gates serve before producers */
     Entrance(LoopContext context, String name, boolean internal) {
         this.context = context;
         this.name = name;
@@ -48,23 +46,23 @@ final class Entrance {
         return internal;
     }
 
-    /** Whether nothing waits. */
+    /** Whether no request is blocked. */
     boolean isIdle() {
         return lanes.isEmpty();
     }
 
-    /** Whether something that came before, from the same producer, waits for one of these queues. */
+    /** Whether an earlier request with the same key is blocked on one of the targets. */
     boolean mustFollow(Object key, QueueProxy[] targets) {
         Lane own = lanes.get(key);
         return own != null && own.covers(targets);
     }
 
-    /** Lets something in, or has it wait or be refused. */
+    /** Submits a request. Requests with the same {@code key} stay in order per target queue. */
     void enter(Arrival arrival, Object key) {
         enter(arrival, key, context.loop.nanoTime());
     }
 
-    /** As {@link #enter(Arrival, Object)}, for something that counts as waiting since an earlier time. */
+    /** Submits a request whose block timeout started at {@code sinceNanos}. */
     void enter(Arrival arrival, Object key, long sinceNanos) {
         arrival.waitsSince(nextSequence++, sinceNanos);
         if (!lanes.isEmpty() && mustFollow(key, arrival.targets())) {
@@ -94,21 +92,21 @@ final class Entrance {
     }
 
     /**
-     * Lets somebody in who waits, and those behind it as far as it goes; who finds no room goes to a gate.
+     * Retries a blocked request and then its successors. Those that still lack capacity wait at a gate.
      *
-     * @param pool what was granted; null for nothing
+     * @param pool capacity granted by a gate, or null
      */
     void letIn(Waiter first, Account.Pool pool) {
         ArrayDeque<Waiter> due = new ArrayDeque<>();
         due.add(first);
         for (Waiter next = due.pollFirst(); next != null; next = due.pollFirst()) {
             if (!next.mayTry()) {
-                continue; // it has ended, with its client, while others were let in
+                continue; // its session closed while earlier requests were admitted
             }
             Lane lane = next.lane();
             Arrival arrival = next.arrival();
             QueueProxy[] targets = arrival.targets();
-            // It stays the first for its queues until it is let in: what comes meanwhile stands behind it.
+            // The request stays at the head until admitted, so re-entrant submissions queue behind it.
             next.entering(true);
             Account lacking = settle(arrival, pool);
             next.entering(false);
@@ -132,7 +130,7 @@ final class Entrance {
 
     private void ends(Waiter waiter, QueueProxy[] targets, ArrayDeque<Waiter> due) {
         Lane lane = waiter.lane();
-        if (lane.waiters().contains(waiter)) { // or its client has gone, in the middle of it
+        if (lane.waiters().contains(waiter)) { // false if the session closed during admission
             lane.leave(waiter, targets, due);
             lane.remove(waiter);
             if (lane.isEmpty()) {
@@ -154,7 +152,6 @@ final class Entrance {
         return Arrays.stream(before).filter(target -> !kept.contains(target)).toArray(QueueProxy[]::new);
     }
 
-    /** Refuses somebody who has waited at a gate as long as it may. */
     void heldTooLong(Waiter late) {
         Account account = late.account();
         ArrayDeque<Waiter> due = new ArrayDeque<>();
@@ -163,11 +160,7 @@ final class Entrance {
         due.forEach(next -> letIn(next, null));
     }
 
-    /**
-     * Lets something in, refuses it or drops it.
-     *
-     * @return null if that is done, or the account in which it must wait for room
-     */
+    /** Admits, rejects or drops the request and returns null, or returns the account on which it must block. */
     Account settle(Arrival arrival, Account.Pool pool) {
         while (true) {
             Account lacking = arrival.reserve(context.loop, pool);
@@ -199,7 +192,7 @@ final class Entrance {
         }
     }
 
-    /** Nobody waits any longer for what has waited so long: it is refused, with what it waits for. */
+    /** Rejects all blocked requests, reporting a timeout of {@code nanos}. */
     void giveUp(long nanos) {
         for (Waiter waiter : waiting()) {
             if (waiter.isEntering() || !waiting(waiter.key()).contains(waiter)) {
@@ -212,7 +205,6 @@ final class Entrance {
         }
     }
 
-    /** What waits of that key is not wanted any more. */
     void withdraw(Object key) {
         for (Waiter waiter : List.copyOf(waiting(key))) {
             ArrayDeque<Waiter> due = new ArrayDeque<>();
@@ -222,20 +214,19 @@ final class Entrance {
         }
     }
 
-    /** Those of that key who wait, in the order in which they came. */
+    /** The blocked requests with this key, in submission order. */
     Collection<Waiter> waiting(Object key) {
         Lane own = lanes.get(key);
         return own == null ? List.of() : own.waiters();
     }
 
-    /** All who wait; those of one lane in the order in which they came. */
     List<Waiter> waiting() {
         List<Waiter> all = new ArrayList<>();
         lanes.values().forEach(lane -> all.addAll(lane.waiters()));
         return all;
     }
 
-    /** Whoever this was for has gone: what waits is dropped. Returns how many. */
+    /** Cancels all blocked requests and returns their number. */
     int close() {
         int dropped = 0;
         List<Waiter> ended = waiting().stream().filter(each -> !each.isEntering()).toList();
@@ -244,7 +235,7 @@ final class Entrance {
             ended(lane);
         });
         lanes.clear();
-        // First all end, then they are told so: that may have consequences.
+        // Unblock all requests before running their callbacks, which may re-enter.
         ended.forEach(Waiter::end);
         for (Waiter waiter : ended) {
             waiter.arrival().dropped();

@@ -9,14 +9,10 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 
-/**
- * What has happened of late on one loop, for people: of each kind the latest {@value #MOST}, so that many of one kind do not push
- * others out. Owned by its loop.
- */
+/** One loop's recent admin events, bounded per kind so that a frequent kind cannot evict the others. */
 @LoopOwned
 final class EventRing {
 
-    /** How many of a kind are remembered. */
     static final int MOST = 200;
 
     private final Loop loop;

@@ -10,9 +10,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Messages that an operator takes from a queue: one after the other, and settled all together. Owned by its client's loop.
+ * Gets messages from a queue one by one for an admin request and settles them together. Owned by the session's loop.
  *
- * <p>Invariant: what it has taken is settled once: as was asked, or returned if nobody waits for it any more.
+ * <p>Invariant: each message is settled once: as requested, or released if the request was cancelled.
  */
 @LoopOwned
 final class Getting {
@@ -69,7 +69,7 @@ final class Getting {
         }
         bytes += views.getLast().body().length;
         if (taken.size() < most && bytes < MessageViews.MOST_BYTES) {
-            act.loop().execute(() -> act.guarded(this::goOn)); // others have their turn in between
+            act.loop().execute(() -> act.guarded(this::goOn)); // yield to other work
         } else {
             settle();
         }
@@ -104,7 +104,7 @@ final class Getting {
                 }
             }
         };
-        // The last first, so that the queue needs not look for each one's place.
+        // Reverse order saves the queue a search for each requeue position.
         for (Delivery each : taken.reversed()) {
             settled.hold();
             each.settle(outcome, settled);

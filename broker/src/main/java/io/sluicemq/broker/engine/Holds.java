@@ -4,10 +4,7 @@ import io.sluicemq.base.Distribution;
 import io.sluicemq.base.Histogram;
 import io.sluicemq.base.LoopOwned;
 
-/**
- * Counts the producers of one loop that wait for room in an account, with messages or for credit, and for how long they have. Owned by
- * the loop.
- */
+/** Counts one loop's producers blocked on an account, with messages or for credit. Owned by that loop. */
 @LoopOwned
 final class Holds {
 
@@ -20,23 +17,20 @@ final class Holds {
         begun++;
     }
 
-    /** One has ended that has lasted so long. */
     void end(long heldNanos) {
         now--;
         nanos.record(heldNanos);
     }
 
-    /** How many there are now. */
     long now() {
         return now;
     }
 
-    /** How many have begun so far. */
     long begun() {
         return begun;
     }
 
-    /** How long those took that have ended, in nanoseconds. */
+    /** The durations of completed waits. */
     Distribution nanos() {
         return nanos.snapshot();
     }

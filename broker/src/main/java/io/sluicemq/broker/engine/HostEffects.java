@@ -16,7 +16,7 @@ import io.sluicemq.store.ReadBatch;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 
-/** What the queues of one virtual host on one loop have done for them. */
+/** Connects the queues of one virtual host on one loop to the journal, dead-lettering and statistics. */
 @LoopOwned
 final class HostEffects implements QueueEffects {
 
@@ -31,7 +31,6 @@ final class HostEffects implements QueueEffects {
         context.firstInRoom(deadLetters::room);
     }
 
-    /** The way that dead letters take into queues. */
     Entrance entrance() {
         return deadLetters.entrance();
     }
@@ -76,7 +75,7 @@ final class HostEffects implements QueueEffects {
         return deadLetters.letGo(queue, queue.account(), bytes) > 0;
     }
 
-    // ---- the log
+    // ---- journal
 
     @Override
     public void unlog(Queue queue, long position, int share, Completion completion) {
@@ -94,7 +93,7 @@ final class HostEffects implements QueueEffects {
         discarding.run();
     }
 
-    /** Takes many messages out of the log, a part of them a turn. */
+    /** Removes many messages from the journal, one batch per iteration. */
     private final class Discarding implements Runnable {
 
         private static final int AT_ONCE = 32 * 1024;

@@ -12,16 +12,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What a loop does again and again, each thing once in a period of its own: a slice of what is due in one turn, the rest in the next.
- * One that fails is logged and counted, and comes again as if it had not; so do the others. Where there is nothing to do, there is no
- * timer.
+ * Runs one loop's periodic tasks, a bounded batch per iteration. A task that throws is logged, counted and rescheduled.
+ * Owned by the loop.
  *
- * <p>Owned by its loop. Invariant: while it has tasks, a timer runs for the first that is due, or a turn is to come.
+ * <p>Invariant: while tasks exist, a timer is set for the earliest or a run is pending; otherwise no timer is set.
  */
 @LoopOwned
 final class Housekeeping {
 
-    /** So many tasks are done in one turn. */
     static final int SLICE = 64;
 
     private static final Logger LOG = LoggerFactory.getLogger(Housekeeping.class);
@@ -33,16 +31,15 @@ final class Housekeeping {
     private final TreeSet<Task> order = new TreeSet<>();
     private long lastNumber;
     private Loop.Timer timer;
-    /** When the timer runs. */
     private long timerNanos;
-    /** Whether a turn is to come, or at hand, that does what is due. */
+    /** Whether {@link #due} is queued or running. */
     private boolean turnToCome;
 
     private static final class Task implements Comparable<Task> {
         final Object subject;
         final Runnable work;
         final long periodNanos;
-        /** Tells two apart that are due at the same moment. */
+        /** Breaks ties between equal due times. */
         final long number;
 
         long dueNanos;
@@ -67,7 +64,7 @@ final class Housekeeping {
         this.tally = tally;
     }
 
-    /** Has {@code work} done once a period, for the first time when one has passed; instead of what was done for that subject. */
+    /** Runs {@code work} after each period, replacing the subject's task unless its period is the same. */
     void every(long periodNanos, Object subject, Runnable work) {
         loop.assertCurrent();
         Task before = tasks.get(subject);
@@ -81,7 +78,6 @@ final class Housekeeping {
         arm();
     }
 
-    /** Nothing is to be done for a subject any more. */
     void stop(Object subject) {
         loop.assertCurrent();
         Task task = tasks.remove(subject);
@@ -91,7 +87,6 @@ final class Housekeeping {
         }
     }
 
-    /** How many things are done again and again. */
     int size() {
         return tasks.size();
     }
@@ -110,7 +105,7 @@ final class Housekeeping {
 
     private void due() {
         timer = null;
-        turnToCome = true; // whatever begins or stops meanwhile, the end of this sees to the timer
+        turnToCome = true; // defers setting the timer until the end of this method
         long now = loop.nanoTime();
         for (int left = SLICE; left > 0; left--) {
             Task task = order.isEmpty() ? null : order.first();
@@ -118,7 +113,7 @@ final class Housekeeping {
                 break;
             }
             order.remove(task);
-            // From now on, not from when it should have been: who looks at what has happened in a period needs a whole one.
+            // Fixed delay, not fixed rate: a check that measures a period needs a full one.
             task.dueNanos = now + task.periodNanos;
             order.add(task);
             run(task);
@@ -140,10 +135,8 @@ final class Housekeeping {
             long times = failures.take(loop.nanoTime());
             if (times > 0) {
                 LogEvent.CHECK_FAILED.log(LOG,
-                        "a check of {} failed: this is a defect of the broker; it will be done again{}", task.subject,
-                        times == 1
-                                ? ""
-                                : " (checks have failed " + (times - 1) + " more times since the last such line)",
+                        "Periodic check of {} failed with an internal error and will be retried{}", task.subject,
+                        times == 1 ? "" : " (" + (times - 1) + " similar messages suppressed)",
                         e);
             }
         }

@@ -4,25 +4,16 @@ import io.sluicemq.base.LoopOwned;
 import java.util.HashMap;
 import java.util.Map;
 
-/**
- * What the clients of a virtual host call themselves. Owned by the host's home loop.
- *
- * <p>Invariant: an identity that one has for itself is nobody else's.
- */
+/** The client IDs in use in a virtual host; an exclusive ID has one holder. Owned by the host's home loop. */
 @LoopOwned
 final class Identities {
 
     private static final int SOLE = -1;
 
-    /** By identity: how many have it, or {@link #SOLE}. */
+    /** The number of holders of each ID, or {@link #SOLE}. */
     private final Map<String, Integer> holders = new HashMap<>();
 
-    /**
-     * Takes an identity until {@link #release}.
-     *
-     * @param sole whether nobody else may have it
-     * @return false, and nothing is taken, if another has it and one of the two wants it for itself
-     */
+    /** Returns false if the ID is in use and either its holder or the caller requires exclusive use. */
     boolean take(String identity, boolean sole) {
         int others = holders.getOrDefault(identity, 0);
         if (others == SOLE || sole && others > 0) {

@@ -14,14 +14,11 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 
 /**
- * One look at many queues, each on its loop, for people: a part of them after the other, so that neither asking nor putting together what was
- * answered takes more of a loop's turn for many than for some. It runs on whichever loop has answered last, one at a time.
- *
- * @param <T> what is answered of a queue
+ * Queries many queues on their loops in batches, so that both querying and merging take bounded time per iteration.
+ * Each step runs on the loop that responded last; steps never overlap.
  */
 final class Inspection<T> {
 
-    /** So many queues are asked before what they said is put together. */
     static final int PART = 4 * Slices.QUEUES;
 
     private record Asked(int place, QueueFacts facts, Queue queue) {}
@@ -45,11 +42,10 @@ final class Inspection<T> {
     }
 
     /**
-     * Asks each queue that is still there.
+     * Queries each queue that still exists; completes after the last batch.
      *
-     * @param tables the routing table of a virtual host
-     * @param taker takes what a part of them has answered, in the order of {@code which}
-     * @return done when all have been taken
+     * @param tables maps a virtual host name to its routing table
+     * @param taker receives each batch of results, in the order of {@code selected}
      */
     static <T> CompletableFuture<Void> of(
             List<QueueFacts> which, Function<String, RoutingTable<QueueProxy>> tables,

@@ -11,22 +11,21 @@ import java.util.Queue;
 import java.util.Set;
 
 /**
- * What waits of one producer: in the order of each queue that it is for, and in no other. Who is the first for all of its
- * queues may be let in; the others stand behind it, or behind several. Owned by the loop of the producer.
+ * One producer's blocked publishes. Order is preserved per target queue, not across queues: a request may be admitted
+ * once it is first for all its targets. Owned by the producer's loop.
  *
- * <p>Invariant: a {@link Waiter}'s count of those ahead is the number of queues for which it is not the first.
+ * <p>Invariant: a {@link Waiter}'s predecessor count is the number of targets for which it is not first.
  */
 @LoopOwned
 final class Lane {
 
-    /** How many of those who wait for a queue ask for room together. */
+    /** The most requests whose demand is combined in one gate ticket. */
     private static final int MOST_AT_ONCE = 256;
 
     private final long sinceNanos;
     private final Set<Waiter> waiters = new LinkedHashSet<>(2);
     private final Map<QueueProxy, ArrayDeque<Waiter>> byQueue = new IdentityHashMap<>(2);
 
-    /** @param sinceNanos since when something of it waits */
     Lane(long sinceNanos) {
         this.sinceNanos = sinceNanos;
     }
@@ -39,12 +38,12 @@ final class Lane {
         return waiters.isEmpty();
     }
 
-    /** All, in the order in which they came. */
+    /** In submission order. */
     Collection<Waiter> waiters() {
         return waiters;
     }
 
-    /** Whether something waits for one of these queues. */
+    /** Whether a request is blocked on one of the targets. */
     boolean covers(QueueProxy[] targets) {
         for (QueueProxy target : targets) {
             if (byQueue.containsKey(target)) {
@@ -54,7 +53,6 @@ final class Lane {
         return false;
     }
 
-    /** Adds one behind all that wait for its queues. */
     void add(Waiter waiter) {
         waiters.add(waiter);
         for (QueueProxy target : waiter.arrival().targets()) {
@@ -66,12 +64,12 @@ final class Lane {
         }
     }
 
-    /** The first for these queues is so no more; those who are the first for all of theirs now are added to {@code free}. */
+    /** Removes the head request for the targets, adding requests left without a predecessor to {@code ready}. */
     void leave(Waiter waiter, QueueProxy[] targets, Queue<Waiter> free) {
         for (QueueProxy target : targets) {
             ArrayDeque<Waiter> line = byQueue.get(target);
             if (line.pollFirst() != waiter) {
-                throw new IllegalStateException("who was let in was not the first for " + target.queue());
+                throw new IllegalStateException("admitted request was not first in line for " + target.queue());
             }
             if (line.isEmpty()) {
                 byQueue.remove(target);
@@ -81,18 +79,16 @@ final class Lane {
         }
     }
 
-    /** One waits no more, for any queue. */
     void remove(Waiter waiter) {
         waiters.remove(waiter);
     }
 
-    /** Nobody waits any more. */
     void clear() {
         waiters.clear();
         byQueue.clear();
     }
 
-    /** Bytes and messages that those want who wait for the same queue, some of them; of an account of more than a queue, its own. */
+    /** The bytes and messages wanted by {@code first} and, for a queue account, by a batch of its successors. */
     long[] wanted(Waiter first, Account account) {
         long[] wanted = {first.arrival().wantedBytes(account), first.arrival().wantedMessages(account)};
         if (account.kind() != Account.Kind.QUEUE) {
@@ -115,9 +111,8 @@ final class Lane {
         return wanted;
     }
 
-    // ---- for people
 
-    /** Who of them stands at a gate for one: itself, or one that it stands behind. */
+    /** The request waiting at a gate on behalf of {@code blocked}: itself or a predecessor. */
     Waiter first(Waiter waiter) {
         Waiter first = waiter;
         while (first.isBehind()) {

@@ -4,19 +4,16 @@ import io.sluicemq.broker.queue.Queue;
 import java.util.Collection;
 
 /**
- * Where most of the memory of messages has gone, for people: the queue with the most bytes that are ready, and the one with the
- * most messages that consumers hold. Immutable, so that it may cross loops.
+ * The queues that use the most message memory, for the memory alarm's log line. Immutable.
  *
- * @param ready the first of them in words; null if no queue has a ready message
- * @param readyBytes bytes of its ready messages in memory
- * @param unsettled the second in words; null if no consumer holds a message
- * @param unsettledMessages messages that its consumers hold
+ * @param ready describes the queue with the most ready bytes in memory; null if there is none
+ * @param unsettled describes the queue with the most unacknowledged messages; null if there is none
  */
 record LargestQueues(String ready, long readyBytes, String unsettled, int unsettledMessages) {
 
     static final LargestQueues NONE = new LargestQueues(null, 0, null, 0);
 
-    /** Of the queues of one loop, on that loop. */
+    /** Call on the loop that owns the queues. */
     static LargestQueues of(Collection<Queue> queues) {
         Queue ready = null;
         Queue unsettled = null;
@@ -38,7 +35,6 @@ record LargestQueues(String ready, long readyBytes, String unsettled, int unsett
                 unsettled == null ? 0 : unsettled.unsettled());
     }
 
-    /** The larger of these and others. */
     LargestQueues or(LargestQueues other) {
         boolean keepReady = ready != null && (other.ready == null || readyBytes >= other.readyBytes);
         boolean keepUnsettled = unsettledMessages >= other.unsettledMessages;
@@ -49,9 +45,9 @@ record LargestQueues(String ready, long readyBytes, String unsettled, int unsett
                 keepUnsettled ? unsettledMessages : other.unsettledMessages);
     }
 
-    /** The end of a sentence; empty if there are none. */
+    /** A suffix for the log line; may be empty. */
     String inWords() {
-        String text = ready == null ? "" : "; most are ready in " + ready;
-        return unsettled == null ? text : text + "; most are unacknowledged in " + unsettled;
+        String text = ready == null ? "" : "; most ready messages: " + ready;
+        return unsettled == null ? text : text + "; most unacknowledged messages: " + unsettled;
     }
 }

@@ -161,7 +161,7 @@ final class LoopContext {
             if (client.isOf(name)) {
                 events.add(
                         Event.Kind.CONNECTION_FORCED, client.virtualHost(), name,
-                        actor.user().name() + " (" + actor.peer() + ") closes it: " + reason);
+                        actor.user().name() + " (" + actor.peer() + ") closed the connection: " + reason);
                 client.requestClose(reason);
                 return true;
             }
@@ -319,7 +319,7 @@ final class LoopContext {
         if (loop.index() == 0 && isShort != (reason != null)) { // all are told the same
             events.add(
                     Event.Kind.SHORTAGE, "", "",
-                    reason == null ? "publishers need not wait any more" : "all publishers wait: " + reason);
+                    reason == null ? "resource alarm cleared" : "all producers blocked: " + reason);
         }
         isShort = reason != null;
         for (ConnectedClient client : clients.toArray(ConnectedClient[]::new)) {
@@ -392,8 +392,8 @@ final class LoopContext {
         long times = droppedLines.take(loop.nanoTime());
         if (times > 0) {
             LogEvent.WAITING_MESSAGES_DROPPED.log(LOG,
-                    "{} has gone while {} of its messages waited for room: they are dropped{}", client, messages,
-                    times == 1 ? "" : " (so it was " + (times - 1) + " more times since the last such line)");
+                    "Dropped {} blocked, unconfirmed messages because connection {} closed{}", messages, client,
+                    times == 1 ? "" : " (" + (times - 1) + " similar messages suppressed)");
         }
     }
 

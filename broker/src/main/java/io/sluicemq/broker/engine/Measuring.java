@@ -24,18 +24,15 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
 
-/**
- * Gathers what is measured: each number on the loop that owns it, in {@link Slices}. Called from any thread; holds nothing that changes.
- */
+/** Collects a metrics snapshot, reading each value on its own loop. Immutable; may be called from any thread. */
 final class Measuring {
 
-    /** Asks each of these queues on its loop. */
     interface Walk {
         CompletableFuture<List<QueueSample>> over(
                 Collection<QueueFacts> which, BiFunction<QueueFacts, Queue, QueueSample> question);
     }
 
-    /** A queue, and its account if there is something to tell of that. */
+    /** The account is present only if it has limits, blocked producers, drops or rejections. */
     record QueueSample(QueueView view, Optional<AccountSample> account) {
 
         static QueueSample of(QueueFacts facts, Queue queue) {
@@ -45,7 +42,7 @@ final class Measuring {
         }
     }
 
-    /** An account at a moment, seen on its home. */
+    /** Taken on the account's home loop. */
     record AccountSample(Account account, int waiting, long waitingMillis) {
 
         static Optional<AccountSample> of(Account account, long nowNanos) {
@@ -71,7 +68,7 @@ final class Measuring {
         }
     }
 
-    /** What lines of a loop hold in an account. */
+    /** The bytes and messages that one loop's producers have reserved in an account. */
     private record Lent(Account account, long[] held) {}
 
     private record LoopSample(
@@ -143,7 +140,7 @@ final class Measuring {
         return sample.with(credit.getOrDefault(sample.account(), new long[2]));
     }
 
-    /** To be asked before all else: so that what it takes to be answered is what anybody's message would wait. */
+    /** Must be the first query, so that the measured loop latency excludes the other queries. */
     private CompletableFuture<List<LoopSample>> loops() {
         List<CompletableFuture<List<LoopSample>>> parts = new ArrayList<>();
         for (LoopContext context : contexts) {
@@ -153,7 +150,7 @@ final class Measuring {
         return Slices.joined(parts);
     }
 
-    /** The accounts of exchanges and of the virtual host itself. */
+    /** The exchange and virtual host accounts. */
     private CompletableFuture<List<AccountSample>> otherAccounts(VirtualHost host) {
         List<Account> accounts = new ArrayList<>(host.exchangeAccounts().values());
         if (host.account() != null) {
@@ -180,7 +177,7 @@ final class Measuring {
         }
         return new Measures(
                 EngineOperations.named(tally), engine.memory().budgetBytes(), shortage.map(OperatorViews::shortage),
-                loops.getFirst().shortNanos(), // all are told the same
+                loops.getFirst().shortNanos(), // all loops see the same alarm
                 loops.stream().map(LoopSample::view).toList(), protocols, slow,
                 loops.stream().mapToLong(LoopSample::outstanding).sum(),
                 loops.stream().mapToLong(LoopSample::given).sum(),

@@ -10,32 +10,26 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Watches the bytes of messages in memory, of all loops together, against the budget. Every loop is told when half of it is
- * crossed, and when all of it is: then queues let go of what the log can have. Publishers are held back only when it is crossed
- * without the {@linkplain #LARGE_BYTES large} messages, of which up to half the budget is left out for that: one of them may be
- * larger than the budget, and nobody else is to wait until its consumer has all of it. Owned by the broker's first loop; others
- * send it what has changed, so that its sum is behind by no more than {@code 64 KiB} a loop.
+ * Tracks broker-wide message memory against the budget. Owned by the first loop; the others report their changes, so
+ * the total lags by at most 64 KiB per loop.
  *
- * <p>A large message has its memory reserved before its body is taken: several may arrive at the same time, and each must be able
- * to arrive completely. None is granted any while the budget is crossed. So all of them together are no reason to take more
- * memory than one that came last when the budget was full already would take, or half the budget.
+ * <p>Loops are notified at half the budget and at the full budget, where queues page out. Producers are blocked only if
+ * usage exceeds the budget after excluding {@linkplain #LARGE_BYTES large} messages (up to half the budget): one
+ * message may exceed the whole budget, and must not block everyone until it is consumed. Consumers, acknowledgements
+ * and declarations are never blocked. Invariant: while producers are blocked, queues page out.
  *
- * <p>Only publishers are held back; consumers, settlements and declarations go on.
+ * <p>A large message reserves memory before its body is read, so that concurrent ones can all complete. Nothing is
+ * granted above the budget, which bounds the overshoot to half the budget or one message.
  *
- * <p>Invariant: while publishers are held, queues let go of messages.
- *
- * <p>Where consumers are slower than publishers this happens many times a second: one time in {@value #LOG_SECONDS} seconds is
- * logged, with how many others there were. One that lasts is always logged, if late.
+ * <p>The alarm can toggle many times per second, so it is logged at most every {@value #LOG_SECONDS} seconds. A lasting
+ * alarm is always logged eventually.
  */
 @LoopOwned
 final class MemoryBudget {
 
     private static final Logger LOG = LoggerFactory.getLogger(MemoryBudget.class);
 
-    /**
-     * A message that takes more bytes than this is large: one whose body is larger than 1 MiB, so that its memory was reserved, and
-     * not one that is little smaller and has a long header.
-     */
+    /** The 1 MiB body size above which memory is reserved, plus a margin for long headers. */
     static final long LARGE_BYTES = (1 << 20) + (128 << 10);
 
     private static final int LOG_SECONDS = 10;
@@ -47,21 +41,17 @@ final class MemoryBudget {
     private final ArrayDeque<MemoryReservation> waiting = new ArrayDeque<>();
     private long reservedBytes;
     private long usedBytes;
-    /** What large messages take of it. */
     private long largeBytes;
-    /** Whether queues let go of messages. */
+    /** Whether queues must page out. */
     private boolean low;
-    /** Whether publishers wait. */
     private boolean holding;
     private boolean tight;
     private long holdingSinceNanos;
     private boolean logged;
-    /** The earliest time of the next line, once there was one. */
     private long nextLineNanos;
     private boolean hasLine;
-    /** How often it was short since the last line, and over without one. */
+    /** Alarms raised and cleared without being logged since the last log line. */
     private int unlogged;
-    /** When what lasts is logged; null if nothing is to come. */
     private Loop.Timer lineToCome;
     private int unanswered;
     private LargestQueues largest = LargestQueues.NONE;
@@ -72,7 +62,7 @@ final class MemoryBudget {
         this.home = home;
     }
 
-    /** Set once, before the broker starts. */
+    /** Call once, before the broker starts. */
     void contexts(LoopContext[] contexts) {
         this.contexts = contexts;
     }
@@ -81,12 +71,12 @@ final class MemoryBudget {
         return contexts[index];
     }
 
-    /** What of so many bytes that one message or one holder of messages takes is a large message's: all or nothing. */
+    /** Returns {@code bytes} if that size counts as large, otherwise 0. */
     static long ofLarge(long bytes) {
         return bytes > LARGE_BYTES ? bytes : 0;
     }
 
-    /** From {@code here}, the caller's loop: the bytes in use have changed, and what large messages take of them. */
+    /** Reports a change in usage from the caller's loop, {@code here}. */
     void changed(Loop here, long difference, long ofLarge) {
         here.send(home, () -> add(difference, ofLarge));
     }
@@ -124,7 +114,7 @@ final class MemoryBudget {
         }
     }
 
-    /** Asks all loops for their largest queues, and logs what holds the publishers when they have answered; later, if it must. */
+    /** Collects each loop's largest queues and logs the alarm, subject to the rate limit. */
     private void explain() {
         if (unanswered > 0) {
             return;
@@ -164,10 +154,10 @@ final class MemoryBudget {
             return;
         }
         LogEvent.MEMORY_FULL.log(LOG,
-                "messages take more memory than the budget of {} MiB: publishers wait until there is room{}{}",
+                "Memory alarm raised; producers are blocked. Message memory exceeds the budget of {} MiB{}{}",
                 budgetBytes >> 20,
                 largest.inWords(),
-                others == 0 ? "" : " (so it was " + others + " more times since the last such line)");
+                others == 0 ? "" : " (" + others + " similar messages suppressed)");
         logged = true;
         if (!holding) {
             logEnd();
@@ -176,14 +166,14 @@ final class MemoryBudget {
 
     private void logEnd() {
         logged = false;
-        LogEvent.MEMORY_FREE.log(LOG, "messages take {} MiB of memory: publishers go on, after {} ms",
+        LogEvent.MEMORY_FREE.log(LOG, "Memory alarm cleared; producers resume. Usage: {} MiB, blocked for {} ms",
                 usedBytes >> 20,
                 TimeUnit.NANOSECONDS.toMillis(home.nanoTime() - holdingSinceNanos));
     }
 
-    // ---- large messages that arrive
+    // ---- large message reservations; "here" is the caller's loop
 
-    /** From {@code here}, the caller's loop: asks for memory, granted in turn. */
+    /** Reservations are granted in request order. */
     Reservation reserve(Loop here, long bytes, Runnable granted) {
         MemoryReservation reservation = new MemoryReservation(this, here, bytes, granted);
         here.send(home, () -> {
@@ -193,7 +183,7 @@ final class MemoryBudget {
         return reservation;
     }
 
-    /** From {@code here}, its loop: a reservation that was not granted is not wanted any more. */
+    /** Cancels a reservation that has not been granted. */
     void withdraw(Loop here, MemoryReservation reservation) {
         here.send(home, () -> {
             waiting.remove(reservation);
@@ -201,7 +191,7 @@ final class MemoryBudget {
         });
     }
 
-    /** From {@code here}, its loop: memory that was granted is free again, or in use by a message now. */
+    /** Releases granted memory, which is now free or charged to the message. */
     void giveBack(Loop here, long bytes) {
         here.send(home, () -> {
             reservedBytes -= bytes;
@@ -209,7 +199,7 @@ final class MemoryBudget {
         });
     }
 
-    /** Grants while memory is not short, up to half the budget at a time, or one that is larger than that. */
+    /** Grants up to half the budget in total, or a single larger reservation. */
     private void grantNext() {
         while (!low && !waiting.isEmpty()) {
             MemoryReservation next = waiting.peek();
@@ -234,8 +224,8 @@ final class MemoryBudget {
         return budgetBytes;
     }
 
-    /** What a client is told. */
+    /** The alarm reason sent to clients. */
     String reason() {
-        return "messages take more memory than the budget of " + (budgetBytes >> 20) + " MiB";
+        return "message memory exceeds the budget of " + (budgetBytes >> 20) + " MiB";
     }
 }

@@ -4,7 +4,7 @@ import io.sluicemq.api.Client.Reservation;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 
-/** Memory for one large message, asked for by a client; owned by its loop. */
+/** Memory requested for one large incoming message. Owned by the session's loop. */
 @LoopOwned
 final class MemoryReservation implements Reservation {
 
@@ -30,7 +30,6 @@ final class MemoryReservation implements Reservation {
         return bytes;
     }
 
-    /** The budget has granted it. */
     void grant() {
         if (released) {
             budget.giveBack(loop, bytes);
@@ -44,7 +43,7 @@ final class MemoryReservation implements Reservation {
     public void release() {
         loop.assertCurrent();
         if (released) {
-            throw new IllegalStateException("a reservation was released twice");
+            throw new IllegalStateException("memory reservation is already released");
         }
         released = true;
         if (has) {

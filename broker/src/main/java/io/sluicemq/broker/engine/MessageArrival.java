@@ -5,7 +5,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.flow.Account;
 import io.sluicemq.broker.flow.SharedCharge;
 
-/** One message that is to come into queues. Owned by the loop that it comes from. */
+/** An admission request for a single message. Owned by the submitting loop. */
 @LoopOwned
 abstract class MessageArrival extends Arrival {
 
@@ -13,7 +13,7 @@ abstract class MessageArrival extends Arrival {
     private final Message message;
     private final Account exchange;
 
-    /** @param exchange the account of the exchange that it comes by; null if there is none */
+    /** @param exchange the exchange's account, or null */
     MessageArrival(LoopContext context, Message message, QueueProxy[] targets, Account exchange) {
         super(targets, commons(exchange));
         this.context = context;
@@ -25,7 +25,7 @@ abstract class MessageArrival extends Arrival {
         return message;
     }
 
-    /** In which targets room was reserved for it; from now on it counts for its exchange, too. */
+    /** Attaches the exchange charge to the message and returns which targets have capacity reserved. */
     final boolean[] takeReserved() {
         QueueProxy[] targets = targets();
         boolean[] reserved = new boolean[targets.length];

@@ -6,10 +6,10 @@ import io.sluicemq.api.PortableMessage;
 import io.sluicemq.api.operate.MessageView;
 import java.util.Arrays;
 
-/** Shows messages to operators. Stateless. */
+/** Converts deliveries to admin API message views. */
 final class MessageViews {
 
-    /** What is gathered for one answer has bodies of about so many bytes at most. */
+    /** Approximate limit on the total body size in one response. */
     static final long MOST_BYTES = 16L << 20;
 
     private MessageViews() {}

@@ -19,11 +19,11 @@ import org.agrona.collections.Long2LongHashMap;
 import org.agrona.collections.LongHashSet;
 
 /**
- * Answers the log which records queues still need, and has queues refer to copies. The log asks on its own thread; the work is
- * done on the loops of the queues, and what is kept here belongs to the broker's first loop.
+ * Tells journal compaction which records are live and points queues at the copies. Called on a journal thread; the work
+ * runs on the queues' loops, and the state is owned by the first loop.
  *
- * <p>A transaction that is being written may name a message by the position it had a moment ago. So the moves since the checkpoint
- * before the last are part of each checkpoint.
+ * <p>An in-flight commit may refer to a message's old position, so each checkpoint includes the moves of the last two
+ * checkpoint intervals.
  */
 @LoopOwned
 final class Moving implements Liveness {
@@ -35,7 +35,7 @@ final class Moving implements Liveness {
     private final Loop home;
     private Long2LongHashMap recent = new Long2LongHashMap(NOWHERE);
     private Long2LongHashMap before = new Long2LongHashMap(NOWHERE);
-    /** Whose messages the records at hand are. */
+    /** The queues named by the records being compacted. */
     private Set<Long> queueIds = Set.of();
     private int unanswered;
 
@@ -50,7 +50,7 @@ final class Moving implements Liveness {
     }
 
     private void ask(Candidates candidates) {
-        // By queue: which of the candidates may be its messages.
+        // Candidate positions by queue id.
         Map<Long, LongHashSet> byQueue = new HashMap<>();
         Long2LongHashMap indexes = new Long2LongHashMap(NOWHERE);
         long lowest = Long.MAX_VALUE;
@@ -127,9 +127,8 @@ final class Moving implements Liveness {
         }
     }
 
-    // ---- for checkpoints
 
-    /** Gives the moves that a recovery may have to know, in pieces. On the first loop. */
+    /** Encodes the moves that recovery may need. Call on the first loop. */
     void encode(Loop here, Consumer<ByteBuffer> pieces) {
         here.assertCurrent();
         for (Long2LongHashMap moves : new Long2LongHashMap[] {before, recent}) {
@@ -142,7 +141,7 @@ final class Moving implements Liveness {
         }
     }
 
-    /** A checkpoint was written: moves from before the last one are of no use any more. On the first loop. */
+    /** Discards moves older than the previous checkpoint. Call on the first loop. */
     void checkpointed() {
         before = recent;
         recent = new Long2LongHashMap(NOWHERE);

@@ -15,26 +15,22 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Messages that an operator has moved from one queue to elsewhere: a batch of them is taken, and leaves its queue and enters others in one
- * transaction, so that a message is always in exactly one of both. Owned by its client's loop.
+ * Moves messages out of a queue for an admin request. Each batch is one transaction, so a message is always in either
+ * the source or the destination. Owned by the session's loop.
  *
- * <p>Invariant: what was taken is settled by a commit that has succeeded, or given back to its place.
+ * <p>Invariant: each message taken is settled by a successful commit or released to its original position.
  */
 @LoopOwned
 final class MovingMessages {
 
-    /** So many messages, or so many bytes of them, move together. */
     private static final int BATCH = 100;
 
     private static final long BATCH_BYTES = 4L << 20;
-    /** After so long it ends with what it has moved by then, and again later is told how many that were. */
+    /** After this time the operation stops and reports how many messages it moved. */
     private static final long LONGEST_NANOS = TimeUnit.SECONDS.toNanos(20);
-    /** So long a batch waits for room where it is to go. */
     private static final long ROOM_NANOS = TimeUnit.SECONDS.toNanos(5);
-    /** So many that can't go anywhere are kept out of the way, and then it ends. */
     private static final int MOST_LEFT = 1000;
 
-    /** So many are taken in one turn. */
     private static final int STEPS = 50;
 
     private final Acts.Act<Moved> act;
@@ -45,7 +41,7 @@ final class MovingMessages {
     private long moved;
     private final List<Delivery> batch = new ArrayList<>();
     private long batchBytes;
-    /** Those that stay, for good reasons. */
+    /** Messages with no destination, kept unacknowledged until the end so that they are not taken again. */
     private final List<Delivery> left = new ArrayList<>();
     private boolean ended;
 
@@ -64,10 +60,10 @@ final class MovingMessages {
         if (to instanceof MoveTarget.To(String exchange, String key) && exchange.isEmpty() && key.equals(queue)) {
             act.failed(new BrokerError.NotAllowed(
                     BrokerError.Kind.QUEUE, queue, act.client().virtualHost(),
-                    "its messages are there already: they can't be moved onto itself"));
+                    "cannot move messages from a queue to itself"));
             return;
         }
-        // Of those that are there now: what is moved to the same queue again would never end.
+        // Limit the move to the current depth; messages routed back to this queue would otherwise loop forever.
         act.client().findQueue(queue, act.then(status -> {
             wanted = Math.min(wanted, status.readyMessages());
             act.loop().schedule(LONGEST_NANOS, this::takesTooLong);
@@ -75,7 +71,7 @@ final class MovingMessages {
         }));
     }
 
-    /** A commit may wait for room: it fails by that, and its messages stay. */
+    /** Fails a blocked commit, leaving its messages in the source queue. */
     private void takesTooLong() {
         if (!ended && !act.isOver()) {
             act.client().entrance().giveUp(LONGEST_NANOS);
@@ -106,7 +102,7 @@ final class MovingMessages {
 
     private void taken(Delivery delivery) {
         if (delivery == null) {
-            wanted = moved + left.size() + batch.size(); // others have taken the rest
+            wanted = moved + left.size() + batch.size(); // other consumers took the rest
             take();
             return;
         }
@@ -144,10 +140,10 @@ final class MovingMessages {
         for (Delivery each : batch) {
             if (!publish(transaction, each.message())) {
                 transaction.discard();
-                end("no queue is reached by one of its messages: it and those behind it stay",
+                end("a message is unroutable; it and the following messages remain in the queue",
                         new BrokerError.NotAllowed(
                                 BrokerError.Kind.QUEUE, queue, act.client().virtualHost(),
-                                "no queue is reached by its messages"));
+                                "cannot move messages: the destination routes to no queue"));
                 return;
             }
         }
@@ -164,7 +160,7 @@ final class MovingMessages {
                 if (moved + left.size() >= wanted) {
                     end("", null);
                 } else if (act.loop().nanoTime() - beganNanos >= LONGEST_NANOS) {
-                    end("it has taken its time: ask again for the rest", null);
+                    end("the move timed out; repeat the request for the remaining messages", null);
                 } else {
                     act.loop().execute(() -> act.guarded(MovingMessages.this::take));
                 }
@@ -201,14 +197,14 @@ final class MovingMessages {
                 .group(message.group());
     }
 
-    /** @param error what is wrong if nothing has moved; null for nothing */
+    /** @param error the failure to report if no message was moved, or null */
     private void end(String stopped, BrokerError error) {
         ended = true;
         giveBack();
         if (act.isOver()) {
             return;
         }
-        // Behind what goes back on its way to the queue's loop: whoever has the answer finds the messages in their place.
+        // This lookup follows the releases to the queue's loop, so the messages are back before the response.
         act.client().findQueue(queue, new Reply<>() {
             @Override
             public void done(Client.QueueStatus status) {
@@ -231,7 +227,7 @@ final class MovingMessages {
     }
 
     private void giveBack() {
-        // The last first, so that the queue needs not look for each one's place.
+        // Reverse order saves the queue a search for each requeue position.
         batch.reversed().forEach(each -> each.settle(Delivery.Outcome.RELEASED));
         batch.clear();
         left.reversed().forEach(each -> each.settle(Delivery.Outcome.RELEASED));

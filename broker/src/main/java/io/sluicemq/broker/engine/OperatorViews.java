@@ -21,7 +21,7 @@ import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
 import java.util.Locale;
 
-/** Says in operators' terms what the broker has. Stateless; what is about a queue's numbers runs on its loop. */
+/** Converts broker state to admin API views. Queue statistics must be read on the queue's loop. */
 final class OperatorViews {
 
     private OperatorViews() {}
@@ -67,7 +67,6 @@ final class OperatorViews {
                 limits.pageLimitBytes());
     }
 
-    /** Whether there is no limit at all. */
     static boolean isUnlimited(AddressLimits limits) {
         return limits.maxBytes() == AddressLimits.NONE && limits.maxMessages() == AddressLimits.NONE
                 && limits.pageLimitBytes() == AddressLimits.NONE;

@@ -10,11 +10,9 @@ import java.util.LinkedHashSet;
 import java.util.Set;
 
 /**
- * The queues of one loop that have more in memory than they should, and are made smaller one after the other, a part a turn.
- * When memory is short the largest come first, so that many small ones keep what they have if that is enough. Owned by that
- * loop.
+ * Pages out one loop's queues that exceed their memory share, a bounded amount per iteration. Owned by that loop.
  *
- * <p>Invariant: while a queue stands here, the next part is planned, or the log is to say that it has room.
+ * <p>Invariant: while a queue is pending, a run is scheduled or the scheduler is waiting for journal capacity.
  */
 @LoopOwned
 final class PageOuts implements Runnable {
@@ -28,13 +26,12 @@ final class PageOuts implements Runnable {
         this.loop = loop;
     }
 
-    /** Has a queue made smaller, after those that are to be already. */
     void add(Queue queue) {
         waiting.add(queue);
         plan();
     }
 
-    /** Memory is short: has all of them made smaller that should be, the largest first. */
+    /** Largest first, so that small queues can stay in memory if that frees enough. */
     void addLargestFirst(Collection<Queue> queues) {
         queues.stream().filter(Queue::hasTooMuch).sorted(Comparator.comparingLong(Queue::residentBytes).reversed())
                 .forEach(waiting::add);
@@ -43,7 +40,6 @@ final class PageOuts implements Runnable {
         }
     }
 
-    /** There may be room in the log. */
     void room() {
         if (waitsForRoom) {
             waitsForRoom = false;

@@ -1,6 +1,6 @@
 package io.sluicemq.broker.engine;
 
-/** What the clients of one protocol have on one loop; owned by that loop. */
+/** One protocol's connection, channel and consumer counts on one loop. Owned by that loop. */
 final class ProtocolTally {
 
     long connections;

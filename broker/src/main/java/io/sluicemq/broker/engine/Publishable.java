@@ -3,9 +3,9 @@ package io.sluicemq.broker.engine;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.operate.Publication;
 
-/** Makes messages of what operators publish, in the format of some protocol; called on any loop. */
+/** Encodes a message published through the admin API in a protocol's format. Called on any loop. */
 public interface Publishable {
 
-    /** @throws IllegalArgumentException if the format can't say it; the message says why */
+    /** @throws IllegalArgumentException if the format cannot represent the message */
     Message message(Publication publication);
 }

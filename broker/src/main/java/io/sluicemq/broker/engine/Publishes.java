@@ -12,8 +12,8 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * Leads a client's publishes into queues: room in the accounts first, then the log, then the queues. Where no account has a limit
- * and the log has room, which is the rule, all of it happens at once. Owned by the client's loop.
+ * A session's publish path: reserve capacity, append to the journal, enqueue. In the common case of no limits and free
+ * journal capacity, all steps run immediately. Owned by the session's loop.
  */
 @LoopOwned
 final class Publishes {
@@ -29,7 +29,7 @@ final class Publishes {
         this.entrance = entrance;
     }
 
-    /** @param exchange the account that the messages of the exchange are counted in together; null if there is none */
+    /** @param exchange the exchange's account, or null */
     void publish(Message message, Route route, Account exchange, Completion completion, Producer producer) {
         if (producer != null && producer.credit() != null) {
             publishOnCredit(message, route, exchange, completion, producer);
@@ -38,7 +38,6 @@ final class Publishes {
         }
     }
 
-    /** By what its line holds, if that will do. */
     private void publishOnCredit(
             Message message, Route route, Account exchange, Completion completion, Producer producer) {
         Credit line = (Credit) producer.credit();
@@ -57,7 +56,7 @@ final class Publishes {
         publish(message, route, exchange, completion, producer, line);
     }
 
-    /** @param line what it was published on, and has no room for it; null for none */
+    /** @param line the producer's credit, which does not cover this message, or null */
     private void publish(
             Message message, Route route, Account exchange, Completion completion, Producer producer, Credit line) {
         Object key = producer == null ? this : producer;
@@ -82,7 +81,7 @@ final class Publishes {
         }
     }
 
-    /** Goes on with a publish that has its room: into the log, if it belongs there, and into its queues. */
+    /** Journals an admitted message if it is durable, then enqueues it. */
     private void proceed(
             Message message, Route route, boolean[] reserved, Completion completion, Producer producer) {
         if (route.size() > 1) {
@@ -102,7 +101,7 @@ final class Publishes {
         hand(message, route, reserved, position, logged ? context.journal().lastShare() : 0, completion, producer);
     }
 
-    /** Writes a message into the log, unless there is no room; {@code completion} takes on the obligation that it is durable. */
+    /** Returns the position, or {@link Journal#NONE} if the journal is full. The confirm waits for the sync. */
     private long log(Message message, Route route, Completion completion) {
         long position = context.journal().append(message, route.loggedIds());
         if (position != Journal.NONE && completion != null) {
@@ -112,7 +111,7 @@ final class Publishes {
         return position;
     }
 
-    /** Has it wait for room in the log. */
+    /** Parks the publish until the journal has capacity. */
     private void park(Message message, Route route, boolean[] reserved, Completion completion, Producer producer) {
         if (completion != null) {
             completion.hold();
@@ -136,7 +135,7 @@ final class Publishes {
     private void hand(
             Message message, Route route, boolean[] reserved, long position, int share, Completion completion,
             Producer producer) {
-        // Not before: as long as it waits for room no consumer can be blamed for its age.
+        // Set the timestamp only now, so that time spent blocked does not count against consumers.
         message.published(context.loop.currentTimeMillis());
         QueueProxy[] targets = route.targets();
         for (int i = 0; i < targets.length; i++) {
@@ -154,7 +153,6 @@ final class Publishes {
         return "publisher";
     }
 
-    /** A publish that may have to wait. */
     private final class Publish extends MessageArrival {
 
         private final Route route;
@@ -210,10 +208,10 @@ final class Publishes {
         void dropped() {
             context.tally.droppedUnconfirmed++;
             if (completion != null) {
-                // Not in the middle of whatever its client is doing now.
+                // Use a separate task to avoid calling the protocol re-entrantly.
                 context.loop.execute(() -> completion.refused(
                         context.loop,
-                        new BrokerError.Unavailable("the client has gone while its message waited for room")));
+                        new BrokerError.Unavailable("connection closed while the publish was blocked")));
             }
         }
     }

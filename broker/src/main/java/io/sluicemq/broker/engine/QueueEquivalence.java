@@ -8,15 +8,15 @@ import java.util.Map;
 import java.util.TreeSet;
 
 /**
- * Whether a queue is what a second declaration asks for. All properties and arguments count; an integer is its value, however
- * wide the client wrote it. Of a queue that nobody has declared, as it was made by being used, only those arguments count that the
- * declaration has: the others were not chosen by anybody. And whoever is about to make one so takes any that has come meanwhile.
+ * Checks that a redeclaration matches an existing queue in all properties and arguments; integers compare by value
+ * regardless of width. For an auto-created queue only the arguments in the declaration are compared, since no client
+ * chose the others. An auto-create request matches any existing queue.
  */
 final class QueueEquivalence {
 
     private QueueEquivalence() {}
 
-    /** What differs, or null if nothing does. */
+    /** Returns the first difference, or null if the queues are equivalent. */
     static BrokerError difference(QueueSpec current, QueueSpec received, String virtualHost) {
         if (isMadeByUse(received)) {
             return null;
@@ -59,7 +59,7 @@ final class QueueEquivalence {
                 Kind.QUEUE, current.name(), virtualHost, property, "'" + received + "'", "'" + now + "'");
     }
 
-    /** An argument's value in words, with its type unless the values already tell them apart. */
+    /** Formats an argument value, adding its type unless the values visibly differ. */
     static String phrase(Object value, Object other) {
         if (value != null && other != null && !value.toString().equals(other.toString())) {
             return "'" + value + "'";

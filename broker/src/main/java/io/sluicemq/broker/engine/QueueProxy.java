@@ -9,19 +9,18 @@ import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.RecoveredMessages;
 
 /**
- * A queue as other loops reach it: what it is asked becomes an item for its loop, or a direct call if that is the caller's.
- * Immutable.
+ * An immutable handle through which any loop reaches a queue: by a task, or directly on the queue's own loop.
  *
- * @param declaredBy the user among whose queues it counts; null if that is not known
+ * @param declaredBy the user whose queue quota is charged, or null if unknown
  */
 record QueueProxy(Queue queue, LoopContext home, String declaredBy) {
 
     /**
-     * Hands over a message; {@code completion}, if any, has taken on this obligation.
+     * Enqueues a message. The caller must already have added an obligation to {@code completion}, if there is one.
      *
-     * @param position where it is in the log, or {@link Journal#NONE}
-     * @param share the bytes of its record that each queue in the log accounts for
-     * @param reserved whether room was reserved for it in the queue's account
+     * @param position the journal position, or {@link Journal#NONE}
+     * @param share the record bytes attributed to each journaled queue
+     * @param reserved whether capacity is reserved in the queue's account
      */
     void enqueue(
             LoopContext here, Message message, long position, int share, boolean reserved, Completion completion,
@@ -48,19 +47,19 @@ record QueueProxy(Queue queue, LoopContext home, String declaredBy) {
         }
     }
 
-    /** On the queue's loop: begins its life. */
+    /** Registers and starts a new queue. Call on the queue's loop. */
     void open() {
         enlist();
         queue.start();
     }
 
-    /** On the queue's loop: gives it what was recovered of it. It is {@linkplain #begin to begin} when all queues have theirs. */
+    /** Registers a recovered queue and restores its messages. Call on the queue's loop. */
     void restore(RecoveredMessages recovered) {
         enlist();
         queue.restore(recovered);
     }
 
-    /** On the queue's loop: begins the life of a queue that was restored. */
+    /** Starts a recovered queue after all queues are restored. Call on the queue's loop. */
     void begin() {
         queue.start();
     }
@@ -72,7 +71,7 @@ record QueueProxy(Queue queue, LoopContext home, String declaredBy) {
         }
     }
 
-    /** On the queue's loop: does {@code task} when all that the queue has done is durable. */
+    /** Runs {@code task} once the queue's changes so far are durable. Call on the queue's loop. */
     void whenDurable(Witness.Command command, Runnable task) {
         if (!queue.isLogged() && !home.hasWitness()) {
             task.run();
@@ -92,12 +91,12 @@ record QueueProxy(Queue queue, LoopContext home, String declaredBy) {
         durable.handedOut();
     }
 
-    /** Does {@code task} on the queue's loop. */
+    /** Runs {@code task} on the queue's loop. */
     void run(LoopContext here, Runnable task) {
         here.loop.send(home.loop, task);
     }
 
-    // Identity is what tells queues apart: one deleted and declared again under the same name is another.
+    // Compare by identity: a queue redeclared under the same name is a different queue.
 
     @Override
     public boolean equals(Object other) {

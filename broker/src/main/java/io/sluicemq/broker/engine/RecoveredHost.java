@@ -8,10 +8,9 @@ import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
-/** A virtual host's topology as the log has it. Used by the thread that recovers. */
+/** A virtual host's topology as replayed from the journal. Confined to the recovery thread. */
 final class RecoveredHost {
 
-    /** What makes two bindings one. */
     private record BindingKey(
             String source, String destination, boolean toExchange, String routingKey, Arguments arguments) {}
 
@@ -35,7 +34,7 @@ final class RecoveredHost {
         queues.remove(queue.spec().name(), queue);
     }
 
-    /** The queue of that name, or null. */
+    /** Returns the named queue, or null. */
     RecoveredQueue named(String name) {
         return queues.get(name);
     }

@@ -6,28 +6,20 @@ import io.sluicemq.broker.queue.QueueOptions;
 import io.sluicemq.broker.queue.RecoveredMessages;
 import java.util.function.Function;
 
-/**
- * A queue as the log has it.
- *
- * @param declaredBy the user who has made it; null if the log doesn't say
- */
+/** A queue as replayed from the journal; {@code declaredBy} is null if the user was not recorded. */
 record RecoveredQueue(
         String host, long id, QueueSpec spec, String declaredBy, QueueOptions options, RecoveredMessages messages) {
 
-    /** For {@link #options}: filters are read when the queue is made, by what the broker then has for it. */
+    /** Selectors are parsed later, when the queue is created and the parser is available. */
     static final Function<String, MessageFilter> NO_FILTER_YET = text -> null;
 
-    /**
-     * Its options with its filter.
-     *
-     * @throws IllegalArgumentException if the broker can't read that
-     */
+    /** @throws IllegalArgumentException if the queue's selector cannot be parsed */
     QueueOptions optionsWith(Function<String, MessageFilter> filters) {
         try {
             return QueueOptions.parse(spec, host, filters);
         } catch (QueueOptions.Invalid e) {
             throw new IllegalArgumentException(
-                    "the store has a queue '" + spec.name() + "' that this broker can't have: " + e.error(), e);
+                    "recovered queue '" + spec.name() + "' has unsupported arguments: " + e.error(), e);
         }
     }
 }

@@ -26,10 +26,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What the log says that the broker was: topology and the messages of each queue. Filled by the thread that opens the log, then
- * {@linkplain #finish finished} once.
- *
- * <p>Whatever is said of a queue that is not known belongs to one that was deleted, and means nothing.
+ * Rebuilds the topology and queue contents from the last checkpoint and the records after it. Used by the thread that
+ * opens the journal, which then calls {@link #finish} once. Records for unknown (deleted) queues are ignored.
  */
 final class Recovery implements LogVisitor {
 
@@ -41,10 +39,10 @@ final class Recovery implements LogVisitor {
     private final Map<Long, RecoveredQueue> queues = new HashMap<>();
     private final Long2LongHashMap moves = new Long2LongHashMap(NOWHERE);
     private final Ends ends = new Ends();
-    /** By position: header bytes of the bodies that no transaction has named yet. */
+    /** Header sizes, by position, of message bodies that no commit has referenced yet. */
     private final Long2LongHashMap bodyHeaders = new Long2LongHashMap(NOWHERE);
     private long highestQueueId;
-    /** What is before it is in the checkpoint; 0 if there is none. */
+    /** The checkpoint's position, or 0 if there is none. */
     private long checkpoint;
 
     @Override
@@ -63,7 +61,7 @@ final class Recovery implements LogVisitor {
                     while (piece.hasRemaining()) {
                         int length = piece.getInt();
                         if (length < 0 || length > piece.remaining()) {
-                            throw new BadRecord("a topology record of " + length + " bytes");
+                            throw new BadRecord("invalid topology record length " + length);
                         }
                         ByteBuffer record = piece.slice(piece.position(), length).order(piece.order());
                         piece.position(piece.position() + length);
@@ -76,7 +74,7 @@ final class Recovery implements LogVisitor {
                     }
                 }
                 case CheckpointPiece.HIGHEST_QUEUE -> highestQueueId = Math.max(highestQueueId, piece.getLong());
-                default -> throw new BadRecord("an unknown piece of a checkpoint");
+                default -> throw new BadRecord("unknown checkpoint chunk type");
             }
         });
     }
@@ -94,7 +92,7 @@ final class Recovery implements LogVisitor {
                 case RecordType.COMMIT -> CommitRecord.read(payload, ends);
                 case RecordType.TURN -> TurnRecord.read(payload, ends);
                 case RecordType.TOPOLOGY -> topology(TopologyRecord.decode(payload));
-                default -> throw new BadRecord("a record of the unknown type " + type);
+                default -> throw new BadRecord("unknown record type " + type);
             }
         });
     }
@@ -115,7 +113,7 @@ final class Recovery implements LogVisitor {
             reading.run();
         } catch (BadRecord e) {
             throw new UncheckedIOException(
-                    new IOException("the record at " + position + " of the log can't be read: " + e.getMessage(), e));
+                    new IOException("cannot decode journal record at position " + position + ": " + e.getMessage(), e));
         }
     }
 
@@ -135,7 +133,7 @@ final class Recovery implements LogVisitor {
         }
     }
 
-    /** A message that was in memory but for its bytes: it is gone, and the number of its queue is not given again. */
+    /** A paged-out transient message is not recovered, but its queue id must not be reused. */
     private void paged(ByteBuffer payload) throws BadRecord {
         MessageRecord.check(payload);
         for (int i = 0; i < MessageRecord.queueCount(payload); i++) {
@@ -143,13 +141,12 @@ final class Recovery implements LogVisitor {
         }
     }
 
-    /** What queues and transactions have done. */
     private final class Ends implements CommitRecord.Visitor {
 
         @Override
         public void published(CommitRecord.Publish publish) {
             int share = Journal.share(publish.payloadBytes(), publish.queueIds().length);
-            // 0 if the body is before the checkpoint and the transaction behind it.
+            // 0 if the body precedes the checkpoint and the commit follows it.
             int headerBytes = (int) Math.max(0, bodyHeaders.remove(publish.position()));
             for (long id : publish.queueIds()) {
                 RecoveredQueue queue = queues.get(id);
@@ -168,7 +165,7 @@ final class Recovery implements LogVisitor {
         public void removed(long queueId, long position) {
             RecoveredQueue queue = queues.get(queueId);
             if (queue != null) {
-                // It may name a position that the message has left a moment before.
+                // The record may use a position from which compaction had just moved the message.
                 for (long at = position; at != NOWHERE; at = moves.get(at)) {
                     queue.messages().removed(at);
                 }
@@ -201,7 +198,7 @@ final class Recovery implements LogVisitor {
             case TopologyRecord.QueueDeclared declared -> {
                 highestQueueId = Math.max(highestQueueId, declared.id());
                 if (!queues.containsKey(declared.id())) {
-                    // The end of an older one of that name may not have come into the log.
+                    // The deletion of an older queue with this name may not have reached the journal.
                     RecoveredQueue older = host(declared.host()).named(declared.name());
                     if (older != null && older.id() > declared.id()) {
                         return;
@@ -238,11 +235,11 @@ final class Recovery implements LogVisitor {
                     declared.host(), declared.id(), spec, declared.declaredBy(), options,
                     new RecoveredMessages(options));
         } catch (QueueOptions.Invalid e) {
-            throw new BadRecord("queue '" + declared.name() + "' has arguments that are not valid: " + e.error());
+            throw new BadRecord("queue '" + declared.name() + "' has invalid arguments: " + e.error());
         }
     }
 
-    /** Carries removals and moves out, and has the log keep what is left. */
+    /** Applies removals and moves, and retains the remaining records in the journal. */
     void finish(Log log) {
         Retention retention = new Retention(log);
         for (RecoveredQueue queue : queues.values()) {
@@ -250,14 +247,14 @@ final class Recovery implements LogVisitor {
         }
         retention.flush();
         if (retention.lost > 0) {
-            // Their removal was lost with the power, or by a failed sync; their segment went because of it.
+            // The removals allowed the segment's deletion but were then lost to a power failure or failed sync.
             LogEvent.REMOVALS_ASSUMED.log(LOG,
-                    "{} messages are taken for removed: the segments that they were in had been given back",
+                    "Recovery treated {} messages as acknowledged because their journal segments were already deleted.",
                     retention.lost);
         }
     }
 
-    /** Tells the log what is still needed, once for all that is in one segment as far as they come together. */
+    /** Retains live records, with one journal call per run of records in the same segment. */
     private static final class Retention implements RecoveredMessages.Kept {
 
         private final Log log;
@@ -316,19 +313,17 @@ final class Recovery implements LogVisitor {
         }
     }
 
-    /** Names of virtual hosts of which the log has something. */
     Collection<String> hosts() {
         return hosts.entrySet().stream()
                 .filter(each -> !each.getValue().queues().isEmpty() || !each.getValue().exchanges().isEmpty())
                 .map(Map.Entry::getKey).toList();
     }
 
-    /** What the log has of a virtual host. */
     RecoveredHost of(String virtualHost) {
         return host(virtualHost);
     }
 
-    /** A number above those of all queues that there ever were. */
+    /** An upper bound of all queue ids ever used. */
     long highestQueueId() {
         return highestQueueId;
     }

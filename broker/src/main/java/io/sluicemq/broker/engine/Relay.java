@@ -4,7 +4,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Reply;
 import io.sluicemq.base.Loop;
 
-/** Carries an answer from whichever loop has it to the client's loop. */
+/** Completes a callback on its caller's loop from any loop, passed as {@code here}. */
 record Relay<T>(Loop clientLoop, Reply<T> reply) {
 
     void done(Loop here, T result) {
@@ -15,7 +15,7 @@ record Relay<T>(Loop clientLoop, Reply<T> reply) {
         here.send(clientLoop, () -> reply.failed(error));
     }
 
-    /** Fails with {@code error}, or is done with {@code result} if that is null. */
+    /** Fails if {@code error} is not null; otherwise succeeds with {@code result}. */
     void answer(Loop here, BrokerError error, T result) {
         if (error != null) {
             failed(here, error);

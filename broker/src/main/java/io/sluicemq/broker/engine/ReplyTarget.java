@@ -7,14 +7,11 @@ import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
 import io.sluicemq.base.LoopOwned;
 
-/**
- * An open address for replies: what comes goes straight to the client's sink. Owned by the client's loop. Bytes that have
- * not left for the socket are bounded for each client; replies beyond are dropped and counted.
- */
+/** A direct reply-to address, which delivers to its consumer without a queue. Owned by the session's loop. */
 @LoopOwned
 final class ReplyTarget implements ReplyAddress {
 
-    /** Bytes of replies that may wait for one client's socket. */
+    /** The most unwritten reply bytes per session; further replies are dropped and counted. */
     static final long WINDOW_BYTES = 16L << 20;
 
     private final LoopContext context;
@@ -38,7 +35,7 @@ final class ReplyTarget implements ReplyAddress {
         return target;
     }
 
-    /** The loop that an address's name points to, or -1 if it is nobody's. */
+    /** Returns the loop index encoded in the name, or -1 if it is invalid. */
     static int loopOf(String name, int loops) {
         int dot = name.indexOf('.', PREFIX.length());
         if (dot < 0 || dot - PREFIX.length() > 4) {
@@ -55,7 +52,7 @@ final class ReplyTarget implements ReplyAddress {
         return dot > PREFIX.length() && index < loops ? index : -1;
     }
 
-    /** Hands a reply to whoever has the address open on this loop. */
+    /** Call on the loop that owns the address. */
     static void deliver(LoopContext context, Message message) {
         ReplyTarget target = context.replyTargets.get(message.routingKey());
         if (target == null || target.client.unwrittenReplyBytes() >= WINDOW_BYTES) {
@@ -130,7 +127,7 @@ final class ReplyTarget implements ReplyAddress {
 
         @Override
         public void settle(Outcome outcome, Completion completion) {
-            throw new IllegalStateException("a reply is settled when it is sent");
+            throw new IllegalStateException("a direct reply is pre-settled and cannot be acknowledged");
         }
     }
 }

@@ -5,10 +5,10 @@ import io.sluicemq.broker.routing.RouteSet;
 import java.util.Arrays;
 
 /**
- * The queues that a message goes to. Immutable.
+ * The queues that a message is routed to. Immutable.
  *
- * @param loggedIds the ids of those that are in the log
- * @param isSelective whether some of them don't take all messages: {@link #forMessage}
+ * @param loggedIds the ids of the journaled targets
+ * @param isSelective whether any target filters messages; see {@link #forMessage}
  */
 record Route(QueueProxy[] targets, long[] loggedIds, boolean isSelective) {
 
@@ -43,11 +43,7 @@ record Route(QueueProxy[] targets, long[] loggedIds, boolean isSelective) {
         return new Route(targets, ids, selective);
     }
 
-    /**
-     * Those that take this message.
-     *
-     * @param publisher the identity of the client that publishes it
-     */
+    /** Applies the targets' selectors and no-local filters; {@code publisher} is the producer's client ID. */
     Route forMessage(Message message, String publisher) {
         int count = 0;
         QueueProxy[] takers = new QueueProxy[targets.length];
@@ -63,7 +59,7 @@ record Route(QueueProxy[] targets, long[] loggedIds, boolean isSelective) {
         return targets.length;
     }
 
-    /** Whether room must be reserved in some queue's account for what goes there. */
+    /** Whether any target requires a capacity reservation. */
     boolean isLimited() {
         for (QueueProxy target : targets) {
             if (target.queue().account().isLimited()) {
@@ -73,7 +69,6 @@ record Route(QueueProxy[] targets, long[] loggedIds, boolean isSelective) {
         return false;
     }
 
-    /** Whether a message that goes there is to be in the log. */
     boolean isLogged() {
         return loggedIds.length > 0;
     }

@@ -11,8 +11,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Where a client's recent publishes went: most send with few keys. An entry holds as long as the table is the same, or the
- * routes from its exchange are. Whether they are allowed is remembered as well, as long as the user's permissions are the same. Owned by the client's loop. A fixed number of entries, overwritten by their hash.
+ * A direct-mapped cache of a session's recent routes; most producers use few keys. A route stays valid while its
+ * exchange's routes are unchanged, and its authorization while the permissions are. Owned by the session's loop.
  */
 @LoopOwned
 final class RouteCache {
@@ -26,23 +26,19 @@ final class RouteCache {
         RoutingTable<QueueProxy> table;
         Object stamp;
         Route route;
-        /** By which the client's user may publish there; null if that was not asked. */
+        /** The permissions that allowed this route, or null if unchecked. */
         Permissions allowedBy;
     }
 
     private Entry[] slots;
     private Route route = Route.NOWHERE;
 
-    /** What the last {@link #find} has found. */
+    /** The result of the last {@link #find}. */
     Route route() {
         return route;
     }
 
-    /**
-     * Routes a message; returns how many queues it reaches, or what is wrong with its exchange.
-     *
-     * @param access what its publisher may; null if that is not asked
-     */
+    /** Returns the number of queues reached or a negative error code. A null authorizer skips the permission check. */
     int find(RoutingTable<QueueProxy> table, Message message, LoopContext context, AccessChecks access) {
         boolean plain = message.extraKeys().isEmpty() && message.hiddenKeys().isEmpty();
         Entry entry = plain ? entry(message.exchange(), message.routingKey()) : null;
@@ -80,7 +76,7 @@ final class RouteCache {
         }
         RouteSet<QueueProxy> routes = context.routes;
         table.route(exchange, message.routingKey(), otherKeys(message), context.headers.of(message), routes);
-        // The last message would live as long as the loop.
+        // Do not retain the message.
         context.headers.of(null);
         int size = routes.size();
         route = Route.of(routes);
@@ -96,7 +92,7 @@ final class RouteCache {
         return size;
     }
 
-    /** All keys go through an exchange together: its alternate gets the message only if none of them matches. */
+    /** All keys are routed together, because the alternate exchange applies only if none matches. */
     private static List<String> otherKeys(Message message) {
         if (message.hiddenKeys().isEmpty()) {
             return message.extraKeys();

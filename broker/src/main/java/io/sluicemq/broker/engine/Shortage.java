@@ -1,9 +1,9 @@
 package io.sluicemq.broker.engine;
 
 /**
- * Why every publish of every connection waits at a moment, wherever it goes: for memory or for the disk. Immutable.
+ * A memory or disk alarm, which blocks all producers.
  *
- * @param reason in the words that clients are told
- * @param sinceMillis how long this has been so
+ * @param reason the text sent to clients
+ * @param sinceMillis how long the alarm has been active
  */
 public record Shortage(String reason, long sinceMillis) {}

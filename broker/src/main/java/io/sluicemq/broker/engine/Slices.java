@@ -8,24 +8,18 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
-/**
- * Asks loops about what lives on them, for people: of many things a few in each turn, so that nobody's messages wait for the answer.
- * Stateless; from any thread.
- */
+/** Queries loop-owned state from any thread, one batch per iteration so that message traffic is not delayed. */
 final class Slices {
 
-    /** So many queues are looked at in one turn: some hundred microseconds. */
+    /** Batch sizes by kind of item. A batch of queues takes a few hundred microseconds. */
     static final int QUEUES = 256;
 
-    /** So many connections are, each with its channels. */
     static final int CONNECTIONS = 16;
 
-    /** So many consumers are, each by the name of its queue. */
     static final int CONSUMERS = 256;
 
     private Slices() {}
 
-    /** Asks one thing. */
     static <T> CompletableFuture<T> ask(Loop loop, Supplier<T> question) {
         CompletableFuture<T> answer = new CompletableFuture<>();
         loop.execute(() -> {
@@ -38,13 +32,7 @@ final class Slices {
         return answer;
     }
 
-    /**
-     * Asks about each of {@code things}, all of which live on {@code loop}.
-     *
-     * @param slice how many in one turn
-     * @param question a null answer is left out
-     * @return the answers, in the order of the things
-     */
+    /** Queries items owned by {@code loop} and returns the non-null results in order. */
     static <S, T> CompletableFuture<List<T>> ask(Loop loop, List<S> things, int slice, Function<S, T> question) {
         if (things.isEmpty()) {
             return CompletableFuture.completedFuture(List.of());
@@ -54,7 +42,7 @@ final class Slices {
         return walk.answers;
     }
 
-    /** A question that must not keep others from being asked: where it fails there is no answer, and the loop hears of it. */
+    /** Isolates a query: on failure, returns null and rethrows in a separate task on the loop. */
     static <T> T guarded(Loop loop, Supplier<T> question) {
         try {
             return question.get();
@@ -70,7 +58,6 @@ final class Slices {
         return null;
     }
 
-    /** All answers together, in the order of {@code parts}. */
     static <T> CompletableFuture<List<T>> joined(Collection<CompletableFuture<List<T>>> parts) {
         return CompletableFuture.allOf(parts.toArray(CompletableFuture<?>[]::new)).thenApply(all -> {
             List<T> sum = new ArrayList<>();
@@ -79,7 +66,6 @@ final class Slices {
         });
     }
 
-    /** One loop's part of the work; used on that loop. */
     private static final class Walk<S, T> implements Runnable {
 
         private final Loop loop;

@@ -13,10 +13,7 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Tells in the log of consumers that are too slow, and what of: a bounded number of lines, since clients may cause them at will.
- * Owned by its loop.
- */
+/** Counts and logs one loop's slow consumers. Logging is rate-limited because clients can trigger it at will. */
 @LoopOwned
 final class SlowConsumerLog {
 
@@ -24,13 +21,11 @@ final class SlowConsumerLog {
 
     private final Loop loop;
     private final EventRing events;
-    /** How often one was found, by what was done about it. */
     private final long[] byAction = new long[SlowConsumer.Action.values().length];
     private final LogLimit found = new LogLimit(TimeUnit.SECONDS.toNanos(10), 50);
     private final LogLimit ended = new LogLimit(TimeUnit.SECONDS.toNanos(10), 50);
     private final LogLimit cycled = new LogLimit(TimeUnit.SECONDS.toNanos(10), 10);
 
-    /** @param events what people are told besides, without a limit but its own */
     SlowConsumerLog(Loop loop, EventRing events) {
         this.loop = loop;
         this.events = events;
@@ -40,7 +35,7 @@ final class SlowConsumerLog {
         byAction[action.ordinal()]++;
     }
 
-    /** How often one was found too slow of which this was done. */
+    /** The number of detections that led to this action. */
     long found(SlowConsumer.Action action) {
         return byAction[action.ordinal()];
     }
@@ -48,15 +43,14 @@ final class SlowConsumerLog {
     void slow(SlowConsumer consumer, SlowConsumer.Action action) {
         events.add(
                 Event.Kind.SLOW_CONSUMER, consumer.virtualHost(), consumer.queue(),
-                who(consumer, "is") + " is too slow: " + String.join(", ", consumer.exceeded()) + ": " + words(action));
+                who(consumer) + " is too slow: " + String.join(", ", consumer.exceeded()) + "; " + words(action));
         long times = found.take(loop.nanoTime());
         if (times > 0) {
             LogEvent.CONSUMER_SLOW.log(LOG,
-                    "{} is too slow since {} ms: {}; {} messages and {} bytes wait for it or are held by"
-                            + " it{}{}{}: {}{}",
-                    who(consumer, "is"), consumer.sinceMillis(), String.join(", ", consumer.exceeded()),
+                    "Slow consumer detected: {} is too slow for {} ms: {}; backlog: {} messages, {} bytes{}{}{}; {}{}",
+                    who(consumer), consumer.sinceMillis(), String.join(", ", consumer.exceeded()),
                     consumer.measure().messages(), consumer.measure().bytes(), age(consumer), rate(consumer),
-                    consumer.others() == 0 ? "" : ", and " + consumer.others() + " other consumers are there",
+                    consumer.others() == 0 ? "" : ", other consumers: " + consumer.others(),
                     words(action), more(times));
         }
     }
@@ -65,12 +59,12 @@ final class SlowConsumerLog {
         long times = ended.take(loop.nanoTime());
         if (times > 0) {
             LogEvent.CONSUMER_NOT_SLOW.log(LOG,
-                    "{} is not too slow any more, after {} ms: {}{}", who(consumer, "was"), consumer.sinceMillis(),
+                    "Slow consumer cleared: {} after {} ms: {}{}", who(consumer), consumer.sinceMillis(),
                     switch (end) {
-                        case RECOVERED -> "it has caught up, or was stopped by its client";
-                        case GONE -> "it has gone";
-                        case ATTENDED -> "somebody is attached to it";
-                        case OTHER_RULE -> "another rule holds";
+                        case RECOVERED -> "the consumer caught up or was paused by its client";
+                        case GONE -> "the consumer or queue was removed";
+                        case ATTENDED -> "a consumer attached";
+                        case OTHER_RULE -> "the slow consumer settings changed";
                     }, more(times));
         }
     }
@@ -79,22 +73,21 @@ final class SlowConsumerLog {
         long times = cycled.take(loop.nanoTime());
         if (times > 0) {
             LogEvent.QUEUE_CYCLES.log(LOG,
-                    "{} has dropped its oldest messages to make room, {} with {} bytes in {} ms; to drop none"
-                            + " it would have needed room for {} messages and {} bytes more{}",
-                    queue, messages, bytes, sinceMillis, lackedMessages, lackedBytes,
-                    times == 1 ? "" : " (so did others, " + (times - 1) + " times since the last such line)");
+                    "Dropped oldest messages from full {}: {} messages, {} bytes in {} ms; avoiding this needs"
+                            + " capacity for {} more messages and {} more bytes{}",
+                    queue, messages, bytes, sinceMillis, lackedMessages, lackedBytes, more(times));
         }
     }
 
     private static String more(long times) {
-        return times == 1 ? "" : " (so it was " + (times - 1) + " more times since the last such line)";
+        return times == 1 ? "" : " (" + (times - 1) + " similar messages suppressed)";
     }
 
-    private static String who(SlowConsumer consumer, String verb) {
+    private static String who(SlowConsumer consumer) {
         String where = "queue '" + consumer.queue() + "' in vhost '" + consumer.virtualHost() + "'";
         return consumer.client() == null
-                ? "the subscription of " + where + ", to which nobody " + verb + " attached,"
-                : "consumer '" + consumer.tag() + "' of " + where + ", of " + client(consumer.client()) + ",";
+                ? "offline subscription of " + where
+                : "consumer '" + consumer.tag() + "' of " + where + " on connection " + client(consumer.client());
     }
 
     private static String client(Object client) {
@@ -104,24 +97,24 @@ final class SlowConsumerLog {
     private static String age(SlowConsumer consumer) {
         return consumer.rule().maxAgeMillis() == ConsumerRule.NONE
                 ? ""
-                : ", the oldest for " + consumer.measure().oldestMillis() + " ms";
+                : ", oldest " + consumer.measure().oldestMillis() + " ms";
     }
 
     private static String rate(SlowConsumer consumer) {
         return consumer.measure().perSecond() < 0
                 ? ""
-                : String.format(Locale.ROOT, ", it deals with %.1f a second", consumer.measure().perSecond());
+                : String.format(Locale.ROOT, ", rate %.1f per second", consumer.measure().perSecond());
     }
 
     private static String words(SlowConsumer.Action action) {
         return switch (action) {
-            case NONE -> "nothing is done about it";
-            case CUT -> "it is cut";
-            case CUT_AND_KEEP -> "it is cut, and its subscription kept, as delete-persistent is not set";
-            case HOLD -> "producers of the queue are held until it has caught up";
-            case DELETE -> "the queue is deleted";
-            case KEEP -> "the queue is kept, as delete-persistent is not set";
-            case KEEP_FOR_OWNER -> "the queue is kept, since the client that it belongs to is connected";
+            case NONE -> "no action taken";
+            case CUT -> "consumer disconnected";
+            case CUT_AND_KEEP -> "consumer disconnected, subscription kept because delete-persistent is not set";
+            case HOLD -> "producers blocked until the consumer catches up";
+            case DELETE -> "queue deleted";
+            case KEEP -> "queue kept because delete-persistent is not set";
+            case KEEP_FOR_OWNER -> "queue kept because its owner is connected";
         };
     }
 }

@@ -1,6 +1,6 @@
 package io.sluicemq.broker.engine;
 
-/** One loop's part of the {@link BrokerCounters}: plain numbers, owned by that loop. A part may be negative; the sum is not. */
+/** One loop's share of the {@link BrokerCounters}, owned by that loop. A share may be negative; the sum is not. */
 final class Tally {
 
     long connections;
@@ -16,18 +16,15 @@ final class Tally {
     long replyAddresses;
     long published;
     long delivered;
-    // Not among the BrokerCounters, up to the next comment.
+    // The counters from here to pagedInBytes are exported as metrics but are not in BrokerCounters.
     long acknowledged;
     long redelivered;
-    /** Of those dropped by policy: the oldest of a ring. */
+    /** Also counted in {@code droppedByPolicy}. */
     long cycled;
-    /** Messages that have left memory for the log, and their bytes. */
     long pagedOut;
     long pagedOutBytes;
-    /** Records read from the log, and their bytes. */
     long readBack;
     long readBackBytes;
-    // These are.
     long droppedByLimit;
     long droppedByExpiry;
     long droppedByRejection;

@@ -12,19 +12,19 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * How many bindings from topic exchanges each queue of a virtual host has, by the first rule about topics that covers each: so that a
- * binding that comes or goes costs its own key alone, however many the queue has. Owned by the topology's loop.
+ * Counts each queue's topic bindings by the first topic rule that covers them, so that a bind or unbind matches only
+ * its own key, however many bindings the queue has. Owned by the topology's loop.
  *
- * <p>Invariant: what it has of a queue is what a count of the queue's bindings in the table would be, when a change of that was told.
+ * <p>Invariant: after each reported change, the counts equal a recount of the routing table.
  */
 @LoopOwned
 final class TopicBindings {
 
-    /** The bindings of one queue; there is none of these for a queue without. */
+    /** Exists only for queues with topic bindings. */
     private static final class Counts {
 
         private long all;
-        /** Those that a rule covers, by the place of the first such. */
+        /** Keyed by the index of the first covering rule. */
         private final TreeMap<Integer, Long> byRule = new TreeMap<>();
 
         void add(int rule, long more) {
@@ -38,7 +38,6 @@ final class TopicBindings {
     private final TopicRules rules;
     private final Map<String, Counts> queues = new HashMap<>();
 
-    /** Counts what is there. */
     TopicBindings(TopicRules rules, RoutingTable<?> table) {
         this.rules = rules;
         for (Exchange<?> exchange : table.exchanges()) {
@@ -55,14 +54,14 @@ final class TopicBindings {
         }
     }
 
-    /** @param table one that has the binding's source */
+    /** @param table a table that contains the binding's source exchange */
     void bound(Binding binding, RoutingTable<?> table) {
         if (isOfTopics(binding, table)) {
             count(binding);
         }
     }
 
-    /** @param before a table that had the binding */
+    /** @param before the table before the binding was removed */
     void unbound(Binding binding, RoutingTable<?> before) {
         Counts counts = queues.get(binding.destination());
         if (counts != null && binding.kind() == Binding.Kind.QUEUE && isOfTopics(binding, before)) {
@@ -73,7 +72,6 @@ final class TopicBindings {
         }
     }
 
-    /** A queue is gone, and its bindings with it. */
     void removed(String queue) {
         queues.remove(queue);
     }
@@ -87,7 +85,7 @@ final class TopicBindings {
         return queues.containsKey(queue);
     }
 
-    /** What is said about the topics that a queue is bound to; null for nothing. */
+    /** The slow consumer settings for the queue's topics, or null. */
     ConsumerRule rule(String queue) {
         Counts counts = queues.get(queue);
         return counts == null || counts.byRule.isEmpty()

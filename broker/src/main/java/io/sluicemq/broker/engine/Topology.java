@@ -27,8 +27,8 @@ import java.util.Map;
 import java.util.function.Supplier;
 
 /**
- * The single writer of a virtual host's topology, owned by the host's home loop. Each change derives a new table, publishes
- * it, and then answers, so that whoever has the answer finds the change.
+ * The single writer of a virtual host's exchanges, queues and bindings, owned by the host's home loop. Each change
+ * publishes a new routing table before responding, so a client that has the response sees the change.
  */
 @LoopOwned
 final class Topology {
@@ -99,7 +99,7 @@ final class Topology {
     }
 
     void deleteExchange(String name, boolean ifUnused, Relay<Void> relay) {
-        // What goes with it is written for each that goes.
+        // publish() journals the deletion and everything it cascades to.
         apply(published.get().deleteExchange(name, ifUnused), null, Witness.Command.DELETE, Kind.EXCHANGE, name,
                 relay);
     }
@@ -129,7 +129,7 @@ final class Topology {
                 host.name(), spec.source(), spec.destination(), spec.toExchange(), spec.routingKey(), spec.arguments());
     }
 
-    /** Whether a binding outlives the broker: both of its ends do. */
+    /** A binding is durable if both of its ends are. */
     private static boolean isDurable(RoutingTable<QueueProxy> table, Binding binding) {
         Exchange<QueueProxy> source = table.exchange(binding.source());
         if (source == null || !source.spec().durable()) {
@@ -149,7 +149,7 @@ final class Topology {
             relay.failed(home.loop, new BrokerError.Locked(spec.destination(), host.name()));
             return;
         }
-        // The binding that goes is written as one that has gone.
+        // publish() journals the removal.
         apply(
                 published.get().unbind(toBinding(spec)),
                 null,
@@ -168,14 +168,14 @@ final class Topology {
                 Arguments.of(spec.arguments()));
     }
 
-    /** @param added what is written of the change itself, if it is one; null for nothing */
+    /** @param added the journal record for a durable addition, or null */
     private void apply(
             Outcome<QueueProxy> outcome, TopologyRecord added, Witness.Command command, Kind kind, String name,
             Relay<Void> relay) {
         switch (outcome) {
             case Outcome.Applied<QueueProxy> applied -> answer(command, publish(applied, added), relay, null);
             case Outcome.Unchanged<QueueProxy> unchanged -> {
-                // Who finds something declared, or gone, may count on it, too.
+                // An identical earlier change may not be durable yet, and this caller relies on it too.
                 boolean ends = command == Witness.Command.UNBIND || command == Witness.Command.DELETE;
                 answer(command, ends || added != null, relay, null);
             }
@@ -183,7 +183,7 @@ final class Topology {
         }
     }
 
-    /** Answers when all that was changed so far is durable; at once, if the change is none that outlives the broker. */
+    /** Responds once all changes so far are durable; a transient change does not wait for the journal. */
     private <T> void answer(Witness.Command command, boolean durable, Relay<T> relay, T result) {
         boolean waits = durable && home.journal() != null;
         if (!waits && !host.hasWitness()) {
@@ -204,7 +204,7 @@ final class Topology {
         completion.handedOut();
     }
 
-    /** Returns whether the log has to do with it. */
+    /** Journals the change and publishes the new table; returns whether the change is durable. */
     private boolean publish(Outcome.Applied<QueueProxy> applied, TopologyRecord added) {
         boolean durable = added != null;
         home.tally.exchanges -= applied.deletedExchanges().size();
@@ -278,14 +278,13 @@ final class Topology {
         };
     }
 
-    /** A property's value in words; an argument's with its type. */
     private static String phrase(Refusal.Inequivalent unlike, Object value, Object other) {
         return unlike.property().equals(ALTERNATE) ? QueueEquivalence.phrase(value, other) : "'" + value + "'";
     }
 
     // ---- queues
 
-    /** What a queue is bound to in the change that declares it. */
+    /** A binding created atomically with its queue. */
     record BoundTo(String exchange, String routingKey) {
 
         BindingSpec binding(String queue) {
@@ -293,7 +292,7 @@ final class Topology {
         }
     }
 
-    /** @param bound to be bound in the same change, so that it is bound as long as it is what was declared; null for not */
+    /** @param bound a binding to create in the same change, or null */
     void declareQueue(
             ConnectedClient client, QueueSpec spec, QueueOptions options, BoundTo bound, Relay<QueueStatus> relay) {
         if (bound != null && published.get().exchange(bound.exchange) == null) {
@@ -340,14 +339,13 @@ final class Topology {
         }
     }
 
-    /** Answers with a queue that is what was declared. */
     private void find(
             ConnectedClient client, QueueSpec spec, QueueOptions options, BoundTo bound, QueueProxy existing,
             Relay<QueueStatus> relay) {
         Queue queue = existing.queue();
         existing.run(home, () -> {
             if (queue.isRemoved()) {
-                // The news of its end is on its way here, ahead of this: the name is free then.
+                // The removal reaches the topology's loop before this retry, so the name will be free.
                 queue.loop().send(home.loop, () -> declareQueue(client, spec, options, bound, relay));
             } else {
                 queue.used();
@@ -362,8 +360,8 @@ final class Topology {
         if (!host.usage().queues().tryTake()) {
             long limit = host.usage().queues().limit();
             home.tally.refusedByUserLimit++;
-            home.limits.refused("queue '" + spec.name() + "' in vhost '" + host.name() + "', which may have " + limit
-                    + " queues, by " + client, home.loop.nanoTime());
+            home.limits.refused("queue '" + spec.name() + "' in vhost '" + host.name() + "' over the limit of " + limit
+                    + " queues, declared by " + client, home.loop.nanoTime());
             relay.failed(home.loop, new BrokerError.LimitReached("queues", host.name(), host.name(), limit));
             return;
         }
@@ -372,8 +370,8 @@ final class Topology {
         if (!host.queuesByUser().tryTake(user.name(), mostOfUser)) {
             host.usage().queues().give(1);
             home.tally.refusedByUserLimit++;
-            home.limits.refused("queue '" + spec.name() + "' in vhost '" + host.name() + "' of '" + user.name()
-                    + "', who may have " + mostOfUser + " queues, by " + client, home.loop.nanoTime());
+            home.limits.refused("queue '" + spec.name() + "' in vhost '" + host.name() + "' over the limit of "
+                    + mostOfUser + " queues for '" + user.name() + "', declared by " + client, home.loop.nanoTime());
             relay.failed(home.loop, new BrokerError.LimitReached("queues", user.name(), host.name(), mostOfUser));
             return;
         }
@@ -389,7 +387,7 @@ final class Topology {
         if (home.journal() != null && options.durable() && !owned) {
             queue.logged(host.newQueueId());
             record = declared(queue, user.name());
-            // Nobody may find it before the log has it: a message for a queue that the log doesn't know would be lost.
+            // Journal the queue before it becomes routable: recovery discards messages for unknown queues.
             if (!home.journal().tryAppend(record)) {
                 host.usage().queues().give(1);
                 host.queuesByUser().give(user.name());
@@ -407,9 +405,9 @@ final class Topology {
         switch (published.get().addQueue(spec.name(), proxy)) {
             case Outcome.Applied<QueueProxy> applied -> publish(applied, null);
             case Outcome.Unchanged<QueueProxy> unchanged ->
-                throw new IllegalStateException(queue + " was there before it was made");
+                throw new IllegalStateException("new " + queue + " is already in the routing table");
             case Outcome.Refused<QueueProxy> refused ->
-                throw new IllegalStateException(queue + " was refused: " + refused.reason());
+                throw new IllegalStateException("routing table rejected " + queue + ": " + refused.reason());
         }
         home.tally.queues++;
         proxy.run(home, proxy::open);
@@ -433,9 +431,9 @@ final class Topology {
                 host.consumerRules().bound(binding, published.get());
             }
             case Outcome.Unchanged<QueueProxy> unchanged ->
-                throw new IllegalStateException(binding + " was there before its queue");
+                throw new IllegalStateException(binding + " existed before its queue was created");
             case Outcome.Refused<QueueProxy> refused ->
-                throw new IllegalStateException(binding + " was refused: " + refused.reason());
+                throw new IllegalStateException("routing table rejected " + binding + ": " + refused.reason());
         }
     }
 
@@ -446,9 +444,8 @@ final class Topology {
                 by, spec.arguments());
     }
 
-    // ---- what the log keeps of it
+    // ---- checkpoints and recovery
 
-    /** All of it that outlives the broker. */
     List<TopologyRecord> durable() {
         home.loop.assertCurrent();
         RoutingTable<QueueProxy> table = published.get();
@@ -480,12 +477,7 @@ final class Topology {
         return records;
     }
 
-    /**
-     * Puts back what was recovered. On the thread that starts the broker, before the loops have any work; what belongs to a
-     * queue's loop is handed to it.
-     *
-     * @return the queues, which are yet to begin their lives
-     */
+    /** Restores the topology on the start-up thread, before the loops have work. Returns the unstarted queues. */
     List<QueueProxy> restore(RecoveredHost recovered) {
         RoutingTable<QueueProxy> table = published.get();
         int exchanges = 0;
@@ -519,7 +511,7 @@ final class Topology {
                     host.queuesByUser().take(each.declaredBy());
                 }
             } else {
-                throw new IllegalStateException("the log has two queues '" + queue.name() + "'");
+                throw new IllegalStateException("journal contains duplicate queue '" + queue.name() + "'");
             }
         }
         for (TopologyRecord.Bound each : recovered.bindings()) {
@@ -544,7 +536,7 @@ final class Topology {
         return restored;
     }
 
-    /** A queue has ended: it leaves the table, unless another has taken its name by now. */
+    /** Removes a deleted queue from the table, unless a new queue already has its name. */
     void queueRemoved(Queue queue) {
         QueueProxy listed = published.get().queue(queue.name());
         if (listed != null && listed.queue() == queue) {

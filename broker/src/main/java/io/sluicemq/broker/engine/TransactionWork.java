@@ -21,19 +21,18 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What a client wants to happen together. At the commit each queue that may refuse is asked to promise room for all its
- * messages; only when all have promised is anything done, so that a refusal leaves no trace. Owned by the client's loop.
+ * Publishes and acknowledgements that commit atomically. A commit first reserves capacity in every account and every
+ * queue that may reject, so a rejected commit has no effect. Owned by the session's loop.
  */
 @LoopOwned
 final class TransactionWork implements Transaction {
 
     private record Settlement(List<Delivery> deliveries, Delivery.Outcome outcome) {}
 
-    /** A message and where it goes. */
     private static final class Publish {
         private final Message message;
         private Route route;
-        /** The account of the exchange; null if there is none. */
+        /** The exchange's account, or null. */
         private final Account exchange;
         private long position = Journal.NONE;
         private int recordBytes;
@@ -45,7 +44,6 @@ final class TransactionWork implements Transaction {
             this.exchange = exchange;
         }
 
-        /** It is not to go to that queue. */
         void leaveOut(QueueProxy target) {
             route = Route.of(Arrays.stream(route.targets()).filter(each -> each != target).toArray(QueueProxy[]::new));
         }
@@ -55,7 +53,7 @@ final class TransactionWork implements Transaction {
         }
     }
 
-    /** What one queue gets. */
+    /** The publishes routed to one queue. */
     private static final class Share {
         private final List<Publish> publishes = new ArrayList<>();
 
@@ -67,9 +65,7 @@ final class TransactionWork implements Transaction {
     private final ConnectedClient client;
     private List<Publish> publishes = new ArrayList<>();
     private List<Settlement> settlements = new ArrayList<>();
-    /** Bytes of messages held here, each counted once. */
     private long heldBytes;
-    /** What large messages take of that. */
     private long heldOfLarge;
 
     TransactionWork(ConnectedClient client) {
@@ -80,7 +76,7 @@ final class TransactionWork implements Transaction {
     public int publish(Message message) {
         if (message.exchange().isEmpty()
                 && message.routingKey().startsWith(io.sluicemq.api.Client.ReplyAddress.PREFIX)) {
-            // A reply goes by no queue and can be neither promised nor taken back.
+            // Direct replies bypass queues and cannot be transactional.
             return client.publish(message, null);
         }
         int found = client.find(message);
@@ -141,7 +137,6 @@ final class TransactionWork implements Transaction {
         return "transaction";
     }
 
-    /** What a commit has all queues take, as soon as there is room in all of them. */
     private final class CommitArrival extends Arrival {
 
         private final List<Publish> all;
@@ -192,7 +187,7 @@ final class TransactionWork implements Transaction {
 
         @Override
         long memoryBytes() {
-            return 0; // counted since they were published
+            return 0; // already charged at publish time
         }
 
         @Override
@@ -231,13 +226,13 @@ final class TransactionWork implements Transaction {
         void dropped() {
             letGoOfMemory();
             client.context().tally.droppedUnconfirmed += all.size();
-            // With that its deliveries are the caller's again; not in the middle of whatever it is doing now.
+            // The failure returns the deliveries to the caller; use a separate task to avoid re-entrancy.
             LoopContext here = client.context();
             here.loop.execute(() -> reply.failed(
-                    new BrokerError.Unavailable("the client has gone while its commit waited for room")));
+                    new BrokerError.Unavailable("connection closed while the commit was blocked")));
         }
 
-        /** A queue whose policy drops what is too much takes none of them. */
+        /** A full queue with the drop policy receives none of the transaction's messages. */
         @Override
         void droppedFor(int target, Account full) {
             QueueProxy queue = targets()[target];
@@ -250,7 +245,6 @@ final class TransactionWork implements Transaction {
             countCommons();
         }
 
-        /** What comes by other exchanges is not touched. */
         @Override
         QueueProxy[] droppedFor(Account exchange) {
             for (Publish publish : all) {
@@ -274,7 +268,7 @@ final class TransactionWork implements Transaction {
 
     private static final long[] NOTHING = {0, 0};
 
-    /** What the messages count for in the accounts of exchanges: bytes and messages. */
+    /** The bytes and messages charged to each exchange account. */
     private static Map<Account, long[]> exchanges(List<Publish> all) {
         Map<Account, long[]> sums = new LinkedHashMap<>();
         for (Publish publish : all) {
@@ -287,7 +281,7 @@ final class TransactionWork implements Transaction {
         return sums;
     }
 
-    /** Asks each queue that may refuse for a promise to take its messages. */
+    /** Reserves space in each queue whose length limit rejects overflow. */
     private void askForPromises(CommitArrival arrival) {
         LoopContext here = client.context();
         List<QueueProxy> promised = new ArrayList<>();
@@ -327,9 +321,9 @@ final class TransactionWork implements Transaction {
     }
 
     /**
-     * A commit that nothing refuses any more. Its messages' bodies come into the log first, over several turns if it has no room
-     * at once; then one record says that they are published and that its acknowledgements are done. With that record the
-     * transaction happens, in the log and here, in one turn; the answer leaves when it is durable.
+     * An admitted commit. Message bodies are journaled first, over several iterations if necessary. One commit record
+     * then covers all publishes and acknowledgements, which are applied in the same iteration. The response is sent
+     * when that record is durable.
      */
     private final class Commit implements Runnable {
 
@@ -382,7 +376,7 @@ final class TransactionWork implements Transaction {
             carryOut();
         }
 
-        /** It is larger than a record of the log may be: nothing of it happens. */
+        /** Rolls back a commit whose record exceeds the maximum record size. */
         private void refuse() {
             refused = true;
             for (Publish publish : all) {
@@ -403,7 +397,7 @@ final class TransactionWork implements Transaction {
                     here.journal().maxRecordBytes()));
         }
 
-        /** Writes it, if there is a log; false if that has no room for the next part, or if it is refused. */
+        /** Journals the commit; returns false if the journal is full or the commit was rejected. */
         private boolean log() {
             Journal journal = here.journal();
             if (journal == null) {

@@ -29,8 +29,8 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 
 /**
- * A tenant: its own exchanges, queues and bindings. Any loop reads its published {@link RoutingTable}; its {@link Topology},
- * on one loop, is the only writer.
+ * A tenant with its own exchanges, queues and bindings. Any loop may read its published {@link RoutingTable};
+ * {@link Topology} is the only writer.
  */
 final class VirtualHost {
 
@@ -46,23 +46,20 @@ final class VirtualHost {
     private final Count creditLines = new Count();
     private boolean routesToldPlanned;
     private final BrokerConfig config;
-    /** Changes that wait for room in the log, in their order. */
+    /** Topology changes waiting for journal capacity, in order. */
     private final ArrayDeque<Runnable> postponed = new ArrayDeque<>(0);
     private boolean stillNoRoom;
     private final int queueIdStep;
     private long nextQueueId;
-    /** What all its queues' messages are counted in together; null if it has no limits. */
     private final Account account;
 
     private final Published<AddressSettings> settings;
     private final ConsumerRules consumerRules;
-    /** By exchange: what the messages that come by it are counted in, if it has limits. */
     private final Published<Map<String, Account>> exchangeAccounts = new Published<>(Map.of());
 
     /**
-     * @param firstQueueId the number of its first new queue in the log
-     * @param queueIdStep how far the next one is from that, so that no other virtual host has the same
-     * @param queuesByUser how many queues users have, in all virtual hosts
+     * @param queueIdStep the distance between this host's queue ids, which keeps them unique across hosts
+     * @param queuesByUser queue counts by user name, shared by all virtual hosts
      */
     VirtualHost(
             String name, LoopContext home, LoopContext[] contexts, BrokerConfig config, long firstQueueId,
@@ -97,19 +94,17 @@ final class VirtualHost {
         return home;
     }
 
-    /** What its clients have open and declared, and may have. */
     Usage usage() {
         return usage;
     }
 
-    /** How many queues users have, in all virtual hosts, by their names. */
     NamedCounts queuesByUser() {
         return queuesByUser;
     }
 
-    // ---- clients
+    // ---- client IDs
 
-    /** Takes an identity, and answers; fails with {@link BrokerError.IdentityInUse}. */
+    /** May fail with {@link BrokerError.IdentityInUse}. */
     void takeIdentity(Loop here, String identity, boolean sole, Relay<Void> relay) {
         here.send(home.loop, () -> relay.answer(
                 home.loop,
@@ -117,7 +112,6 @@ final class VirtualHost {
                 null));
     }
 
-    /** Lets others have an identity, and then answers. */
     void releaseIdentity(Loop here, String identity, Relay<Void> relay) {
         here.send(home.loop, () -> {
             identities.release(identity);
@@ -127,12 +121,11 @@ final class VirtualHost {
 
     // ---- accounts
 
-    /** What all its queues' messages are counted in together; null if it has no limits. */
+    /** The parent of all queue accounts, or null if the host is unlimited. */
     Account account() {
         return account;
     }
 
-    /** The account of a new queue. */
     Account newAccount(String queue, Loop loop) {
         return newAccount(Account.Kind.QUEUE, queue, account, loop, settings.get().limitsOf(queue));
     }
@@ -146,24 +139,23 @@ final class VirtualHost {
         });
         made.gate().tellsBy(ticket -> contexts[loop.index()].events.add(
                 Event.Kind.LIMIT_REACHED, name, address,
-                ticket.holder().connection() + ", " + ticket.holder().producer() + " waits for room in "
+                ticket.holder().connection() + ", " + ticket.holder().producer() + " is blocked on "
                         + kind.word() + " '" + address + "': " + made.waitsFor()));
         return made;
     }
 
-    /** Which rules about slow consumers hold; on the topology's loop. */
     ConsumerRules consumerRules() {
         return consumerRules;
     }
 
     // ---- credit
 
-    /** A credit line to here was opened (1) or closed (-1); from any loop, and before it looks where its messages go. */
+    /** Counts an opened (1) or closed (-1) reservation. Call from any loop, before its first route lookup. */
     void creditLines(int difference) {
         creditLines.add(difference);
     }
 
-    /** On the topology's loop: there is another table. Credit follows its messages. */
+    /** Makes credit reservations follow the new routing table. Call on the topology's loop. */
     void routesChanged() {
         if (creditLines.sum() > 0 && !routesToldPlanned) {
             routesToldPlanned = true;
@@ -176,19 +168,18 @@ final class VirtualHost {
         }
     }
 
-    /** What messages published to an exchange are counted in together; null if it has no limit for that. */
+    /** Returns the exchange's account, or null if it is unlimited. */
     Account exchangeAccount(String exchange) {
         Map<String, Account> accounts = exchangeAccounts.get();
         Account found = accounts.isEmpty() ? null : accounts.get(exchange);
         return found == null || !found.isLimited() ? null : found;
     }
 
-    /** The accounts of exchanges. */
     Map<String, Account> exchangeAccounts() {
         return exchangeAccounts.get();
     }
 
-    /** The names of queues that are bound to an exchange directly. */
+    /** The names of the queues bound directly to the exchange. */
     Set<String> boundQueues(String exchange) {
         Exchange<QueueProxy> found = table.get().exchange(exchange);
         Set<String> names = new HashSet<>();
@@ -202,10 +193,10 @@ final class VirtualHost {
         return names;
     }
 
-    /** On the topology's loop: gives an exchange an account if it has limits, and its account the limits that it has now. */
+    /** Creates or updates the account from the address settings. Call on the topology's loop. */
     void limitExchange(String exchange) {
         if (exchange.isEmpty()) {
-            return; // its addresses are the queues
+            return; // the default exchange's addresses are the queues
         }
         AddressLimits limits = settings.get().limitsOf(exchange);
         Account existing = exchangeAccounts.get().get(exchange);
@@ -218,7 +209,7 @@ final class VirtualHost {
         }
     }
 
-    /** On the topology's loop: exchanges were deleted; their accounts go, if not now, then after the next deletion. */
+    /** Drops the unused accounts of deleted exchanges; the rest wait for a later call. Call on the topology's loop. */
     void forgetExchanges() {
         Map<String, Account> left = new HashMap<>(exchangeAccounts.get());
         boolean any = left.values().removeIf(account -> table.get().exchange(account.name()) == null
@@ -229,25 +220,24 @@ final class VirtualHost {
         }
     }
 
-    /** What is configured for messages of an address that nobody takes. Called on any loop. */
     Undeliverable undeliverable(String address) {
         return settings.get().undeliverableOf(address);
     }
 
-    /** Whether the configuration names that address for messages that nobody takes. Called on any loop. */
+    /** Whether the address is configured as a dead-letter or expiry address. May be called on any loop. */
     boolean isForUndeliverable(String address) {
         return settings.get().isForUndeliverable(address);
     }
 
     /**
-     * On the topology's loop: addresses have other limits from now on, with effect on what is there and on whoever waits.
+     * Applies new settings to existing addresses and their blocked producers. Call on the topology's loop.
      *
-     * @param applied one for each context, completed when they hold for the queues there
+     * @param applied one future per loop, completed when that loop's queues are updated
      */
     void addressSettings(AddressSettings next, LoopContext[] contexts, List<CompletableFuture<Void>> applied) {
         settings.publish(next);
         table.get().exchanges().forEach(exchange -> limitExchange(exchange.name()));
-        exchangeAccounts.get().keySet().forEach(this::limitExchange); // deleted ones, too, that messages or waiters hold
+        exchangeAccounts.get().keySet().forEach(this::limitExchange); // includes deleted exchanges
         consumerRules.settings(next, table.get());
         for (int i = 0; i < contexts.length; i++) {
             LoopContext context = contexts[i];
@@ -263,14 +253,14 @@ final class VirtualHost {
         }
     }
 
-    /** A number that no queue ever had; on the topology's loop. */
+    /** Returns a queue id that has never been used. Call on the topology's loop. */
     long newQueueId() {
         long id = nextQueueId;
         nextQueueId += queueIdStep;
         return id;
     }
 
-    /** No queue has a higher number yet; on the topology's loop. */
+    /** An upper bound of the queue ids used. Call on the topology's loop. */
     long highestQueueId() {
         return nextQueueId;
     }
@@ -279,7 +269,7 @@ final class VirtualHost {
         return config::format;
     }
 
-    /** Reads the text of a filter; null if there are none. */
+    /** The selector parser, or null if selectors are unsupported. */
     Function<String, MessageFilter> filters() {
         return config.filters();
     }
@@ -288,27 +278,23 @@ final class VirtualHost {
         return home.hasWitness();
     }
 
-    /** Has the witness, if there is one, look at a command. */
     void witness(Witness.Command command, Completion completion) {
         home.witness(command, completion);
     }
 
-    /** Its topology, for what the loop of that has to do. */
     Topology topology() {
         return topology;
     }
 
-    /** The topology as it is now. */
     RoutingTable<QueueProxy> table() {
         return table.get();
     }
 
-    /** The effects of this host's queues on the loop of that index. */
     HostEffects effects(int loopIndex) {
         return effects[loopIndex];
     }
 
-    /** Does {@code task} with the topology, on its loop. */
+    /** Runs {@code task} on the topology's loop, after any postponed changes. */
     void change(Loop here, Consumer<Topology> task) {
         here.send(home.loop, () -> {
             if (postponed.isEmpty()) {
@@ -319,7 +305,7 @@ final class VirtualHost {
         });
     }
 
-    /** On the topology's loop: what comes after {@code task} waits with it, until there may be room in the log. */
+    /** Postpones this and all later changes until the journal has capacity. Call on the topology's loop. */
     void postpone(Runnable task) {
         postponed.addFirst(task);
         stillNoRoom = true;
@@ -332,12 +318,11 @@ final class VirtualHost {
         }
     }
 
-    /** From {@code here}, the queue's loop: a queue has ended. */
     void queueRemoved(Loop here, Queue queue) {
         here.send(home.loop, () -> topology.queueRemoved(queue));
     }
 
-    /** Answers by way of the topology's loop, so that what was sent there before is in the table when the answer arrives. */
+    /** Responds through the topology's loop, so that the routing table reflects earlier removals by then. */
     <T> void answerAfterRemoval(Loop here, Relay<T> relay, T result) {
         here.send(home.loop, () -> relay.done(home.loop, result));
     }

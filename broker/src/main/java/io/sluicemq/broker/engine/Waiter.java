@@ -8,17 +8,17 @@ import io.sluicemq.broker.flow.Ticket;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Something that waits to be let in. Owned by the loop that it comes from.
+ * An admission request that is waiting for capacity. Owned by the submitting loop.
  *
- * <p>Invariant: while it stands behind nobody it has one {@link Ticket}, at a gate or on its way back, or steps aside for a
- * moment; else it has none.
+ * <p>Invariant: a request without a predecessor is backing off or has exactly one {@link Ticket}, at a gate or in
+ * flight. A request with a predecessor has no ticket.
  */
 @LoopOwned
 final class Waiter implements Ticket.Holder {
 
     private static final int MOST_ROUNDS = 64;
     private static final long ASIDE_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
-    /** So that those who step aside together come back one after the other. */
+    /** Staggers the retries of requests that back off together. */
     private static final int ASIDE_SPREAD = 7;
 
     private final Entrance entrance;
@@ -28,10 +28,9 @@ final class Waiter implements Ticket.Holder {
     private final Arrival arrival;
     private int ahead;
     private Ticket ticket;
-    /** Where it waits, or did last; of one that stands behind others, where one of those did when it came. */
+    /** The account that last blocked this request or, initially, its predecessor. */
     private Account account;
     private Loop.Timer limitTimer;
-    /** How often it was granted room that was of no use. */
     private int rounds;
     private Loop.Timer aside;
     private boolean entering;
@@ -65,12 +64,11 @@ final class Waiter implements Ticket.Holder {
         ahead++;
     }
 
-    /** For one of its queues it is the first now; returns whether it is for all. */
+    /** Returns whether the request is now first for all its targets. */
     boolean lessAhead() {
         return --ahead == 0;
     }
 
-    /** Whether it stands behind another. */
     boolean isBehind() {
         return ahead > 0;
     }
@@ -79,19 +77,17 @@ final class Waiter implements Ticket.Holder {
         entering = now;
     }
 
-    /** Whether it is being let in, or refused, at this moment. */
     boolean isEntering() {
         return entering;
     }
 
-    /** Whether it may be tried to let it in: nobody is ahead of it, and no answer of a gate is on its way. */
+    /** Whether the request has no predecessor and is not awaiting a gate's response. */
     boolean mayTry() {
         return !over && !entering && ahead == 0 && ticket == null;
     }
 
-    // ---- its beginning and its end
 
-    /** Its publisher is told that it waits. */
+    /** Charges the request's memory and notifies its producer. */
     void begin(Account where) {
         account = where;
         long bytes = arrival.memoryBytes();
@@ -104,7 +100,6 @@ final class Waiter implements Ticket.Holder {
         }
     }
 
-    /** It waits no more. */
     void end() {
         over = true;
         stopTimers();
@@ -126,9 +121,8 @@ final class Waiter implements Ticket.Holder {
         }
     }
 
-    // ---- at a gate
 
-    /** Goes to the gate of an account that lacks room for it. */
+    /** Waits at the gate of the full account. */
     void waitAt(Account where) {
         account = where;
         long[] wanted = lane.wanted(this, where);
@@ -160,7 +154,7 @@ final class Waiter implements Ticket.Holder {
         }
     }
 
-    /** It was granted room in one account, and {@code lacking} has none. */
+    /** Called when one account granted capacity but {@code full} has none. */
     void grantedInVain(Account lacking) {
         if (++rounds < MOST_ROUNDS) {
             waitAt(lacking);
@@ -170,11 +164,7 @@ final class Waiter implements Ticket.Holder {
         }
     }
 
-    /**
-     * It needs room in several accounts and has been granted it in one, again and again, while others had been granted that of
-     * another. With more who wait at each of these gates that can go on for ever, with room for one of them in all: so it leaves
-     * the gates to the others for a moment.
-     */
+    /** Breaks a livelock in which requests that need several accounts are each repeatedly granted only one. */
     private void stepAside(Account lacking) {
         account = lacking;
         long nanos = ASIDE_NANOS * (1 + arrival.sequence() % ASIDE_SPREAD);
@@ -186,7 +176,7 @@ final class Waiter implements Ticket.Holder {
         });
     }
 
-    // ---- the time that it may wait
+    // ---- block timeout
 
     private void watchLimit() {
         if (limitTimer != null) {
@@ -216,7 +206,7 @@ final class Waiter implements Ticket.Holder {
         }
     }
 
-    // ---- for people
+    // ---- diagnostics
 
     @Override
     public String connection() {
@@ -228,7 +218,7 @@ final class Waiter implements Ticket.Holder {
         if (arrival.producer() != null) {
             return arrival.producer().description();
         }
-        return entrance.isInternal() ? "dead letters of " + key : String.valueOf(key);
+        return entrance.isInternal() ? "dead-lettering from " + key : String.valueOf(key);
     }
 
     @Override

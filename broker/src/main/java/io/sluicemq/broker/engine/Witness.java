@@ -2,13 +2,10 @@ package io.sluicemq.broker.engine;
 
 import io.sluicemq.api.Completion;
 
-/**
- * Something else that the answers to commands wait for, beside the broker's own log: a replica, an auditor. It is told of each
- * command that owes an answer before that can be given.
- */
+/** A component, such as a replica or an auditor, that confirms and responses wait for besides the journal. */
 public interface Witness {
 
-    /** What is answered. */
+    /** The kind of command awaiting a response. */
     enum Command {
         PUBLISH,
         SETTLE,
@@ -21,8 +18,8 @@ public interface Witness {
     }
 
     /**
-     * A command was carried out, or is about to be. Called on the loop of the completion; to hold the answer back, {@link
-     * Completion#hold} is called at once, and {@link Completion#met} or {@link Completion#metFromOutside} later, from any thread.
+     * Called on the completion's loop before the response is sent. To delay it, call {@link Completion#hold} during
+     * this call and {@link Completion#met} later, or {@link Completion#metFromOutside} from any thread.
      */
     void command(Command command, Completion completion);
 }

@@ -12,16 +12,15 @@ import java.util.Locale;
 import java.util.Set;
 
 /**
- * How many bytes and messages something holds, and what its limits are: a queue, an exchange whose messages are counted
- * together, or a virtual host. What comes in is reserved before, by any loop; what leaves is given back, and whoever waits in the
- * {@link Gate} is woken by that.
+ * Tracks the bytes and messages held by a queue, exchange or virtual host against its limits. Capacity is reserved
+ * before a message is admitted; releasing it wakes the producers blocked at the {@link Gate}.
  *
- * <p>Any loop may reserve, release and ask; limits are changed by its home, which also owns the gate. Invariant: stored and
- * reserved together never exceed a limit, unless it was lowered below what was there.
+ * <p>Any event loop may reserve, release and read. Only the home loop changes limits and uses the gate. Invariant:
+ * stored plus reserved usage never exceeds a limit, unless the limit was lowered.
  */
 public final class Account {
 
-    /** What it is the account of. */
+    /** The type of resource being accounted. */
     public enum Kind {
         QUEUE("queue"),
         EXCHANGE("exchange"),
@@ -38,7 +37,7 @@ public final class Account {
         }
     }
 
-    /** What was granted to somebody who waited, and is not used yet. Owned by the loop of whom it was granted to. */
+    /** Capacity granted to a blocked requester and not yet used. Owned by the requester's loop. */
     public static final class Pool {
         private final Account account;
         private long bytes;
@@ -50,12 +49,11 @@ public final class Account {
             this.messages = messages;
         }
 
-        /** Whether it is of that account. */
         public boolean isOf(Account other) {
             return account == other;
         }
 
-        /** For how many times so much it has room. */
+        /** Returns how many requests of this size the grant covers. */
         public long times(long bytesEach, long messagesEach) {
             return Math.min(bytesEach == 0 ? Long.MAX_VALUE : bytes / bytesEach, messages / messagesEach);
         }
@@ -74,7 +72,7 @@ public final class Account {
             messages += unusedMessages;
         }
 
-        /** Gives back what was not used. */
+        /** Releases the unused capacity. */
         public void close(Loop here) {
             if (bytes > 0 || messages > 0) {
                 account.give(here, bytes, messages);
@@ -84,11 +82,7 @@ public final class Account {
         }
     }
 
-    /**
-     * The limits that hold in the long run.
-     *
-     * @param heldFor what producers wait for while the limits are others, in words; null if they are these
-     */
+    /** The limits without temporary overrides, and a description of the slow consumer causing one, or null. */
     private record Lasting(AddressLimits limits, String heldFor) {}
 
     private final Kind kind;
@@ -103,10 +97,7 @@ public final class Account {
     private final Count dropped = new Count();
     private final Count refused = new Count();
 
-    /**
-     * @param parent what it is a part of and has limits, too; null if there is no such thing
-     * @param home the loop that owns its gate; of a queue's account the queue's
-     */
+    /** @param home the loop that owns the gate; for a queue's account, the queue's loop */
     public Account(Kind kind, String name, String virtualHost, Account parent, Loop home, AddressLimits limits) {
         this.kind = kind;
         this.name = name;
@@ -120,9 +111,8 @@ public final class Account {
         apply(limits);
     }
 
-    // ---- facts
 
-    /** What it is a part of and has limits, too; null if there is no such thing. */
+    /** The enclosing account whose limits also apply, or null. */
     public Account parent() {
         return parent;
     }
@@ -147,12 +137,11 @@ public final class Account {
         return limits.get();
     }
 
-    /** Those who wait; owned by the home. */
+    /** Use on the home loop only. */
     public Gate gate() {
         return gate;
     }
 
-    /** Whether somebody waits for room. */
     public boolean isWaited() {
         return room.isWaited();
     }
@@ -165,29 +154,29 @@ public final class Account {
         return room.usedMessages();
     }
 
-    /** The most bytes that it has held since it has a limit. */
+    /** The highest byte usage since the account first had a limit. */
     public long highestBytes() {
         return room.highestBytes();
     }
 
     // ---- limits
 
-    /** Changes the limits, with effect on whoever waits; on its home. */
+    /** Changes the limits and re-evaluates blocked requests. Home loop only. */
     public void limits(AddressLimits next) {
         change(next, new Lasting(next, null));
     }
 
     /**
-     * As {@link #limits(AddressLimits)}, where these hold for a while only.
+     * Applies temporary limits while a consumer is slow.
      *
-     * @param inTheLongRun what does not fit into these can never come, and all else may wait
-     * @param heldFor what producers wait for until then: a noun, as it stands behind "waits for"
+     * @param inTheLongRun the regular limits; requests that exceed them are rejected instead of blocked
+     * @param heldFor a noun phrase that completes "blocked by"
      */
     public void limits(AddressLimits next, AddressLimits inTheLongRun, String heldFor) {
         change(next, new Lasting(inTheLongRun, heldFor));
     }
 
-    /** The limits that hold in the long run. */
+    /** The limits without temporary overrides. */
     public AddressLimits lastingLimits() {
         return lasting.get().limits;
     }
@@ -198,14 +187,14 @@ public final class Account {
         if (inTheLongRun.equals(before) && next.equals(limits.get())) {
             return;
         }
-        lasting.publish(inTheLongRun); // first: who finds no room by the others asks for these
+        lasting.publish(inTheLongRun); // first: a request that fails the effective limits reads these next
         if (next.equals(limits.get()) && inTheLongRun.limits.equals(before.limits)) {
-            return; // in other words alone
+            return; // only the description changed
         }
         limits.publish(next);
         apply(next);
         if (!gate.isEmpty()) {
-            // All of them, as the policy or the time that they may wait may be another.
+            // Retry every request: the policy or the block timeout may have changed.
             gate.reconsider();
         }
         if (room.holders() > 0) {
@@ -221,7 +210,7 @@ public final class Account {
         return switch (limits.policy()) {
             case BLOCK, FAIL, DROP -> limit(limits.maxBytes());
             case PAGE -> limit(limits.pageLimitBytes());
-            case RING -> Allowance.UNLIMITED; // the queue makes room itself
+            case RING -> Allowance.UNLIMITED; // the queue evicts messages instead
         };
     }
 
@@ -236,24 +225,24 @@ public final class Account {
         return configured == AddressLimits.NONE ? Allowance.UNLIMITED : configured;
     }
 
-    /** Whether it holds more than its limits, which were lowered. */
+    /** Whether usage exceeds a limit, which is possible after the limit was lowered. */
     public boolean isExceeded() {
         return room.usedBytes() > room.maxBytes() || room.usedMessages() > room.maxMessages();
     }
 
-    /** Whether whatever comes must be reserved before. */
+    /** Whether incoming messages need a reservation. */
     public boolean isLimited() {
         return room.isLimited() || parent != null;
     }
 
-    // ---- what comes
+    // ---- reservation
 
     /**
-     * Reserves room here and in what it is a part of, or nothing.
+     * Reserves capacity in both this account and its parent, or in neither.
      *
-     * @param pool what was granted to who asks; null for nothing
-     * @param turns at whose gates it has had its turn before, so that it need not stand behind others there once more
-     * @return null if it was reserved, or the account that lacks room
+     * @param pool capacity already granted to the caller, or null
+     * @param turns accounts whose gates have already served this request, where it may bypass other waiters
+     * @return null on success, otherwise the account that is full
      */
     public Account reserve(Loop here, long bytes, long messages, Pool pool, Set<Account> turns) {
         if (!take(here, bytes, messages, pool, turns)) {
@@ -266,7 +255,7 @@ public final class Account {
         return null;
     }
 
-    /** Gives back what was reserved with the help of that pool. */
+    /** Reverses {@link #reserve}; pass the same grant. */
     public void unreserve(Loop here, long bytes, long messages, Pool pool) {
         giveBack(here, bytes, messages, pool);
         if (parent != null) {
@@ -294,7 +283,7 @@ public final class Account {
         }
     }
 
-    /** Counts what has come without being reserved; on its home. */
+    /** Home loop only. */
     public void stored(long bytes, long messages) {
         room.take(bytes, messages);
         if (parent != null) {
@@ -302,33 +291,32 @@ public final class Account {
         }
     }
 
-    /** Whether a message of that size can come when there is nothing else. */
+    /** Whether the request would fit if the account were empty. */
     public boolean everFits(long bytes, long messages) {
         AddressLimits all = lastingLimits();
         return bytes <= mostBytes(all) && messages <= mostMessages(all);
     }
 
-    // ---- what is reserved for messages that may never come
+    // ---- producer credit
 
     /**
-     * One more credit line holds room here, or one fewer; from any loop. To be said before it reserves: then it is either
-     * refused since somebody waits, or asked to give back.
+     * Adjusts the number of producers holding credit, from any loop. A producer must register before reserving, so that
+     * when others are blocked its reservation is either denied or recalled.
      */
     public void creditLines(int difference) {
         room.holders(difference);
     }
 
-    /** How many credit lines hold room here. */
     public int creditLines() {
         return room.holders();
     }
 
-    /** How many times so much is the fair part of what is free, if there is one for each credit line. */
+    /** Returns how many requests of this size fit in one credit holder's share of the free capacity. */
     public long fairPartOfFree(long bytesEach, long messagesEach) {
         return fairPart(room.usedBytes(), room.usedMessages(), room.holders(), bytesEach, messagesEach);
     }
 
-    /** How many times so much is the fair part of all there is, if there is one for each credit line and one for who waits. */
+    /** Like {@link #fairPartOfFree}, but divides the total capacity among the credit holders and one waiter. */
     public long fairPartOfAll(long bytesEach, long messagesEach) {
         return fairPart(0, 0, room.holders() + 1, bytesEach, messagesEach);
     }
@@ -345,9 +333,8 @@ public final class Account {
                 : Math.max(0, limit - used) / Math.max(1, parts) / each;
     }
 
-    // ---- what leaves
 
-    /** What was stored or reserved is so no more. */
+    /** Releases stored or reserved capacity here and in the parent. */
     public void left(Loop here, long bytes, long messages) {
         give(here, bytes, messages);
         if (parent != null) {
@@ -361,14 +348,13 @@ public final class Account {
         }
     }
 
-    /** It ends: whoever waits goes on. On its home. */
+    /** Removes the limits, unblocking all waiters. Home loop only. */
     public void end() {
         limits(AddressLimits.UNLIMITED);
     }
 
-    // ---- ring
 
-    /** Whether the queue must make room for so much by dropping messages. */
+    /** Whether the ring policy must evict messages to admit this amount. */
     public boolean overflowsWith(long bytes, long messages) {
         AddressLimits now = limits.get();
         return now.policy() == FullPolicy.RING
@@ -377,14 +363,12 @@ public final class Account {
                                 && room.usedMessages() + messages > now.maxMessages());
     }
 
-    // ---- what its policy has done
+    // ---- statistics, updated from any loop
 
-    /** A message was dropped; counted by any loop. */
     public void droppedByPolicy() {
         dropped.add(1);
     }
 
-    /** A message was refused; counted by any loop. */
     public void refusedByPolicy() {
         refused.add(1);
     }
@@ -397,25 +381,24 @@ public final class Account {
         return refused.sum();
     }
 
-    // ---- words
+    // ---- diagnostics
 
-    /** What those who wait wait for, in words: a limit, {@code max-messages 20}, or what producers are held for. */
+    /** Describes the cause of blocking: a limit such as {@code max-size-messages 20}, or a slow consumer. */
     public String waitsFor() {
         String heldFor = heldFor();
         return heldFor != null ? heldFor : inWords(limits.get());
     }
 
-    /** What producers are held for, unless one of the lasting limits is reached as well; null for nothing. */
+    /** Describes the slow consumer that blocks producers; null if there is none or a base limit is also reached. */
     private String heldFor() {
         Lasting now = lasting.get();
         boolean full = room.usedBytes() >= mostBytes(now.limits) || room.usedMessages() >= mostMessages(now.limits);
         return full ? null : now.heldFor;
     }
 
-    /** Why there is no room, in words. */
     private String reason() {
         String heldFor = heldFor();
-        return heldFor != null ? "producers are held for " + heldFor : inWords(limits.get()) + " is reached";
+        return heldFor != null ? "producers are blocked by " + heldFor : inWords(limits.get()) + " is reached";
     }
 
     private String inWords(AddressLimits now) {
@@ -428,33 +411,29 @@ public final class Account {
         return whose + (byMessages ? "max-messages " + now.maxMessages() : "max-size-bytes " + now.maxBytes());
     }
 
-    /** What a producer that waits is told. */
     public Hold hold() {
         return new Hold(name, virtualHost, waitsFor(), limits.get().closesChannel());
     }
 
-    /** Why a message is refused that found no room. */
     public BrokerError full() {
         return new BrokerError.AddressFull(name, virtualHost, reason());
     }
 
-    /** Why a message is refused that has waited too long. */
     public BrokerError heldTooLong() {
         return new BrokerError.AddressFull(
-                name, virtualHost, reason() + ", and there was no room within the hold-limit of "
+                name, virtualHost, reason() + ", and no capacity was freed within the hold-limit of "
                         + limits.get().holdLimitNanos() / 1_000_000 + " ms");
     }
 
-    /** Why messages are refused for which nobody waits any longer, who has waited so long. */
+    /** The error for a request whose caller stopped waiting after {@code nanos}. */
     public BrokerError noRoomWithin(long nanos) {
         String heldFor = heldFor();
         return new BrokerError.AddressFull(
                 name, virtualHost,
-                (heldFor != null ? "producers are held for " + heldFor : howFull())
-                        + ", and there was no room within " + nanos / 1_000_000 + " ms");
+                (heldFor != null ? "producers are blocked by " + heldFor : howFull())
+                        + ", and no capacity was freed within " + nanos / 1_000_000 + " ms");
     }
 
-    /** What it holds of each of its limits. */
     private String howFull() {
         AddressLimits now = lastingLimits();
         String whose = kind == Kind.VIRTUAL_HOST ? "virtual-host-limits " : "";
@@ -471,10 +450,10 @@ public final class Account {
                 + (kind == Kind.VIRTUAL_HOST ? "" : ", policy " + now.policy().name().toLowerCase(Locale.ROOT));
     }
 
-    /** Why messages are refused for which there can never be room. */
+    /** The error for a request that can never fit. */
     public BrokerError tooLarge(long bytes, long messages) {
         return new BrokerError.AddressFull(
-                name, virtualHost, "it may hold " + inWords(lastingLimits()) + ", and this takes " + bytes + " bytes"
+                name, virtualHost, "the limit is " + inWords(lastingLimits()) + ", but the request needs " + bytes + " bytes"
                         + (messages == 1 ? "" : " in " + messages + " messages"));
     }
 

@@ -1,16 +1,14 @@
 package io.sluicemq.broker.flow;
 
 /**
- * What an address may hold, and what happens to what is too much. Immutable.
+ * The size limits of an address and the policy applied when it is full. Any limit may be {@link #NONE}.
  *
- * @param maxBytes bytes of its messages, each with its header and {@link io.sluicemq.api.Message#OVERHEAD_BYTES}; with the
- *     policy {@link FullPolicy#PAGE} those in memory; or {@link #NONE}
- * @param maxMessages messages, likewise; or {@link #NONE}
- * @param lowWaterPercent when it was full, producers go on when no more than this part of a limit is used, in percent
- * @param pageLimitBytes bytes of its messages, in memory or not, beyond which those who publish wait although the policy is
- *     {@link FullPolicy#PAGE}; or {@link #NONE}
- * @param holdLimitNanos how long a publish may wait before it is refused; or {@link #NONE}
- * @param closesChannel whether a producer that goes on publishing beyond what may be parked is closed, rather than not read
+ * @param maxBytes includes headers and {@link io.sluicemq.api.Message#OVERHEAD_BYTES}; with {@link FullPolicy#PAGE},
+ *     this and {@code maxMessages} count only messages in memory
+ * @param lowWaterPercent blocked producers resume when usage falls to this percentage of the limit
+ * @param pageLimitBytes with {@link FullPolicy#PAGE}, the size in memory and on disk at which producers block
+ * @param holdLimitNanos how long a publish may be blocked before it is rejected
+ * @param closesChannel whether exceeding the limit on parked publishes closes the channel instead of pausing reads
  */
 public record AddressLimits(
         long maxBytes,
@@ -24,7 +22,7 @@ public record AddressLimits(
     /** No limit. */
     public static final long NONE = -1;
 
-    /** Whether what comes by an exchange of that name is to be counted together: the other policies are those of queues. */
+    /** Whether a matching exchange needs an account. Page and ring policies apply only to queues. */
     public boolean limitsExchanges() {
         return switch (policy) {
             case BLOCK, DROP, FAIL -> maxBytes != NONE || maxMessages != NONE;
@@ -34,11 +32,11 @@ public record AddressLimits(
 
     public static final int DEFAULT_LOW_WATER_PERCENT = 80;
 
-    /** What holds for an address of which nothing is said. */
+    /** The default for addresses without settings. */
     public static final AddressLimits UNLIMITED =
             new AddressLimits(NONE, NONE, FullPolicy.PAGE, DEFAULT_LOW_WATER_PERCENT, NONE, NONE, false);
 
-    /** What all addresses of a virtual host may hold together: beyond that producers wait. */
+    /** Returns blocking limits on the total of all addresses in a virtual host. */
     public static AddressLimits ofVirtualHost(long maxBytes, long maxMessages) {
         return new AddressLimits(
                 maxBytes, maxMessages, FullPolicy.BLOCK, DEFAULT_LOW_WATER_PERCENT, NONE, NONE, false);

@@ -3,13 +3,11 @@ package io.sluicemq.broker.flow;
 import java.util.Optional;
 
 /**
- * A pattern of names of addresses: words between dots, where {@code *} stands for exactly one word and {@code #} for any number
- * of words, none included. Immutable.
+ * An immutable pattern of dot-separated words, where {@code *} matches one word and {@code #} zero or more.
  *
- * <p>Of two patterns the more specific one is found word by word from the left. Where they differ in kind for the first time, a
- * word that is written out beats {@code *}, which beats the pattern's end, which beats {@code #}. So a name without {@code *} and
- * {@code #} beats all else that matches it, and {@code a.b} beats {@code a.*}, that {@code a.*.#}, and that {@code a.#}. Two that
- * do not differ in kind anywhere, such as {@code #.a.#} and {@code #.b.#}, are equally specific.
+ * <p>Specificity is decided by the leftmost word that differs in kind: a literal beats {@code *}, which beats the end
+ * of the pattern, which beats {@code #}. In descending order: {@code a.b}, {@code a.*}, {@code a.*.#}, {@code a.#}. The
+ * patterns {@code #.a.#} and {@code #.b.#} are equally specific.
  */
 public final class AddressPattern implements Comparable<AddressPattern> {
 
@@ -17,7 +15,7 @@ public final class AddressPattern implements Comparable<AddressPattern> {
     static final String ANY_WORDS = "#";
 
     private final String[] words;
-    /** A letter for each word and the end, in the order of how specific they are. */
+    /** The specificity sort key: one letter per word, plus one for the end. */
     private final String kinds;
 
     private AddressPattern(String[] words) {
@@ -33,7 +31,7 @@ public final class AddressPattern implements Comparable<AddressPattern> {
         this.kinds = letters.append('c').toString();
     }
 
-    /** @throws IllegalArgumentException if it is no pattern; the message says why */
+    /** @throws IllegalArgumentException if the pattern is invalid */
     public static AddressPattern of(String text) {
         Optional<String> mistake = mistakeIn(text);
         if (mistake.isPresent()) {
@@ -42,19 +40,19 @@ public final class AddressPattern implements Comparable<AddressPattern> {
         return new AddressPattern(wordsOf(text));
     }
 
-    /** Why a text is no pattern, to follow the text: {@code has an empty word: …}. Empty if it is one. */
+    /** Returns the syntax error, if any, phrased to follow the pattern: {@code has an empty word: …}. */
     public static Optional<String> mistakeIn(String text) {
         String before = "";
         for (String word : wordsOf(text)) {
             if (word.isEmpty()) {
-                return Optional.of("has an empty word: expected words with a dot between them, such as orders.*");
+                return Optional.of("has an empty word: expected dot-separated words, such as orders.*");
             }
             if (word.length() > 1 && (word.contains(ANY_WORD) || word.contains(ANY_WORDS))) {
                 return Optional.of("has a wildcard inside the word '" + word
                         + "': expected '*' (one word) or '#' (any number of words) between dots");
             }
             if (word.equals(ANY_WORDS) && before.equals(ANY_WORDS)) {
-                return Optional.of("has '#' twice in a row: expected one, which means the same");
+                return Optional.of("has '#' twice in a row: use a single '#', which is equivalent");
             }
             before = word;
         }
@@ -65,17 +63,17 @@ public final class AddressPattern implements Comparable<AddressPattern> {
         return text.split("\\.", -1);
     }
 
-    /** Its words, not to be changed. */
+    /** The array must not be modified. */
     String[] words() {
         return words;
     }
 
-    /** Whether there is a name that this pattern and the other match. */
+    /** Whether some name matches both patterns. */
     public boolean overlaps(AddressPattern other) {
         return overlap(words, 0, other.words, 0, new boolean[words.length + 1][other.words.length + 1]);
     }
 
-    /** @param failed what was looked at already, in vain */
+    /** @param failed memoizes the index pairs already tried */
     private static boolean overlap(String[] one, int i, String[] two, int j, boolean[][] failed) {
         if (failed[i][j]) {
             return false;
@@ -99,7 +97,7 @@ public final class AddressPattern implements Comparable<AddressPattern> {
         return same && overlap(one, i + 1, two, j + 1, failed);
     }
 
-    /** The more specific one comes first. Equally specific ones are 0 apart, though not equal. */
+    /** Orders more specific patterns first. Inconsistent with {@code equals}. */
     @Override
     public int compareTo(AddressPattern other) {
         return kinds.compareTo(other.kinds);

@@ -12,22 +12,17 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * The limits of addresses, and what is to become of messages that nobody takes, by patterns of their names. The most specific pattern that matches and says something about a key
- * decides about that key; {@link AddressPattern} says which is more specific, and of equally specific ones the first in the list
- * decides. Immutable; any thread may ask.
- *
- * <p>The patterns form a tree by their words, so that a name is compared with those only that begin like it.
+ * Limits, dead-letter and slow-consumer settings by address pattern. For each setting, the most specific matching
+ * {@link AddressPattern} that defines it wins; ties go to the earlier rule. Patterns are stored in a trie. Immutable.
  */
 public final class AddressSettings {
 
-    /** Nothing is said about any address. */
     public static final AddressSettings NONE = new AddressSettings(List.of());
 
     /**
-     * What a pattern says; null for what it says nothing about. A limit that it lifts is {@link AddressLimits#NONE}, one of delivery
-     * attempts {@link Undeliverable#UNLIMITED}; an address that it takes back is {@link #NO_ADDRESS}. What it says about consumers is taken whole.
-     *
-     * @param match words between dots; {@code *} is any word, {@code #} any number of words, none included
+     * The settings for one {@link AddressPattern}; null values are inherited from less specific rules. To clear an
+     * inherited value use {@link AddressLimits#NONE}, {@link Undeliverable#UNLIMITED} or {@link #NO_ADDRESS}.
+     * Slow-consumer settings are inherited as a unit.
      */
     public record Rule(
             String match,
@@ -43,7 +38,6 @@ public final class AddressSettings {
             String expiryAddress,
             ConsumerRule consumer) {
 
-        /** One that says nothing about consumers. */
         public Rule(
                 String match,
                 Long maxBytes,
@@ -61,12 +55,10 @@ public final class AddressSettings {
                     closesChannel, maxDeliveryAttempts, deadLetterAddress, expiryAddress, null);
         }
 
-        /** One that is about consumers alone. */
         public Rule(String match, ConsumerRule consumer) {
             this(match, null, null, null, null, null, null, null, null, null, null, consumer);
         }
 
-        /** One that is about limits alone. */
         public Rule(
                 String match,
                 Long maxBytes,
@@ -82,7 +74,7 @@ public final class AddressSettings {
                     null, null, null);
         }
 
-        /** What this says, and, where it says nothing, what {@code before} does. */
+        /** Returns this rule with unset values taken from {@code defaults}. */
         public Rule over(Rule before) {
             return new Rule(
                     match,
@@ -104,26 +96,26 @@ public final class AddressSettings {
         }
     }
 
-    /** The address of a rule that takes back what a less specific one says. */
+    /** Clears an inherited dead-letter or expiry address. */
     public static final String NO_ADDRESS = "";
 
     private static final int NO_RULE = -1;
 
     private final List<Rule> rules;
     private final TopicRules topics;
-    /** The same, the most specific first. */
+    /** Most specific first. */
     private final Rule[] bySpecificity;
     private final Node root = new Node(false);
 
-    /** A place in the tree: the words so far of some patterns. Filled by the constructor, then only read. */
+    /** A trie node; read-only after construction. */
     private static final class Node {
 
         private final Map<String, Node> words = new HashMap<>();
         private Node anyWord;
         private Node anyWords;
-        /** Whether it stands behind a {@code #}, which may take one word more. */
+        /** Whether this is a {@code #} node, which can consume further words. */
         private final boolean repeats;
-        /** Which rule's pattern ends here, by specificity. */
+        /** Index into {@code bySpecificity} of the rule that ends here. */
         private int rule = NO_RULE;
 
         Node(boolean repeats) {
@@ -139,14 +131,13 @@ public final class AddressSettings {
         }
     }
 
-    /** As {@link #AddressSettings(List, TopicRules)}, with nothing said about topics. */
     public AddressSettings(List<Rule> rules) {
         this(rules, TopicRules.NONE);
     }
 
     /**
-     * @param topics about consumers of queues of which no rule says anything about consumers
-     * @throws IllegalArgumentException if a match is no pattern, or stands there twice
+     * @param topics the fallback for queues whose name matches no slow-consumer settings
+     * @throws IllegalArgumentException if a pattern is invalid or duplicated
      */
     public AddressSettings(List<Rule> rules, TopicRules topics) {
         this.rules = List.copyOf(rules);
@@ -156,7 +147,7 @@ public final class AddressSettings {
         for (Rule rule : this.rules) {
             sorted.add(new Entry(AddressPattern.of(rule.match()), rule));
         }
-        sorted.sort(Comparator.comparing(Entry::pattern)); // equally specific ones stay in the order written
+        sorted.sort(Comparator.comparing(Entry::pattern)); // stable: ties keep their configured order
         bySpecificity = sorted.stream().map(Entry::rule).toArray(Rule[]::new);
         for (int i = 0; i < bySpecificity.length; i++) {
             Node node = root;
@@ -164,7 +155,7 @@ public final class AddressSettings {
                 node = node.next(word);
             }
             if (node.rule != NO_RULE) {
-                throw new IllegalArgumentException("there are two rules for '" + bySpecificity[i].match() + "'");
+                throw new IllegalArgumentException("duplicate address settings for '" + bySpecificity[i].match() + "'");
             }
             node.rule = i;
         }
@@ -174,12 +165,11 @@ public final class AddressSettings {
         return rules;
     }
 
-    /** What holds for an address of that name. A dot parts words, and there may be nothing between two of them. */
+    /** Returns the merged limits. The address may contain empty words. */
     public AddressLimits limitsOf(String address) {
         return bySpecificity.length == 0 ? AddressLimits.UNLIMITED : merge(matching(address));
     }
 
-    /** What is to become of messages that nobody takes from a queue at an address of that name. */
     public Undeliverable undeliverableOf(String address) {
         if (bySpecificity.length == 0) {
             return Undeliverable.DROPPED;
@@ -200,29 +190,22 @@ public final class AddressSettings {
                 NO_ADDRESS.equals(expiryAddress) ? null : expiryAddress);
     }
 
-    /** Whether that is an address to which some rule sends messages that nobody takes. */
     public boolean isForUndeliverable(String address) {
         return rules.stream().anyMatch(
                 rule -> address.equals(rule.deadLetterAddress()) || address.equals(rule.expiryAddress()));
     }
 
-    /** Whether anything is said about consumers of any queue. */
     public boolean haveConsumerRules() {
         return !topics.isEmpty() || rules.stream().anyMatch(rule -> rule.consumer() != null);
     }
 
-    /**
-     * What holds for the consumers of a queue: what the most specific pattern says that says anything about them, or else what is
-     * said about its topics; null if nothing is.
-     *
-     * @param bindingKeys the keys by which it is bound to topic exchanges
-     */
+    /** Returns the settings matching the queue's name or, failing that, its topic binding keys; null if none. */
     public ConsumerRule consumerRuleOf(String queue, Collection<String> bindingKeys) {
         ConsumerRule byName = consumerRuleByName(queue);
         return byName != null ? byName : topics.of(bindingKeys);
     }
 
-    /** What the most specific pattern says about the consumers of a queue that says anything about them; null if none does. */
+    /** Returns the most specific slow-consumer settings matching the queue's name, or null. */
     public ConsumerRule consumerRuleByName(String queue) {
         BitSet matching = matching(queue);
         for (int i = matching.nextSetBit(0); i >= 0; i = matching.nextSetBit(i + 1)) {
@@ -237,7 +220,7 @@ public final class AddressSettings {
         return topics;
     }
 
-    /** The rules whose patterns match, by specificity. */
+    /** Returns the indexes into {@code bySpecificity} of the matching rules. */
     private BitSet matching(String address) {
         Set<Node> reached = new LinkedHashSet<>();
         reach(root, reached);
@@ -261,7 +244,7 @@ public final class AddressSettings {
         return matching;
     }
 
-    /** Adds a node, and the one behind the {@code #} that may follow it and stand for no word. */
+    /** Adds a node and its {@code #} child, which can match zero words. */
     private static void reach(Node node, Set<Node> reached) {
         for (Node each = node; each != null; each = each.anyWords) {
             reached.add(each);

@@ -1,13 +1,13 @@
 package io.sluicemq.broker.flow;
 
-/** What becomes of a consumer that is too slow, or of its queue. */
+/** The action taken when a slow consumer is detected. */
 public enum ConsumerPolicy {
-    /** It is cut; the queue of a subscription that is its alone goes with it. */
+    /** Disconnect the consumer and delete its private subscription queue. */
     DELETE,
-    /** Nothing happens to it: its queue is limited, and the oldest messages make room for new ones. */
+    /** Limit the queue and drop its oldest messages. */
     CYCLE,
-    /** The producers of its queue wait, as long as it has not caught up. */
+    /** Block the queue's producers until the consumer catches up. */
     FLOW,
-    /** It is told of, and nothing else. */
+    /** Only report the consumer. */
     NOTIFY
 }

@@ -3,10 +3,8 @@ package io.sluicemq.broker.flow;
 import io.sluicemq.base.LoopOwned;
 
 /**
- * The limits that hold for a queue: those of its address, as the rule about its consumers makes them. With the policy cycle it is a
- * ring; while producers are held for a slow consumer it blocks. Owned by the queue's loop.
- *
- * <p>Invariant: what the account has is what follows of the three.
+ * Combines a queue's address limits with its slow-consumer policy and keeps the account up to date. The cycle policy
+ * turns the queue into a ring; the flow policy makes it block while a consumer is slow.
  */
 @LoopOwned
 public final class EffectiveLimits {
@@ -14,9 +12,8 @@ public final class EffectiveLimits {
     private final Account account;
     private AddressLimits own;
     private ConsumerRule rule;
-    /** The most messages while producers are held. */
+    /** The message limit while producers are blocked. */
     private long heldAt = ConsumerRule.NONE;
-    /** What for, in words. */
     private String heldFor;
 
     public EffectiveLimits(Account account) {
@@ -24,36 +21,29 @@ public final class EffectiveLimits {
         this.own = account.limits();
     }
 
-    /** Those of its address. */
     public AddressLimits own() {
         return own;
     }
 
-    /** Its address has others. */
     public void own(AddressLimits limits) {
         own = limits;
         apply();
     }
 
-    /** Another rule holds for its consumers; null for none. Nobody is held any more. */
+    /** Replaces the slow-consumer settings (null for none) and unblocks producers. */
     public void rule(ConsumerRule next) {
         rule = next;
         heldAt = ConsumerRule.NONE;
         apply();
     }
 
-    /**
-     * Holds producers beyond the rule's thresholds of size, and beyond so many messages.
-     *
-     * @param what for, as {@link Account#limits(AddressLimits, AddressLimits, String)} wants it
-     */
+    /** Blocks producers above the size thresholds or {@code maxMessages}. The reason describes the slow consumer. */
     public void hold(long maxMessages, String what) {
         heldAt = maxMessages;
         heldFor = what;
         apply();
     }
 
-    /** What producers are held for is something else by now. */
     public void heldFor(String what) {
         if (isHolding()) {
             heldFor = what;
@@ -75,7 +65,7 @@ public final class EffectiveLimits {
     private void apply() {
         AddressLimits now = limits();
         if (isHolding()) {
-            // Whoever fits into its own limits only waits until producers are let go.
+            // Requests within the configured limits must wait instead of being rejected as too large.
             account.limits(now, own, heldFor);
         } else {
             account.limits(now);

@@ -1,15 +1,15 @@
 package io.sluicemq.broker.flow;
 
-/** What happens to a message for which its address has no room. */
+/** The action taken when a message arrives at a full address. */
 public enum FullPolicy {
-    /** It waits, and its producer with it, until there is room. */
+    /** Block the producer until capacity is available. */
     BLOCK,
-    /** Its body goes to the disk; the limit is one of memory. */
+    /** Page the message out to disk; the limit applies to memory only. */
     PAGE,
-    /** It is dropped and counted; its sender is told that all is well. */
+    /** Drop the message but confirm it to the producer. */
     DROP,
-    /** It is refused, and its sender told so. */
+    /** Reject the message. */
     FAIL,
-    /** The oldest messages are dropped and counted, to make room for it. */
+    /** Drop the oldest messages to admit the new one. */
     RING
 }

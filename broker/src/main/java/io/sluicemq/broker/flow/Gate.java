@@ -17,15 +17,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Those who wait for room in an account: served in the order in which they came, the broker's own moves before producers. Who is
- * served gets as much as it asks for, up to a fair part of what is free, and at least what it needs for one message.
+ * The FIFO queue of requests blocked on a full account. Internal requests such as dead-lettering precede producers.
+ * Each grant covers at least one message and beyond that at most a fair share of the free capacity.
  *
- * <p>When the account was full, nobody is served before it has fallen to its low-water mark, so that batches of messages go in
- * and out rather than one for one; but if consumers have nothing to take, waiting for them would be in vain, and whoever fits
- * is served.
+ * <p>Producers resume only when usage falls to the resume threshold, so that messages move in batches. The threshold is
+ * ignored if consumers have nothing left to receive, since usage might never reach it.
  *
- * <p>Owned by the account's home. Invariant: while somebody waits, the first does not fit, or the account is above its low-water
- * mark and its consumers have messages; or a look at it is planned for the end of this turn.
+ * <p>Invariant: while a request waits, either the first does not fit, or usage is above the threshold and consumers
+ * have messages, or a grant pass is scheduled for the end of this loop iteration.
  */
 @LoopOwned
 public final class Gate {
@@ -42,12 +41,11 @@ public final class Gate {
     private final LogLimit lines = new LogLimit(LOG_NANOS);
     private boolean planned;
     private boolean serving;
-    /** Whether the log has told that somebody waits, and since when. */
+    /** Whether the current blocking period has been logged. */
     private boolean told;
 
     private long sinceNanos;
     private boolean lookPlanned;
-    /** Whether it was full and has not come to its low-water mark yet. */
     private boolean refilling;
     private BooleanSupplier drained = () -> true;
     private LongPredicate makesRoom = bytes -> false;
@@ -60,28 +58,28 @@ public final class Gate {
         this.home = home;
     }
 
-    /** @param condition whether those who could make room have nothing to take */
+    /** @param condition whether consumers have no messages left to receive */
     public void drainedWhen(BooleanSupplier condition) {
         drained = condition;
     }
 
     /**
-     * @param action asked, when a move of the broker's own does not fit, to have messages that are on their way out count no
-     *     more: so that moves in a circle can't wait for each other; returns whether it has made room
+     * Sets the action that breaks dead-letter cycles when an internal request does not fit. It removes outgoing
+     * messages from the account and returns whether that freed capacity.
      */
     public void makesRoom(LongPredicate action) {
         makesRoom = action;
     }
 
     /**
-     * @param action has all credit lines that hold room here look whether they are to give back: run once when somebody begins to
-     *     wait, and when the limits change; who is granted credit while others wait looks by itself
+     * Sets the action that recalls unused producer credit. It runs when the first request blocks and when limits
+     * change. A producer granted credit while others wait must check for itself.
      */
     public void recallsBy(Runnable action) {
         recalls = action;
     }
 
-    /** @param action told of a producer that waits, whenever the log is */
+    /** @param action called whenever a blocked producer is logged */
     public void tellsBy(Consumer<Ticket> action) {
         tells = action;
     }
@@ -90,7 +88,7 @@ public final class Gate {
         recalls.run();
     }
 
-    /** Somebody waits from now on, unless it can be served at once, or comes because of limits that hold no more. */
+    /** Queues a request, which may be granted immediately. A request based on outdated limits is retried instead. */
     public void enter(Ticket ticket) {
         home.assertCurrent();
         if (ticket.limits() != account.limits() || !waits(ticket)) {
@@ -112,14 +110,14 @@ public final class Gate {
         }
     }
 
-    /** Somebody waits no more; no effect if it was served meanwhile. */
+    /** Cancels a request; has no effect if it was already granted. */
     public void leave(Ticket ticket) {
         home.assertCurrent();
         if (internal.remove(ticket) || producers.remove(ticket)) {
             if (isEmpty()) {
                 ended();
             } else {
-                plan(); // not at once: who leaves may be about to have others leave that would be served
+                plan(); // deferred: the caller may be about to cancel more requests
             }
         }
     }
@@ -128,7 +126,7 @@ public final class Gate {
         return internal.isEmpty() && producers.isEmpty();
     }
 
-    /** Those who wait, the first first. */
+    /** Returns the waiting requests in service order. */
     public List<Ticket> tickets() {
         home.assertCurrent();
         List<Ticket> all = new ArrayList<>(internal);
@@ -136,10 +134,10 @@ public final class Gate {
         return all;
     }
 
-    /** There may be room: whoever fits is served at the end of this turn. */
+    /** Grants the requests that fit at the end of this loop iteration. */
     public void plan() {
         if (isEmpty()) {
-            // The last one was just served, and may come back in a moment: what is given back then must be told again.
+            // Re-arm the release notification: the requester just served may block again.
             room.waking();
         } else if (!planned) {
             planned = true;
@@ -147,7 +145,7 @@ public final class Gate {
         }
     }
 
-    /** What the account does with publishes has changed: all ask anew, in their order. */
+    /** Makes all requesters retry, in order, after a change of limits. */
     void reconsider() {
         List<Ticket> all = tickets();
         internal.clear();
@@ -160,7 +158,6 @@ public final class Gate {
         home.send(ticket.loop(), () -> ticket.holder().reconsider(ticket));
     }
 
-    /** Whether it may wait here: by the policy, and since there can be room for it. */
     private boolean waits(Ticket ticket) {
         return switch (account.limits().policy()) {
             case FAIL, DROP -> false;
@@ -171,7 +168,7 @@ public final class Gate {
     private void ended() {
         if (told) {
             told = false;
-            LogEvent.ADDRESS_FREE.log(LOG, "nobody waits for room in {} '{}' any more, after {} ms",
+            LogEvent.ADDRESS_FREE.log(LOG, "Producers unblocked on {} '{}' after {} ms",
                     account.kind().word(),
                     account.name(),
                     TimeUnit.NANOSECONDS.toMillis(home.nanoTime() - sinceNanos));
@@ -183,7 +180,7 @@ public final class Gate {
     private void serve() {
         planned = false;
         if (serving) {
-            return; // somebody who was just served, on this loop, has asked for more: the loop below goes on
+            return; // re-entered by a requester just served; the running pass continues
         }
         serving = true;
         try {
@@ -195,7 +192,7 @@ public final class Gate {
 
     private void serveAll() {
         while (!isEmpty()) {
-            // Each time: somebody just served on this loop may have given something back and wait again.
+            // Re-arm every time: a requester just served may have released capacity and blocked again.
             room.waking();
             Set<Ticket> line = internal.isEmpty() ? producers : internal;
             Ticket next = line.iterator().next();
@@ -246,7 +243,7 @@ public final class Gate {
     private void log(Ticket ticket) {
         long times = lines.take(home.nanoTime());
         if (times == 0) {
-            // It would not be told at all if it lasts.
+            // Rate-limited: check again later, so that a lasting block is still logged.
             if (!lookPlanned) {
                 lookPlanned = true;
                 home.schedule(LOG_NANOS, () -> {
@@ -261,9 +258,7 @@ public final class Gate {
             sinceNanos = ticket.sinceNanos();
             tells.accept(ticket);
             LogEvent.ADDRESS_FULL.log(LOG,
-                    "{}, {} waits for room in {} '{}'{}: {}, {} bytes and {} messages are used{}",
-                    ticket.holder().connection(),
-                    ticket.holder().producer(),
+                    "Producer blocked on {} '{}'{} by {} ({} bytes and {} messages used): {}, {}{}",
                     account.kind().word(),
                     account.name(),
                     account.kind() == Account.Kind.VIRTUAL_HOST
@@ -272,7 +267,9 @@ public final class Gate {
                     account.waitsFor(),
                     room.usedBytes(),
                     room.usedMessages(),
-                    times == 1 ? "" : " (so it was " + (times - 1) + " more times since the last such line)");
+                    ticket.holder().connection(),
+                    ticket.holder().producer(),
+                    times == 1 ? "" : " (" + (times - 1) + " similar messages suppressed)");
         }
     }
 }

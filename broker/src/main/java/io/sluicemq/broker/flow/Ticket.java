@@ -2,30 +2,26 @@ package io.sluicemq.broker.flow;
 
 import io.sluicemq.base.Loop;
 
-/**
- * A place in a {@link Gate}: what somebody waits for. Immutable; its identity is the place.
- */
+/** A request for capacity waiting at a {@link Gate}. Immutable; compared by identity. */
 public final class Ticket {
 
-    /** Who waits. Called on its own loop. */
+    /** The owner of a request. Called on its own loop, except for the two constant display names. */
     public interface Holder {
 
-        /** So much was reserved for the ticket, which is used up; what the holder does not use it must give back. */
+        /** Capacity was reserved, completing the request. The requester must release any unused part. */
         void granted(Ticket ticket, long bytes, long messages);
 
-        /** What the account does with publishes has changed: the ticket is void, and the holder is to ask anew. */
+        /** The limits changed and the request was discarded; the requester must try again. */
         void reconsider(Ticket ticket);
 
-        /** What it is, for people; facts that do not change. */
+        /** The connection's display name. */
         String connection();
 
-        /** What it is within its connection, for people; facts that do not change. */
+        /** The producer's display name within its connection. */
         String producer();
 
-        /** Whether it still waits by that ticket; on its loop. */
         boolean waits(Ticket ticket);
 
-        /** How many publishes wait there, and how many bytes; on its loop. */
         int parkedMessages();
 
         long parkedBytes();
@@ -43,12 +39,11 @@ public final class Ticket {
     private final AddressLimits limits;
 
     /**
-     * @param loop the holder's
-     * @param internal whether it is the broker's own, such as a dead letter, which comes before producers
-     * @param firstBytes what is needed at least
-     * @param bytes what would be taken at most
-     * @param sinceNanos since when the first of it waits
-     * @param limits the account's, as the holder knows them
+     * @param loop the requester's loop
+     * @param internal whether the broker itself is the requester, which takes priority over producers
+     * @param bytes the largest useful grant
+     * @param sinceNanos when the oldest publish was blocked
+     * @param limits the account limits that the requester observed
      */
     public Ticket(
             Account account,
@@ -97,12 +92,10 @@ public final class Ticket {
         return internal;
     }
 
-    /** Bytes that it needs at least. */
     public long firstBytes() {
         return firstBytes;
     }
 
-    /** Messages that it needs room for at least. */
     public long firstMessages() {
         return firstMessages;
     }

@@ -10,27 +10,26 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * Rules about consumers by the topics that their queues are bound to: the first whose key covers one of a queue's binding keys holds.
- * A key covers a binding's if every topic that the latter matches is matched by it, too. Words are those of topic exchanges: {@code *}
- * is one, {@code #} any number, and a word may be empty (0-9-1 §3.1.3.3). Immutable; any thread may ask.
+ * Selects slow-consumer settings by a queue's topic bindings: the first rule that covers any binding key applies. A
+ * rule covers a key if it matches every topic that the key matches. Patterns use topic exchange syntax, including empty
+ * words (0-9-1 §3.1.3.3). Immutable.
  */
 public final class TopicRules {
 
     public static final TopicRules NONE = new TopicRules(List.of());
 
-    /** {@link #firstCovering}: nothing is said about that key. */
     public static final int NO_RULE = -1;
 
     private static final String ANY_WORD = "*";
     private static final String ANY_WORDS = "#";
 
-    /** Stands for all words that a pattern does not spell out. */
+    /** Represents every word that is not a literal of the pattern. */
     private static final String OTHER = "\u0000";
 
-    /** Clients choose the keys of their bindings, so a comparison has an end: what is not decided then is not covered. */
+    /** Bounds the work for client-chosen keys. An undecided comparison counts as not covered. */
     private static final int MOST_STEPS = 4096;
 
-    /** What holds for consumers of queues whose bindings a key covers. */
+    /** The settings for queues with a binding covered by {@code key}. */
     public record TopicRule(String key, ConsumerRule consumer) {}
 
     private final List<TopicRule> rules;
@@ -47,7 +46,7 @@ public final class TopicRules {
         return rules.isEmpty();
     }
 
-    /** What holds for consumers of a queue that is bound to topic exchanges by these keys; null if nothing is said. */
+    /** Returns the settings for a queue with these topic binding keys, or null. */
     public ConsumerRule of(Collection<String> bindingKeys) {
         int first = bindingKeys.stream()
                 .mapToInt(this::firstCovering)
@@ -57,7 +56,7 @@ public final class TopicRules {
         return first == NO_RULE ? null : rules.get(first).consumer();
     }
 
-    /** The place in the list of the first rule that covers a binding's key; {@link #NO_RULE} if none does. */
+    /** Returns the index of the first rule that covers the key, or {@link #NO_RULE}. */
     public int firstCovering(String bindingKey) {
         for (int i = 0; i < rules.size(); i++) {
             if (covers(rules.get(i).key(), bindingKey)) {
@@ -76,7 +75,7 @@ public final class TopicRules {
         spelled.remove(ANY_WORDS);
         List<String> all = new ArrayList<>(spelled);
         all.add(OTHER);
-        // Both are walked at once: how far the key is, and all places where the pattern may be then.
+        // Product automaton: a position in the key and the set of possible positions in the pattern.
         record Step(int at, BitSet places) {}
         ArrayDeque<Step> open = new ArrayDeque<>();
         Set<Step> seen = new HashSet<>();
@@ -126,7 +125,7 @@ public final class TopicRules {
         return next;
     }
 
-    /** Adds a place, and those behind each {@code #} there, which may stand for no word. */
+    /** Adds a state and those reached by letting {@code #} match zero words. */
     private static void reach(String[] pattern, int from, BitSet places) {
         int at = from;
         places.set(at);

@@ -1,2 +1,2 @@
-/** Flow control: what addresses hold and may hold, who waits for room in them, and why. */
+/** Flow control: address limits and policies, capacity accounting, and the gates at which blocked producers wait. */
 package io.sluicemq.broker.flow;

@@ -5,13 +5,12 @@ import java.nio.ByteBuffer;
 import java.util.List;
 
 /**
- * A transaction, whole in one record: what it publishes, whose bodies are in records before this one, and what it does to
- * queues.
+ * Commits a transaction atomically: references to its earlier message records, followed by its queue updates.
  *
  * <pre>
- *  payload = publishes(i32) publish* turn
+ *  payload = publishes(i32) publish* updates
  *
- *  publish, at its
+ *  publish:
  *  0          8              12         13      14           16          20                28          36
  *  +----------+--------------+----------+-------+------------+-----------+-----------------+-----------+- - - - - - -+
  *  | position | payloadBytes | priority | flags | queueCount | bodyBytes | publishedMillis | ttlMillis | ids (i64)   |
@@ -21,11 +20,9 @@ import java.util.List;
  *  | [notBeforeMillis (i64)] |
  *  +- - - - - - - - - - - - -+
  *
- *  flags     1: there is notBeforeMillis
- *  turn      the payload of a {@link TurnRecord}
- * </pre>
- *
- * <p>Pure.
+ *  flags     1: notBeforeMillis is present
+  *  updates   the payload of a {@link TurnRecord}
+  * </pre>
  */
 public final class CommitRecord {
 
@@ -35,14 +32,12 @@ public final class CommitRecord {
     private CommitRecord() {}
 
     /**
-     * A message that the transaction publishes.
+     * A message published by the transaction. Timestamps are epoch milliseconds.
      *
-     * @param position where the {@link MessageRecord} is in the log
-     * @param payloadBytes the length of its payload
-     * @param publishedMillis when, in milliseconds since 1970
-     * @param ttlMillis milliseconds it may wait in a queue, or {@link Message#NO_TTL}
-     * @param notBeforeMillis when it may be delivered first, in milliseconds since 1970; 0 for at once
-     * @param queueIds the queues that it goes to; shared, not to be changed
+     * @param position the position of the {@link MessageRecord}
+     * @param ttlMillis the time to live, or {@link Message#NO_TTL}
+     * @param notBeforeMillis the earliest delivery time, or 0
+     * @param queueIds the target queues; must not be modified
      */
     public record Publish(
             long position,
@@ -54,7 +49,7 @@ public final class CommitRecord {
             long notBeforeMillis,
             long[] queueIds) {}
 
-    /** Bytes of the payload. */
+    /** Returns the payload size in bytes. */
     public static int length(List<Publish> publishes, TurnRecord turn) {
         long length = Integer.BYTES + (long) turn.length();
         for (Publish publish : publishes) {
@@ -65,9 +60,9 @@ public final class CommitRecord {
     }
 
     /**
-     * Writes the payload at the position of {@code target}, which moves behind it.
+     * Writes the payload, advancing {@code target}.
      *
-     * @throws IllegalArgumentException if one has more than {@link MessageRecord#MAX_QUEUES} queues, or a priority above 255
+     * @throws IllegalArgumentException if a publish exceeds {@link MessageRecord#MAX_QUEUES} or priority 255
      */
     public static void encode(ByteBuffer target, List<Publish> publishes, TurnRecord turn) {
         Numbers.putInt(target, publishes.size());
@@ -75,7 +70,7 @@ public final class CommitRecord {
             int queues = publish.queueIds.length;
             if (queues > MessageRecord.MAX_QUEUES || publish.priority < 0 || publish.priority > 0xFF) {
                 throw new IllegalArgumentException(
-                        "no record for " + queues + " queues and the priority " + publish.priority);
+                        "cannot encode a message with " + queues + " queues and priority " + publish.priority);
             }
             Numbers.putLong(target, publish.position);
             Numbers.putInt(target, publish.payloadBytes);
@@ -95,14 +90,14 @@ public final class CommitRecord {
     }
 
     /**
-     * Reads the payload from the position of {@code in} to its limit, where the position is then.
+     * Decodes the remaining bytes of {@code in}.
      *
-     * @throws BadRecord if it is malformed; what is before the fault has been told then
+     * @throws BadRecord if the payload is malformed; earlier entries have already been visited
      */
     public static void read(ByteBuffer in, Visitor visitor) throws BadRecord {
         int publishes = Numbers.readInt(in);
         if (publishes < 0) {
-            throw new BadRecord("a transaction that publishes " + publishes + " messages");
+            throw new BadRecord("invalid publish count in commit record: " + publishes);
         }
         for (int i = 0; i < publishes; i++) {
             visitor.published(readPublish(in));
@@ -125,8 +120,8 @@ public final class CommitRecord {
                 || bodyBytes < 0
                 || bodyBytes > payloadBytes
                 || ttlMillis < Message.NO_TTL) {
-            throw new BadRecord("a transaction's message at the position " + position + " with " + payloadBytes
-                    + " bytes, a body of " + bodyBytes + " and " + ttlMillis + " ms to live");
+            throw new BadRecord("invalid publish in commit record: position " + position + ", payload "
+                    + payloadBytes + " bytes, body " + bodyBytes + " bytes, TTL " + ttlMillis + " ms");
         }
         Numbers.require(in, queues * Long.BYTES);
         long[] queueIds = new long[queues];
@@ -138,7 +133,7 @@ public final class CommitRecord {
                 position, payloadBytes, priority, bodyBytes, publishedMillis, ttlMillis, notBeforeMillis, queueIds);
     }
 
-    /** Is told what a transaction publishes, then what it does to queues. */
+    /** Receives the publishes of a transaction, then its queue updates. */
     public interface Visitor extends TurnRecord.Visitor {
 
         void published(Publish publish);

@@ -2,7 +2,7 @@ package io.sluicemq.broker.journal;
 
 import java.util.Arrays;
 
-/** What a loop does when positions of the log become durable: a ring in the order of positions. Owned by that loop. */
+/** A ring buffer of actions waiting for journal positions to become durable. Owned by one event loop. */
 final class DurableWaits {
 
     private static final int SMALLEST = 64;
@@ -20,7 +20,6 @@ final class DurableWaits {
         return (int) (tail - head);
     }
 
-    /** The lowest position waited for. */
     long first() {
         return positions[index(head)];
     }
@@ -29,12 +28,11 @@ final class DurableWaits {
         return (int) (at & positions.length - 1);
     }
 
-    /** @param position at or above those that were added before */
     void add(long position, Runnable action) {
         if (tail - head == positions.length) {
             resize(positions.length * 2);
         }
-        assert isEmpty() || position >= positions[index(tail - 1)] : "a wait for a position out of order";
+        assert isEmpty() || position >= positions[index(tail - 1)] : "journal positions awaited out of order";
         positions[index(tail)] = position;
         actions[index(tail++)] = action;
     }

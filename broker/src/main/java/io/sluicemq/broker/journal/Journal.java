@@ -15,41 +15,38 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * One loop's access to the log in the broker's terms: messages, what queues have done with them, changes of the topology, and
- * completions that wait until a position is durable. Owned by that loop.
+ * Writes one event loop's messages, queue updates and topology changes to the journal, and signals completions when
+ * they are durable.
  *
- * <p>What leads to less in the log (removals, changes of the topology) is never refused: if there is no room at once it waits
- * here and goes ahead of all else when there is. A message may find none; then whoever brings it waits.
+ * <p>Removals and topology changes are never rejected: without capacity they are buffered here and written first.
+ * Appending a message can fail, and the caller must then wait.
  *
- * <p>Invariants: what waits for durability stands in the order of positions, so one event from the log completes all that
- * became durable; a record's bytes are released only when its removal is durable, so no segment goes that a recovery may need.
+ * <p>Invariants: waiters are ordered by position, so one event completes all that became durable. A record is released
+ * only after its removal is durable, so recovery never needs a deleted segment.
  */
 @LoopOwned
 public final class Journal implements LogListener {
 
-    /** No position: it is not in the log. */
+    /** Position value: the message is not in the journal. */
     public static final long NONE = -1;
 
-    /** No position: it can't be in the log. */
+    /** Position value: the message exceeds the maximum record size. */
     public static final long TOO_LONG = -2;
 
-    /** So many removals are written before the turn's end. */
     private static final int MOST_REMOVED = 32 << 10;
     private static final int NAME_SLOTS = 64;
 
-    /** What the owner is told. */
+    /** Receives journal events on the owning loop. */
     public interface Owner {
-        /** Messages may find room again. */
+        /** A failed append may now succeed. */
         void room();
 
-        /** What the log takes has changed. */
         void stateChanged(LogState state);
 
-        /** There is a segment of which nothing is needed any more. */
+        /** A segment has no live records left. */
         void segmentEmptied();
     }
 
-    /** A read that is to begin when another has ended. */
     private record WaitingRead(long[] positions, int count, ReadBatch batch) {}
 
     private record Names(MessageFormat format, String exchange, String routingKey, byte[] encoded) {}
@@ -63,10 +60,10 @@ public final class Journal implements LogListener {
     private final TurnRecord turn = new TurnRecord();
     private final Runnable flush = this::flushAtTurnEnd;
     private List<Runnable> beforeFlush = new ArrayList<>();
-    /** Changes of the topology that wait for room, encoded. */
+    /** Encoded topology changes waiting for capacity. */
     private final ArrayDeque<byte[]> pending = new ArrayDeque<>();
     private final ArrayDeque<Completion> barriers = new ArrayDeque<>();
-    /** Reads for which there was no room: while there are some, one is under way whose end is looked for, or just ends. */
+    /** Reads over the in-flight limit. The completion of an earlier read starts them. */
     private final ArrayDeque<WaitingRead> waitingReads = new ArrayDeque<>();
     private Removed removed = new Removed();
     private Removed removedBefore = new Removed();
@@ -88,25 +85,23 @@ public final class Journal implements LogListener {
     // ---- messages
 
     /**
-     * Writes a message that goes to the queues of these ids, which are accounted {@link #lastShare} bytes each.
+     * Appends a message. Each target queue retains {@link #lastShare} bytes of the record.
      *
-     * @return its position, or {@link #NONE} if there is no room now; {@link Owner#room} follows then
+     * @return the position, or {@link #NONE} if there is no capacity, in which case {@link Owner#room} follows
      */
     public long append(Message message, long[] queueIds) {
         return append(RecordType.MESSAGE, message, queueIds);
     }
 
-    /** As {@link #append}, for a message that counts only with the transaction that names it. */
+    /** Appends a message that takes effect only when a commit record references it. */
     public long appendBody(Message message, long[] queueIds) {
         return append(RecordType.BODY, message, queueIds);
     }
 
     /**
-     * Writes a message that memory has no room for, and that means nothing to a recovery. It is {@linkplain #unpage let go of}
-     * when it is back in memory, or has left its queue.
+     * Pages out a message in a record that recovery ignores. Call {@link #unpage} once it is paged in or removed.
      *
-     * @return its position; {@link #NONE} if there is no room now, {@link Owner#room} follows then; {@link #TOO_LONG} if its record
-     *     would be longer than a record may be
+     * @return the position, {@link #TOO_LONG}, or {@link #NONE}, in which case {@link Owner#room} follows
      */
     public long page(Message message, long queueId) {
         pagedFor[0] = queueId;
@@ -115,12 +110,12 @@ public final class Journal implements LogListener {
         if (length > maxRecordBytes()) {
             return TOO_LONG;
         }
-        // No time to live counts from this record, and the message keeps its age.
+        // Preserve the message's age; expiry is not computed from this record.
         long published = message.publishedMillis() == 0 ? loop.currentTimeMillis() : message.publishedMillis();
         return append(RecordType.PAGED, message, encodedNames, length, pagedFor, published);
     }
 
-    /** Gives up what {@link #page} has written. Whatever comes of that, a recovery would drop it: so it waits for nothing. */
+    /** Releases a paged-out record immediately, which is safe because recovery ignores it. */
     public void unpage(long position, int share) {
         if (log.release(position, share, 1)) {
             owner.segmentEmptied();
@@ -159,17 +154,17 @@ public final class Journal implements LogListener {
         return position;
     }
 
-    /** The length of the message's record that was written last. */
+    /** The payload size of the last message record written. */
     public int lastLength() {
         return lastLength;
     }
 
-    /** The bytes of the message's record that was written last which each of its queues accounts for. */
+    /** The per-queue {@link #share} of the last message record written. */
     public int lastShare() {
         return share(lastLength, lastQueues);
     }
 
-    /** The bytes that each of several queues accounts for, of a record of that length. */
+    /** The bytes of a record that each of its queues retains. */
     public static int share(int payloadBytes, int queues) {
         return payloadBytes / queues;
     }
@@ -190,7 +185,7 @@ public final class Journal implements LogListener {
 
     // ---- durability
 
-    /** Meets an obligation of {@code completion}, which has been taken on, when the record at {@code position} is durable. */
+    /** Fulfils an existing obligation of {@code completion} when the record at {@code position} is durable. */
     public void await(long position, Completion completion) {
         awaitPosition(position, meeting(completion));
     }
@@ -199,7 +194,7 @@ public final class Journal implements LogListener {
         return completion.loop() == loop ? completion : () -> completion.met(loop);
     }
 
-    /** Meets an obligation, which has been taken on, when all that this loop has done so far is durable. */
+    /** Fulfils an existing obligation when all of this loop's changes so far are durable. */
     public void awaitAll(Completion completion) {
         if (!flush()) {
             barriers.add(completion);
@@ -226,13 +221,9 @@ public final class Journal implements LogListener {
         } while (!waits.isEmpty() && !port.await(waits.first()));
     }
 
-    // ---- what queues have done
+    // ---- queue updates
 
-    /**
-     * A message has left a queue: its record is released when that is durable.
-     *
-     * @param completion has an obligation met then; null if nobody waits
-     */
+    /** Records a removal. Once it is durable, releases the message and signals {@code completion}, if not null. */
     public void removed(long queueId, long position, int share, Completion completion) {
         turn.removed(queueId, position);
         removed.add(position, share);
@@ -246,24 +237,19 @@ public final class Journal implements LogListener {
         }
     }
 
-    /** Messages of a queue up to and including {@code position} may have been delivered. */
+    /** Records that the queue's messages up to and including {@code position} may have been delivered. */
     public void delivered(long queueId, long position) {
         turn.delivered(queueId, position);
         planFlush();
     }
 
-    /** So many deliveries of a message have failed. */
+    /** Records a message's total number of failed deliveries. */
     public void failed(long queueId, long position, int count) {
         turn.failed(queueId, position, count);
         planFlush();
     }
 
-    /**
-     * A message has left a queue by what was written already: a transaction's record, or the end of its queue. It is released
-     * when that is durable.
-     *
-     * @param completion has an obligation met then; null if nobody waits
-     */
+    /** Like {@code removed}, for a removal already recorded by a commit or a queue deletion. */
     public void removedBefore(long position, int share, Completion completion) {
         if (removedBefore.isEmpty()) {
             planFlush();
@@ -274,7 +260,7 @@ public final class Journal implements LogListener {
         }
     }
 
-    /** Runs {@code task} once before what this turn has done is written. */
+    /** Runs {@code task} once before the buffered queue updates are written. */
     public void beforeFlush(Runnable task) {
         beforeFlush.add(task);
         planFlush();
@@ -292,7 +278,7 @@ public final class Journal implements LogListener {
         flush();
     }
 
-    /** Writes what queues have done; what finds no room stays for {@link #room}, and false is returned. */
+    /** Writes the buffered queue updates. Returns false if they must wait for {@link #room}. */
     private boolean flush() {
         if (!beforeFlush.isEmpty()) {
             List<Runnable> due = beforeFlush;
@@ -341,7 +327,7 @@ public final class Journal implements LogListener {
         return taken;
     }
 
-    /** Records that are not needed when this is run. */
+    /** Records to release once their removal is durable. */
     private final class Removed implements Runnable {
 
         private static final int KEPT = 1024;
@@ -384,7 +370,7 @@ public final class Journal implements LogListener {
         }
     }
 
-    /** A record was copied: a queue refers to it by another position now. */
+    /** Transfers a queue's share of a record to the copy made by compaction. */
     public void moved(long from, long to, int share) {
         log.retain(to, share, 1);
         if (log.release(from, share, 1)) {
@@ -392,9 +378,9 @@ public final class Journal implements LogListener {
         }
     }
 
-    // ---- the topology, and transactions
+    // ---- topology and transactions
 
-    /** Writes a change of the topology; if there is no room now it comes before all else when there is. */
+    /** Appends a topology change, buffering it if there is no capacity. */
     public void append(TopologyRecord record) {
         byte[] next = record.encode();
         if (!pending.isEmpty() || !write(next)) {
@@ -402,7 +388,7 @@ public final class Journal implements LogListener {
         }
     }
 
-    /** Writes a change of the topology if there is room now; if not, {@link Owner#room} follows. */
+    /** Appends a topology change, or returns false, in which case {@link Owner#room} follows. */
     public boolean tryAppend(TopologyRecord record) {
         return pending.isEmpty() && write(record.encode());
     }
@@ -419,10 +405,9 @@ public final class Journal implements LogListener {
     }
 
     /**
-     * Writes a transaction's record: with it, and not before, its messages are published and its settlements are made. One of
-     * settlements alone finds room on a full disk, too.
+     * Appends a commit record. A transaction with only acknowledgements is accepted even when the disk is full.
      *
-     * @return its position, or {@link #NONE} if there is no room now
+     * @return the position, or {@link #NONE} if there is no capacity
      */
     public long commit(List<CommitRecord.Publish> publishes, TurnRecord settlements) {
         int length = CommitRecord.length(publishes, settlements);
@@ -445,17 +430,16 @@ public final class Journal implements LogListener {
         return position;
     }
 
-    /** Whether a transaction's record is not larger than a record may be. */
+    /** Whether the commit record is within the maximum record size. */
     public boolean fits(List<CommitRecord.Publish> publishes, TurnRecord settlements) {
         return CommitRecord.length(publishes, settlements) <= maxRecordBytes();
     }
 
-    /** The longest record, in bytes. */
     public int maxRecordBytes() {
         return log.options().maxRecordBytes();
     }
 
-    /** Gives up a body that no transaction will name. */
+    /** Releases a transactional message that will never be committed. */
     public void abandon(long position, int share, int queues) {
         if (log.release(position, (long) share * queues, queues)) {
             owner.segmentEmptied();
@@ -464,7 +448,7 @@ public final class Journal implements LogListener {
 
     // ---- reading
 
-    /** Reads records, in turn with others that read; {@code batch} gets them as an event on this loop. */
+    /** Reads records asynchronously, in request order. The callback runs on this loop. */
     public void read(long[] positions, int count, ReadBatch batch) {
         ReadBatch watched = new ReadBatch() {
             @Override
@@ -484,7 +468,6 @@ public final class Journal implements LogListener {
         }
     }
 
-    /** Starts reads that wait, as far as there is room; for the others there is when the next one ends. */
     private void startReads() {
         for (WaitingRead next = waitingReads.peek(); next != null; next = waitingReads.peek()) {
             if (!port.read(next.positions(), 0, next.count(), next.batch())) {
@@ -494,7 +477,7 @@ public final class Journal implements LogListener {
         }
     }
 
-    // ---- what the log says
+    // ---- journal events
 
     @Override
     public void room() {
@@ -518,12 +501,11 @@ public final class Journal implements LogListener {
         owner.stateChanged(state);
     }
 
-    /** What the log takes. */
     public LogState state() {
         return log.state();
     }
 
-    /** Writes a record that means nothing, so that the log ends elsewhere; false if there is no room even for that. */
+    /** Advances the end of the journal; returns false if there is no capacity. */
     public boolean moveOn() {
         if (port.claimReserved(0) == LogPort.NO_ROOM) {
             return false;
@@ -532,7 +514,7 @@ public final class Journal implements LogListener {
         return true;
     }
 
-    /** Has {@code task} run, once, when this loop writes a record at {@code end} or behind it; at once, if the log is there. */
+    /** Runs {@code task} once when this loop writes at or after {@code end}, or now if the journal has reached it. */
     public void watchEnd(long end, Runnable task) {
         watchedEnd = end;
         endReached = task;

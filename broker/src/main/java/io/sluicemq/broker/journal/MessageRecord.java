@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.function.Function;
 
 /**
- * A message as it was published, once for all the queues that it went to.
+ * The codec for a published message, stored once for all its target queues.
  *
  * <pre>
  *  0       1          2            4           8                 16          24
@@ -21,8 +21,7 @@ import java.util.function.Function;
  *  | [notBeforeMillis (i64)] | names | [extraKeys] | [deaths]  | headerBytes (i32) | header | body |
  *  +- - - - - - - - - - - - -+- - - -+- - - - - - -+- - - - - -+-------------------+- - - - +- - - +
  *
- *  flags      1: there are extraKeys; 2: there are deaths; 4: not persistent; 8: it is of a group, which its header names;
- *             16: there is notBeforeMillis
+ *  flags      1: has extraKeys; 2: has deaths; 4: transient; 8: the header names a group; 16: has notBeforeMillis
  *  ttlMillis  -1: none
  *  names      format(text) exchange(text) routingKey(text)
  *  extraKeys  count(varint) text*
@@ -34,8 +33,8 @@ import java.util.function.Function;
  *  body       the rest, bodyBytes long
  * </pre>
  *
- * <p>What recovery needs is at fixed places, so that it reads neither names nor body. The publisher and the hidden keys are not
- * kept: they matter to nothing after the routing. Pure.
+ * <p>The fields that recovery needs are at fixed offsets, so it decodes neither names nor body. The publisher and BCC
+  * keys are not stored, because only routing uses them.
  */
 public final class MessageRecord {
 
@@ -56,14 +55,13 @@ public final class MessageRecord {
     private static final int EXPIRATION = 2;
 
     private static final int MAX_PRIORITY = 0xFF;
-    /** The most queues that a record has room to name. */
     public static final int MAX_QUEUES = 0xFFFF;
 
     private MessageRecord() {}
 
     // ---- writing -------------------------------------------------------------------------------------------------------
 
-    /** The encoded names: the same for all messages of a format with the same exchange and routing key. */
+    /** Encodes the format, exchange and routing key. Callers may cache the result. */
     public static byte[] names(Message message) {
         String format = message.format().name();
         ByteBuffer names = ByteBuffer.allocate(Numbers.textBytes(format)
@@ -75,7 +73,7 @@ public final class MessageRecord {
         return names.array();
     }
 
-    /** Bytes of the payload. */
+    /** Returns the payload size in bytes. */
     public static int length(Message message, byte[] names, int queues) {
         int length = QUEUES_AT + Long.BYTES * queues + names.length + Integer.BYTES;
         if (message.notBeforeMillis() != 0) {
@@ -115,18 +113,17 @@ public final class MessageRecord {
     }
 
     /**
-     * Writes the payload at the position of {@code target}, which moves behind it.
+     * Writes the payload, advancing {@code target}.
      *
-     * @param names what {@link #names} returns for such a message
-     * @param queueIds the queues it goes to, in the first {@code queues} elements
-     * @param publishedMillis when it was published, in milliseconds since 1970
-     * @throws IllegalArgumentException if there are more than {@link #MAX_QUEUES} queues, or the priority is above 255
+     * @param names the result of {@link #names}
+     * @param queues how many elements of {@code queueIds} to use
+     * @throws IllegalArgumentException if the message exceeds {@link #MAX_QUEUES} or priority 255
      */
     public static void encode(
             ByteBuffer target, Message message, byte[] names, long[] queueIds, int queues, long publishedMillis) {
         if (queues > MAX_QUEUES || message.priority() < 0 || message.priority() > MAX_PRIORITY) {
             throw new IllegalArgumentException(
-                    "no record for " + queues + " queues and the priority " + message.priority());
+                    "cannot encode a message with " + queues + " queues and priority " + message.priority());
         }
         boolean extraKeys = !message.extraKeys().isEmpty();
         boolean deaths = !message.deaths().isEmpty();
@@ -189,22 +186,18 @@ public final class MessageRecord {
         };
     }
 
-    // ---- reading what is at fixed places; the payload is from p's position to its limit, and neither changes ---------------
+    // ---- fixed-offset accessors; they leave the buffer's position and limit unchanged
 
-    /**
-     * Checks that the parts at fixed places are there, which the methods after this one take for granted.
-     *
-     * @throws BadRecord if the payload is too short for them and for the body, or they make no sense
-     */
+    /** Validates the fixed-offset fields. Must be called before the accessors below. */
     public static void check(ByteBuffer p) throws BadRecord {
         Numbers.require(p, QUEUES_AT);
         int bodyBytes = bodyBytes(p);
         if (bodyBytes < 0 || namesAt(p) + bodyBytes > p.remaining()) {
-            throw new BadRecord("a message to " + queueCount(p) + " queues with a body of " + bodyBytes + " bytes in "
-                    + p.remaining() + " bytes");
+            throw new BadRecord("message record of " + p.remaining() + " bytes cannot hold " + queueCount(p)
+                    + " queues and a body of " + bodyBytes + " bytes");
         }
         if (ttlMillis(p) < Message.NO_TTL) {
-            throw new BadRecord("a message that lives for " + ttlMillis(p) + " ms");
+            throw new BadRecord("invalid TTL in message record: " + ttlMillis(p) + " ms");
         }
     }
 
@@ -212,7 +205,6 @@ public final class MessageRecord {
         return Numbers.unsignedShortAt(p, p.position() + QUEUE_COUNT_AT);
     }
 
-    /** The id of the queue {@code i}, from 0 to {@link #queueCount} − 1. */
     public static long queueId(ByteBuffer p, int i) {
         return Numbers.longAt(p, p.position() + QUEUES_AT + Long.BYTES * i);
     }
@@ -225,17 +217,17 @@ public final class MessageRecord {
         return p.get(p.position() + PRIORITY_AT) & 0xFF;
     }
 
-    /** When it was published, in milliseconds since 1970. */
+    /** The publish time in epoch milliseconds. */
     public static long publishedMillis(ByteBuffer p) {
         return Numbers.longAt(p, p.position() + PUBLISHED_AT);
     }
 
-    /** Milliseconds it may wait in a queue, or {@link Message#NO_TTL}. */
+    /** The time to live, or {@link Message#NO_TTL}. */
     public static long ttlMillis(ByteBuffer p) {
         return Numbers.longAt(p, p.position() + TTL_AT);
     }
 
-    /** When it may be delivered first, in milliseconds since 1970; 0 for at once. */
+    /** The earliest delivery time in epoch milliseconds, or 0. */
     public static long notBeforeMillis(ByteBuffer p) {
         return isDelayed(p) ? Numbers.longAt(p, p.position() + QUEUES_AT + Long.BYTES * queueCount(p)) : 0;
     }
@@ -244,18 +236,13 @@ public final class MessageRecord {
         return (p.get(p.position()) & DELAYED) != 0;
     }
 
-    /** Where the names begin, from the payload's start. */
     private static long namesAt(ByteBuffer p) {
         return QUEUES_AT + (long) Long.BYTES * queueCount(p) + (isDelayed(p) ? Long.BYTES : 0);
     }
 
-    // ---- reading what is behind the names ------------------------------------------------------------------------------
+    // ---- variable-length fields
 
-    /**
-     * The length of the header.
-     *
-     * @throws BadRecord if the payload, which was {@linkplain #check checked}, ends before it or has none like that
-     */
+    /** Returns the header size of a {@linkplain #check validated} payload. */
     public static int headerBytes(ByteBuffer p) throws BadRecord {
         int start = p.position();
         try {
@@ -272,7 +259,7 @@ public final class MessageRecord {
             }
             int bytes = Numbers.readInt(p);
             if (bytes < 0 || bytes > p.remaining()) {
-                throw new BadRecord("a header of " + bytes + " bytes where " + p.remaining() + " are left");
+                throw new BadRecord("invalid message header size " + bytes + "; " + p.remaining() + " bytes remain");
             }
             return bytes;
         } finally {
@@ -286,13 +273,12 @@ public final class MessageRecord {
         }
     }
 
-    // ---- reading all ----------------------------------------------------------------------------------------------------
 
     /**
-     * The message, without a publisher.
+     * Decodes the message, which has no publisher.
      *
-     * @param formats the format of a name, or null if there is none
-     * @throws BadRecord if the payload is malformed, or of a format that is not known
+     * @param formats looks up a format by name, returning null if unknown
+     * @throws BadRecord if the payload is malformed or its format is unknown
      */
     public static Message decode(ByteBuffer p, Function<String, MessageFormat> formats) throws BadRecord {
         int start = p.position();
@@ -307,7 +293,7 @@ public final class MessageRecord {
         check(p);
         int flags = p.get(p.position());
         if ((flags & ~(EXTRA_KEYS | DEATHS | TRANSIENT | GROUPED | DELAYED)) != 0) {
-            throw new BadRecord("a message with the flags " + (flags & 0xFF));
+            throw new BadRecord("unknown message record flags " + (flags & 0xFF));
         }
         int bodyBytes = bodyBytes(p);
         int priority = priority(p);
@@ -318,7 +304,7 @@ public final class MessageRecord {
         String formatName = Numbers.readText(p);
         MessageFormat format = formats.apply(formatName);
         if (format == null) {
-            throw new BadRecord("a message of the format '" + formatName + "', which is not known");
+            throw new BadRecord("unknown message format '" + formatName + "'");
         }
         String exchange = Numbers.readText(p);
         String routingKey = Numbers.readText(p);
@@ -326,7 +312,7 @@ public final class MessageRecord {
         List<Death> deaths = (flags & DEATHS) == 0 ? List.of() : readDeaths(p);
         byte[] header = Numbers.readBytes(p, Numbers.readInt(p));
         if (p.remaining() != bodyBytes) {
-            throw new BadRecord("a body of " + bodyBytes + " bytes where " + p.remaining() + " are left");
+            throw new BadRecord("invalid message body size " + bodyBytes + "; " + p.remaining() + " bytes remain");
         }
         byte[] body = Numbers.readBytes(p, bodyBytes);
         Message message = new Message(
@@ -340,13 +326,13 @@ public final class MessageRecord {
             return message.published(publishedMillis);
         }
         if (ttlMillis != Message.NO_TTL) {
-            throw new BadRecord("a message that has died and lives for " + ttlMillis + " ms");
+            throw new BadRecord("dead-lettered message has an unexpected TTL of " + ttlMillis + " ms");
         }
         return message.afterDeath(exchange, routingKey, extraKeys, deaths).published(publishedMillis);
     }
 
     private static List<String> readTexts(ByteBuffer p) throws BadRecord {
-        // Each takes a byte at least.
+        // Each string takes at least one byte.
         int count = Numbers.readVarint(p, p.remaining());
         List<String> texts = new ArrayList<>(Math.min(count, 16));
         for (int i = 0; i < count; i++) {
@@ -367,7 +353,7 @@ public final class MessageRecord {
     private static Death readDeath(ByteBuffer p) throws BadRecord {
         int flags = Numbers.readByte(p);
         if ((flags & ~(CLAIMED | EXPIRATION)) != 0) {
-            throw new BadRecord("a death with the flags " + (flags & 0xFF));
+            throw new BadRecord("unknown dead-letter history flags " + (flags & 0xFF));
         }
         Death.Reason reason = reason(Numbers.readByte(p));
         long count = Numbers.readVarint(p);
@@ -386,7 +372,7 @@ public final class MessageRecord {
             case 2 -> Death.Reason.EXPIRED;
             case 3 -> Death.Reason.MAX_LENGTH;
             case 4 -> Death.Reason.DELIVERY_LIMIT;
-            default -> throw new BadRecord("a death for the reason " + code);
+            default -> throw new BadRecord("unknown dead-letter reason " + code);
         };
     }
 }

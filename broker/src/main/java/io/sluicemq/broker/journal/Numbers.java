@@ -8,13 +8,11 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 
 /**
- * Numbers in a record: little-endian whatever the order that a buffer is set to, and variable-length ones of seven bits a
- * byte, the lowest first, the highest bit set in all bytes but the last. What may be negative and is mostly near zero is
- * written zigzag: 0, −1, 1, −2 as 0, 1, 2, 3. Pure.
+ * Primitive encodings for journal records. Fixed-width numbers are little-endian regardless of the buffer's byte order.
+ * Varints are unsigned LEB128; signed values are zigzag-encoded first.
  */
 public final class Numbers {
 
-    /** The most bytes that a variable-length number of 64 bits takes. */
     public static final int MAX_VARINT_BYTES = 10;
 
     private static final VarHandle SHORT =
@@ -24,7 +22,7 @@ public final class Numbers {
 
     private Numbers() {}
 
-    // ---- of fixed length, at an index --------------------------------------------------------------------------------
+    // ---- fixed width, absolute
 
     static int unsignedShortAt(ByteBuffer in, int at) {
         return (short) SHORT.get(in, at) & 0xFFFF;
@@ -42,7 +40,7 @@ public final class Numbers {
         INT.set(out, at, value);
     }
 
-    // ---- of fixed length, at the position, which moves on -------------------------------------------------------------
+    // ---- fixed width, relative
 
     static void putShort(ByteBuffer out, int value) {
         int at = advance(out, Short.BYTES);
@@ -85,15 +83,14 @@ public final class Numbers {
         return at;
     }
 
-    /** Checks that {@code in} still has {@code bytes} bytes. */
     static void require(ByteBuffer in, int bytes) throws BadRecord {
         if (bytes < 0 || bytes > in.remaining()) {
             throw new BadRecord(
-                    "needs " + bytes + " more bytes at offset " + in.position() + ", has " + in.remaining());
+                    "truncated record: need " + bytes + " bytes at offset " + in.position() + ", have " + in.remaining());
         }
     }
 
-    /** The next {@code bytes} bytes; nothing is allocated for those that are not there. */
+    /** Checks the length before allocating, because it may be corrupt. */
     static byte[] readBytes(ByteBuffer in, int bytes) throws BadRecord {
         require(in, bytes);
         byte[] read = new byte[bytes];
@@ -101,7 +98,7 @@ public final class Numbers {
         return read;
     }
 
-    // ---- text: its bytes' count (varint), UTF-8 ------------------------------------------------------------------------
+    // ---- strings and byte arrays, prefixed with a varint length
 
     static byte[] utf8(String text) {
         return text.getBytes(StandardCharsets.UTF_8);
@@ -116,7 +113,6 @@ public final class Numbers {
         putBlock(out, utf8(text));
     }
 
-    /** Writes the count of {@code bytes} (varint) and them. */
     static void putBlock(ByteBuffer out, byte[] bytes) {
         putVarint(out, bytes.length);
         out.put(bytes);
@@ -129,9 +125,9 @@ public final class Numbers {
     static String readText(ByteBuffer in) throws BadRecord {
         byte[] bytes = readBlock(in);
         String text = new String(bytes, StandardCharsets.UTF_8);
-        // The stand-in for what is no character: the text may have held it, or not.
+        // U+FFFD indicates malformed input unless the original text contained it.
         if (text.indexOf('\uFFFD') >= 0 && !Arrays.equals(utf8(text), bytes)) {
-            throw new BadRecord("a text that is not UTF-8 before offset " + in.position());
+            throw new BadRecord("invalid UTF-8 in record before offset " + in.position());
         }
         return text;
     }
@@ -142,9 +138,8 @@ public final class Numbers {
         in.position(in.position() + bytes);
     }
 
-    // ---- of variable length --------------------------------------------------------------------------------------------
+    // ---- unsigned varints
 
-    /** Writes {@code value}, taken as unsigned. */
     public static void putVarint(ByteBuffer out, long value) {
         long rest = value;
         while ((rest & ~0x7FL) != 0) {
@@ -154,17 +149,15 @@ public final class Numbers {
         out.put((byte) rest);
     }
 
-    /** The bytes that {@link #putVarint} writes. */
     static int varintBytes(long value) {
         return Math.max(1, (Long.SIZE - Long.numberOfLeadingZeros(value) + 6) / 7);
     }
 
-    /** Reads an unsigned number. */
     public static long readVarint(ByteBuffer in) throws BadRecord {
         long value = 0;
         for (int shift = 0; shift < Long.SIZE; shift += 7) {
             if (!in.hasRemaining()) {
-                throw new BadRecord("ends in the middle of a number at offset " + in.position());
+                throw new BadRecord("truncated varint at offset " + in.position());
             }
             byte next = in.get();
             if (shift == 63 && (next & ~1) != 0) {
@@ -175,14 +168,13 @@ public final class Numbers {
                 return value;
             }
         }
-        throw new BadRecord("a number of more than 64 bits before offset " + in.position());
+        throw new BadRecord("varint exceeds 64 bits before offset " + in.position());
     }
 
-    /** Reads an unsigned number that has to be at most {@code max}. */
     public static int readVarint(ByteBuffer in, int max) throws BadRecord {
         long value = readVarint(in);
         if (value < 0 || value > max) {
-            throw new BadRecord(Long.toUnsignedString(value) + " is more than " + max + " before offset "
+            throw new BadRecord("varint " + Long.toUnsignedString(value) + " exceeds " + max + " before offset "
                     + in.position());
         }
         return (int) value;

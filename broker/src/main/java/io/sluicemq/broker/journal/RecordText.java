@@ -8,25 +8,25 @@ import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
-/** What a record of the broker says, for people who look into a log. */
+/** Formats broker records for {@code sluicemq journal dump}. */
 public final class RecordText {
 
     private RecordText() {}
 
-    /** A record in words, without what a message holds. */
+    /** Describes a record without revealing message contents. */
     public static String of(int type, ByteBuffer payload) {
         try {
             return switch (type) {
                 case RecordType.MESSAGE -> "message, " + message(payload);
-                case RecordType.BODY -> "message of a transaction, " + message(payload);
-                case RecordType.PAGED -> "message that left memory, dropped by a start, " + message(payload);
+                case RecordType.BODY -> "transactional message, " + message(payload);
+                case RecordType.PAGED -> "paged-out message, discarded on restart, " + message(payload);
                 case RecordType.COMMIT -> "commit, " + commit(payload);
-                case RecordType.TURN -> "turn, " + turn(payload);
+                case RecordType.TURN -> "queue update, " + turn(payload);
                 case RecordType.TOPOLOGY -> topology(TopologyRecord.decode(payload));
                 default -> "unknown";
             };
         } catch (BadRecord e) {
-            return "can't be read (" + e.getMessage() + ")";
+            return "malformed (" + e.getMessage() + ")";
         }
     }
 
@@ -76,7 +76,6 @@ public final class RecordText {
         return counts.text();
     }
 
-    /** How much of what was done in which queue. */
     private static final class Counts implements TurnRecord.Visitor {
 
         private final Map<Long, long[]> byQueue = new LinkedHashMap<>();
@@ -119,7 +118,7 @@ public final class RecordText {
         return switch (record) {
             case TopologyRecord.QueueDeclared queue -> "queue '" + queue.name() + "' in vhost '" + queue.host()
                     + "' declared" + (queue.declaredBy() == null ? "" : " by '" + queue.declaredBy() + "'")
-                    + ", number " + queue.id() + arguments(queue.arguments());
+                    + ", id " + queue.id() + arguments(queue.arguments());
             case TopologyRecord.QueueDeleted queue -> "queue " + queue.id() + " deleted";
             case TopologyRecord.ExchangeDeclared exchange -> exchange.type() + " exchange '" + exchange.name()
                     + "' in vhost '" + exchange.host() + "' declared" + arguments(exchange.arguments());

@@ -1,11 +1,11 @@
 package io.sluicemq.broker.journal;
 
-/** The types of the broker's records in the log. Their numbers are part of the format. */
+/** The broker's record types. The values are part of the on-disk format. */
 public final class RecordType {
 
-    /** A {@link MessageRecord}: published to the queues that it names. */
+    /** A {@link MessageRecord} published to the queues it lists. */
     public static final int MESSAGE = 1;
-    /** A {@link MessageRecord} that means nothing before a {@link #COMMIT} names it. */
+    /** A {@link MessageRecord} that takes effect when a {@link #COMMIT} references it. */
     public static final int BODY = 2;
     /** A {@link CommitRecord}. */
     public static final int COMMIT = 3;
@@ -13,7 +13,7 @@ public final class RecordType {
     public static final int TURN = 4;
     /** A {@link TopologyRecord}. */
     public static final int TOPOLOGY = 5;
-    /** A {@link MessageRecord} that memory had no room for: of this process alone, a start drops it. */
+    /** A paged-out {@link MessageRecord}, ignored by recovery. */
     public static final int PAGED = 6;
 
     private RecordType() {}

@@ -4,7 +4,7 @@ import java.nio.ByteBuffer;
 import java.util.Map;
 
 /**
- * A change of the topology that outlasts a restart; a checkpoint holds what is there as the changes that make it.
+ * A durable topology change. Checkpoints store the current topology as a sequence of these records.
  *
  * <pre>
  *  payload  = kind(u8) ...
@@ -21,14 +21,14 @@ import java.util.Map;
  *  arguments  the map of {@link Values}
  * </pre>
  *
- * <p>Immutable, as long as nobody changes the arguments, which keep their order and their types.
+ * <p>Arguments keep their order and types, and must not be modified.
  */
 public sealed interface TopologyRecord {
 
-    /** The flag of a declaration of a queue that says by whom. */
+    /** Flag: the queue declaration includes the user name. */
     int DECLARED_BY = 8;
 
-    /** @param declaredBy the user who has made it; null in logs of before that was kept */
+    /** @param declaredBy the declaring user; null in records from older versions */
     record QueueDeclared(
             String host,
             long id,
@@ -42,7 +42,7 @@ public sealed interface TopologyRecord {
 
     record QueueDeleted(long id) implements TopologyRecord {}
 
-    /** @param type the word that clients use, such as {@code topic} */
+    /** @param type the protocol name of the type, such as {@code topic} */
     record ExchangeDeclared(
             String host,
             String name,
@@ -75,11 +75,7 @@ public sealed interface TopologyRecord {
             Map<String, Object> arguments)
             implements TopologyRecord {}
 
-    /**
-     * The payload.
-     *
-     * @throws IllegalArgumentException if an argument is of a type that no record can hold, or they nest deeper than 64
-     */
+    /** @throws IllegalArgumentException if an argument has an unsupported type or is nested deeper than 64 */
     default byte[] encode() {
         Values.Output out = new Values.Output();
         switch (this) {
@@ -125,11 +121,7 @@ public sealed interface TopologyRecord {
         return (first ? 1 : 0) | (second ? 2 : 0) | (third ? 4 : 0);
     }
 
-    /**
-     * Reads the payload from the position of {@code in} to its limit, where the position is then.
-     *
-     * @throws BadRecord if it is malformed
-     */
+    /** Decodes the remaining bytes of {@code in}. */
     static TopologyRecord decode(ByteBuffer in) throws BadRecord {
         int kind = Numbers.readByte(in);
         TopologyRecord record = switch (kind) {
@@ -141,10 +133,10 @@ public sealed interface TopologyRecord {
                 yield new ExchangeDeleted(host, Numbers.readText(in));
             }
             case 5, 6 -> readBinding(in, kind == 5);
-            default -> throw new BadRecord("a change of the topology of the kind " + (kind & 0xFF));
+            default -> throw new BadRecord("unknown topology record kind " + (kind & 0xFF));
         };
         if (in.hasRemaining()) {
-            throw new BadRecord(in.remaining() + " bytes behind a change of the topology");
+            throw new BadRecord(in.remaining() + " trailing bytes in topology record");
         }
         return record;
     }
@@ -183,7 +175,7 @@ public sealed interface TopologyRecord {
     private static int readFlags(ByteBuffer in, int known) throws BadRecord {
         int flags = Numbers.readByte(in);
         if ((flags & ~known) != 0) {
-            throw new BadRecord("a change of the topology with the flags " + (flags & 0xFF));
+            throw new BadRecord("unknown topology record flags " + (flags & 0xFF));
         }
         return flags;
     }

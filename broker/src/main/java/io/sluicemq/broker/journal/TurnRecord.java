@@ -3,25 +3,23 @@ package io.sluicemq.broker.journal;
 import java.nio.ByteBuffer;
 
 /**
- * What the queues of one loop have done in one turn: collected, then written as one record.
+ * Batches the removals, deliveries and delivery failures of one event loop iteration into one record.
  *
  * <pre>
  *  payload = operations(varint) group*
  *  group   = tag(varint) ...               tag = count * 4 + kind
- *  kind 0    queue: count = 1; then zigzag(queueId - the one before, 0 at first): whose the next groups are
- *  kind 1    removed:          then zigzag((position - the one before, 0 at first) / 8), for each of count operations
+ *  kind 0    queue: count = 1; then zigzag(queueId - previous, initially 0); applies to the following groups
+ *  kind 1    removed:          then zigzag((position - previous, initially 0) / 8), applied count times
  *  kind 2    delivered:        then the same
  *  kind 3    failed: count = 1, then the same, and the failed deliveries so far (varint)
  * </pre>
  *
- * <p>Messages of one size that leave in their order have equal distances, so however many they are they take two groups.
- * Operations are read back in the order in which they were added.
- *
- * <p>Reused; owned by the loop whose turn it is.
+ * <p>Equal-sized messages removed in order have equal deltas, so any number of them takes two groups. Operations are
+  * decoded in insertion order. An instance is reused and owned by one loop.
  */
 public final class TurnRecord {
 
-    /** The most operations in a record, which bounds what damaged bytes can claim to stand for. */
+    /** Bounds the work that a corrupt record can cause. */
     static final int MAX_OPERATIONS = 1 << 28;
 
     private static final int QUEUE = 0;
@@ -30,7 +28,6 @@ public final class TurnRecord {
     private static final int FAILED = 3;
 
     private static final int INITIAL_BYTES = 256;
-    /** A larger buffer is given back after the turn that needed it. */
     private static final int LARGEST_KEPT_BYTES = 1 << 16;
 
     private static final int MAX_GROUP_BYTES = 3 * Numbers.MAX_VARINT_BYTES;
@@ -41,7 +38,7 @@ public final class TurnRecord {
     private long queueId;
     private long position;
 
-    /** Operations in the group that is not written yet, each {@code runDelta} behind the one before. */
+    /** Length of the unwritten run of operations that are {@code runDelta} apart. */
     private int run;
 
     private int runKind;
@@ -51,13 +48,12 @@ public final class TurnRecord {
         return operations == 0;
     }
 
-    /** Bytes of the payload. */
+    /** Returns the payload size in bytes. */
     public int length() {
         writeRun();
         return Numbers.varintBytes(operations) + groups.position();
     }
 
-    /** The message at {@code position} has left the queue. */
     public void removed(long queueId, long position) {
         add(REMOVED, queueId, position);
     }
@@ -67,10 +63,10 @@ public final class TurnRecord {
         add(DELIVERED, queueId, position);
     }
 
-    /** The message at {@code position} has been delivered {@code count} times in vain. */
+    /** Records the total number of failed deliveries of the message at {@code position}. */
     public void failed(long queueId, long position, int count) {
         if (count < 0) {
-            throw new IllegalArgumentException(count + " failed deliveries");
+            throw new IllegalArgumentException("negative count of failed deliveries: " + count);
         }
         add(FAILED, queueId, position);
         writeRun();
@@ -79,10 +75,10 @@ public final class TurnRecord {
 
     private void add(int kind, long queueId, long position) {
         if (position < 0 || (position & 7) != 0) {
-            throw new IllegalArgumentException("no record has the position " + position);
+            throw new IllegalArgumentException("invalid journal position " + position);
         }
         if (operations == MAX_OPERATIONS) {
-            throw new IllegalStateException("more than " + MAX_OPERATIONS + " operations in one turn");
+            throw new IllegalStateException("queue update record exceeds " + MAX_OPERATIONS + " operations");
         }
         if (!hasQueue || queueId != this.queueId) {
             writeRun();
@@ -118,7 +114,7 @@ public final class TurnRecord {
         }
     }
 
-    /** Writes the payload at the position of {@code target}, which moves behind it. */
+    /** Writes the payload, advancing {@code target}. */
     public void writeTo(ByteBuffer target) {
         writeRun();
         Numbers.putVarint(target, operations);
@@ -139,9 +135,9 @@ public final class TurnRecord {
     }
 
     /**
-     * Reads the payload from the position of {@code in} to its limit, where the position is then.
+     * Decodes the remaining bytes of {@code in}.
      *
-     * @throws BadRecord if it is malformed; operations before the fault have been told then
+     * @throws BadRecord if the payload is malformed; earlier operations have already been visited
      */
     public static void read(ByteBuffer in, Visitor visitor) throws BadRecord {
         int left = Numbers.readVarint(in, MAX_OPERATIONS);
@@ -154,8 +150,8 @@ public final class TurnRecord {
             long count = tag >>> 2;
             long delta = Numbers.unzigzag(Numbers.readVarint(in));
             if (count == 0 || count > (kind == QUEUE || kind == FAILED ? 1 : left)) {
-                throw new BadRecord("a group of " + count + " operations of the kind " + kind + " where " + left
-                        + " are left");
+                throw new BadRecord("invalid count " + count + " for queue update kind " + kind + "; " + left
+                        + " operations remain");
             }
             if (kind == QUEUE) {
                 queueId += delta;
@@ -163,13 +159,13 @@ public final class TurnRecord {
                 continue;
             }
             if (!hasQueue) {
-                throw new BadRecord("an operation of no queue");
+                throw new BadRecord("queue update has no queue ID");
             }
             int failures = kind == FAILED ? Numbers.readVarint(in, Integer.MAX_VALUE) : 0;
             for (long i = 0; i < count; i++) {
                 position += delta << 3;
                 if (position < 0) {
-                    throw new BadRecord("an operation on the position " + position);
+                    throw new BadRecord("invalid journal position in queue update: " + position);
                 }
                 switch (kind) {
                     case REMOVED -> visitor.removed(queueId, position);
@@ -180,20 +176,17 @@ public final class TurnRecord {
             left -= (int) count;
         }
         if (in.hasRemaining()) {
-            throw new BadRecord(in.remaining() + " bytes behind the last operation");
+            throw new BadRecord(in.remaining() + " trailing bytes in queue update record");
         }
     }
 
-    /** Is told the operations of a record, in their order. */
+    /** Receives the operations of a record in order. */
     public interface Visitor {
 
-        /** See {@link TurnRecord#removed}. */
         void removed(long queueId, long position);
 
-        /** See {@link TurnRecord#delivered}. */
         void delivered(long queueId, long position);
 
-        /** See {@link TurnRecord#failed}. */
         void failed(long queueId, long position, int count);
     }
 }

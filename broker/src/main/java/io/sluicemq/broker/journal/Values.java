@@ -15,26 +15,24 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Arguments in a record: every type that a protocol hands over, each read back as the same type and equal.
+ * Encodes queue, exchange and binding arguments in journal records, preserving their types and order.
  *
  * <pre>
- *  map     count(varint) { key(text) value }*, in its order
+ *  map     count(varint) { key(text) value }*
  *  value   type(u8) ...
  *
  *   0 null                  6 Long i64               12 byte[] block                18 UnsignedInteger.OfShort i16
  *   1 false                 7 Float i32 (its bits)   13 List count(varint) value*   19 UnsignedInteger.OfInt i32
  *   2 true                  8 Double i64 (its bits)  14 Map map
- *   3 Byte i8               9 BigDecimal scale(i32) unscaled(block, big-endian)     block = bytes(varint) and they
+ *   3 Byte i8               9 BigDecimal scale(i32) unscaled(block, big-endian)     block = length(varint) bytes
  *   4 Short i16            10 BigInteger block       15 {@link LongString} block
  *   5 Integer i32          11 String text            16 {@link Binary} block
  *                          20 {@link Timestamp} i64  17 UnsignedInteger.OfByte i8
  * </pre>
- *
- * <p>Lists and maps nest at most {@link #MAX_DEPTH} deep, the outermost included. Pure.
  */
 final class Values {
 
-    /** How deep lists and maps may nest, the outermost included. */
+    /** Maximum nesting of lists and maps, including the outermost. */
     static final int MAX_DEPTH = 64;
 
     private static final int NULL = 0;
@@ -63,7 +61,7 @@ final class Values {
 
     // ---- writing -------------------------------------------------------------------------------------------------------
 
-    /** @throws IllegalArgumentException if a value is of none of the types above, a key is no String, or it nests too deep */
+    /** @throws IllegalArgumentException for an unsupported type, a non-string key or excessive nesting */
     static void write(Output out, Map<?, ?> map) {
         writeMap(out, map, 1);
     }
@@ -73,7 +71,7 @@ final class Values {
         out.varint(map.size());
         map.forEach((key, value) -> {
             if (!(key instanceof String name)) {
-                throw new IllegalArgumentException("a key that is no String: " + key);
+                throw new IllegalArgumentException("argument key is not a string: " + key);
             }
             out.text(name);
             writeValue(out, value, depth);
@@ -88,7 +86,7 @@ final class Values {
 
     private static void checkDepth(int depth) {
         if (depth > MAX_DEPTH) {
-            throw new IllegalArgumentException("lists and maps nest deeper than " + MAX_DEPTH);
+            throw new IllegalArgumentException("arguments are nested deeper than " + MAX_DEPTH);
         }
     }
 
@@ -116,12 +114,11 @@ final class Values {
             case UnsignedInteger.OfShort number -> out.octet(UNSIGNED_SHORT).fixed(number.value(), Short.BYTES);
             case UnsignedInteger.OfInt number -> out.octet(UNSIGNED_INT).fixed(number.value(), Integer.BYTES);
             case Timestamp time -> out.octet(TIMESTAMP).fixed(time.epochSeconds(), Long.BYTES);
-            default -> throw new IllegalArgumentException(
-                    "no record can hold a " + value.getClass().getName());
+            default -> throw new IllegalArgumentException("unsupported argument type " + value.getClass().getName());
         }
     }
 
-    /** Bytes that grow as they are written. */
+    /** A growable output buffer. */
     static final class Output {
 
         private final ByteArrayOutputStream bytes = new ByteArrayOutputStream();
@@ -131,7 +128,7 @@ final class Values {
             return this;
         }
 
-        /** The lowest {@code count} bytes of {@code value}, the lowest first. */
+        /** Writes the low {@code count} bytes, little-endian. */
         Output fixed(long value, int count) {
             for (int i = 0; i < count; i++) {
                 bytes.write((int) (value >>> Byte.SIZE * i));
@@ -163,7 +160,7 @@ final class Values {
 
     // ---- reading -------------------------------------------------------------------------------------------------------
 
-    /** Reads a map; it is unmodifiable and in its order, as are the lists and maps in it. */
+    /** Returns an ordered map. It and all nested collections are unmodifiable. */
     static Map<String, Object> readMap(ByteBuffer in) throws BadRecord {
         return readMap(in, 1);
     }
@@ -177,7 +174,7 @@ final class Values {
         for (int i = 0; i < count; i++) {
             String key = Numbers.readText(in);
             if (map.containsKey(key)) {
-                throw new BadRecord("the key '" + key + "' twice");
+                throw new BadRecord("duplicate argument key '" + key + "'");
             }
             map.put(key, readValue(in, depth));
         }
@@ -193,10 +190,10 @@ final class Values {
         return Collections.unmodifiableList(list);
     }
 
-    /** How many elements follow, each of which takes a byte at least. */
+    /** Each element takes at least one byte, which bounds the count. */
     private static int readCount(ByteBuffer in, int depth) throws BadRecord {
         if (depth > MAX_DEPTH) {
-            throw new BadRecord("lists and maps nest deeper than " + MAX_DEPTH);
+            throw new BadRecord("arguments are nested deeper than " + MAX_DEPTH);
         }
         return Numbers.readVarint(in, in.remaining());
     }
@@ -228,19 +225,19 @@ final class Values {
             case UNSIGNED_SHORT -> new UnsignedInteger.OfShort(Numbers.readUnsignedShort(in));
             case UNSIGNED_INT -> new UnsignedInteger.OfInt(Integer.toUnsignedLong(Numbers.readInt(in)));
             case TIMESTAMP -> new Timestamp(Numbers.readLong(in));
-            default -> throw new BadRecord("a value of the type " + (type & 0xFF));
+            default -> throw new BadRecord("unknown argument type code " + (type & 0xFF));
         };
     }
 
     private static BigInteger readBigInteger(ByteBuffer in) throws BadRecord {
         byte[] bytes = Numbers.readBlock(in);
         if (bytes.length == 0) {
-            throw new BadRecord("a number of no bytes");
+            throw new BadRecord("BigInteger argument has zero length");
         }
         try {
             return new BigInteger(bytes);
         } catch (ArithmeticException tooLarge) {
-            throw new BadRecord("a number of " + bytes.length + " bytes");
+            throw new BadRecord("BigInteger argument is too large: " + bytes.length + " bytes");
         }
     }
 }

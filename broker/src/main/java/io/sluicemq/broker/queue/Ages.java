@@ -9,11 +9,8 @@ import java.time.temporal.ChronoUnit;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Since when the oldest ready message of a queue waits. One that is in memory tells; of one that waits in the log its record is read,
- * which takes a moment: until then it counts as new. Owned by the queue's loop.
- *
- * <p>Invariant: one read is under way at a time, of the first messages of levels of which that is not known; what was read of a level
- * holds until another message is its first.
+ * Finds the age of a queue's oldest ready message. A paged message counts as new until its record has been read. At
+ * most one read is in flight; its result is cached until the head of that priority level changes.
  */
 @LoopOwned
 final class Ages {
@@ -22,11 +19,11 @@ final class Ages {
     private final QueueEffects effects;
     private final Loop loop;
     private boolean reading;
-    /** At which level the next read begins: behind the one whose message could not be read last, so that it is in nobody's way. */
+    /** The level where the next read starts: after the last unreadable head, so that it cannot starve the others. */
     private int nextLevel;
-    /** By level, the number of the message that was read; null until one was. */
+    /** Sequence number of the cached head of each level; null before the first read. */
     private long[] knownSequences;
-    /** By level, since when that waits; 0 for a level of which nothing was read. */
+    /** Ready time of the cached head of each level; 0 if none is cached. */
     private long[] knownMillis;
 
     Ages(PriorityMessages ready, QueueEffects effects, Loop loop) {
@@ -35,14 +32,14 @@ final class Ages {
         this.loop = loop;
     }
 
-    /** Since when a message can be delivered, in milliseconds since 1970; {@link Long#MAX_VALUE} if that is not known. */
+    /** Returns when a message became deliverable, in epoch milliseconds; {@link Long#MAX_VALUE} if unknown. */
     static long sinceMillis(Message message) {
         return message.publishedMillis() == 0
                 ? Long.MAX_VALUE
                 : Math.max(message.publishedMillis(), message.notBeforeMillis());
     }
 
-    /** Since when the oldest ready message waits, in milliseconds since 1970; {@link Long#MAX_VALUE} if there is none. */
+    /** Returns the ready time of the oldest message, in epoch milliseconds; {@link Long#MAX_VALUE} if none. */
     long oldestReadyMillis() {
         long oldest = Long.MAX_VALUE;
         int unknown = 0;
@@ -61,14 +58,12 @@ final class Ages {
         return oldest;
     }
 
-    /** Whether the first message of a level is not in memory. */
     private boolean isToBeRead(int level) {
         return ready.first(level) == null
                 && ready.waitsInLog(level)
                 && ready.backlog(level).firstMessage() == null;
     }
 
-    /** Since when the first message of a level waits, which is in memory; {@link Long#MAX_VALUE} if there is none. */
     private long firstMillis(int level) {
         QueueEntry first = ready.first(level);
         if (first != null) {
@@ -83,7 +78,6 @@ final class Ages {
                 && knownSequences[level] == ready.backlog(level).firstSequence();
     }
 
-    /** Reads the first messages of those levels where they are not known, so many. */
     private void read(int count) {
         FirstMessages firsts = new FirstMessages(count);
         for (int i = 0; i < ready.levels(); i++) {
@@ -96,7 +90,6 @@ final class Ages {
         effects.read(firsts.positions, count, firsts);
     }
 
-    /** What a read brings. */
     private final class FirstMessages implements QueueEffects.Loaded {
 
         private final int[] levels;
@@ -134,21 +127,17 @@ final class Ages {
         @Override
         public void done(int messages, IOException failure) {
             reading = false;
-            // One whose record can't be read is told of when it is read to be delivered.
+            // An unreadable record is logged when it is read for delivery.
             nextLevel = come < asked ? (levels[come] + 1) % ready.levels() : 0;
         }
     }
 
-    /** When it was so late on the loop's clock, to a second, for people. */
     static Instant timeOf(long nanos, Loop loop) {
         return Instant.ofEpochMilli(loop.currentTimeMillis() - TimeUnit.NANOSECONDS.toMillis(loop.nanoTime() - nanos))
                 .truncatedTo(ChronoUnit.SECONDS);
     }
 
-    /**
-     * Since when the oldest ready message waits, in milliseconds since 1970, as far as that is known without reading the log; {@link
-     * Long#MAX_VALUE} if there is none, or it isn't.
-     */
+    /** Like {@link #oldestReadyMillis}, but returns {@link Long#MAX_VALUE} instead of reading the journal. */
     static long oldestKnownMillis(PriorityMessages ready) {
         long oldest = Long.MAX_VALUE;
         for (int level = 0; level < ready.levels(); level++) {
@@ -166,7 +155,6 @@ final class Ages {
         return oldest;
     }
 
-    /** How long something has been there. */
     long ageMillis(long sinceMillis) {
         return sinceMillis == Long.MAX_VALUE ? 0 : Math.max(0, loop.currentTimeMillis() - sinceMillis);
     }

@@ -9,11 +9,8 @@ import io.sluicemq.base.LoopOwned;
 import java.util.List;
 
 /**
- * Where each message goes that comes to a queue: to a consumer at once, among the ready ones, in memory or in the log, or among those
- * that are delayed; or it is not taken. Owned by the queue's loop.
- *
- * <p>Invariant: a message that came is counted in the queue's account when it is taken, and otherwise in nothing; what is in the log of
- * one that is not taken is told to leave.
+ * Adds incoming messages to a queue: dispatches them directly, stores them as resident, paged or scheduled, or rejects
+ * them. An accepted message is counted in the queue's account; a rejected one is released everywhere.
  */
 @LoopOwned
 final class Arrivals {
@@ -54,12 +51,10 @@ final class Arrivals {
         this.loop = loop;
     }
 
-    /** From now on messages may wait in the log. */
     void include(Paging messages) {
         paging = messages;
     }
 
-    /** As {@link Queue#enqueue}. */
     BrokerError enqueue(Message message, long position, int share, boolean reserved, Producer producer) {
         if (!isTaken(message, position, share, reserved)) {
             return null;
@@ -83,7 +78,6 @@ final class Arrivals {
         return null;
     }
 
-    /** As {@link Queue#enqueuePromised}, of which the promise is kept by now. */
     void enqueuePromised(List<Message> messages, long[] positions, int[] shares, boolean reserved) {
         for (int i = 0; i < messages.size(); i++) {
             Message message = messages.get(i);
@@ -93,7 +87,7 @@ final class Arrivals {
         }
     }
 
-    /** Counts a message; false if it is not for this queue, or not any more, or there is no room for it. */
+    /** Counts a message in the account; returns false if it is dropped instead. */
     private boolean isTaken(Message message, long position, int share, boolean reserved) {
         if (!capacity.counts(message, reserved)) {
             departures.unlog(position, share);
@@ -123,7 +117,7 @@ final class Arrivals {
         }
     }
 
-    /** @param waited whether it has waited until now, so that it may have expired */
+    /** @param waited whether the message was scheduled and so may have expired already */
     private void append(Message message, long position, int share, long expiresAt, boolean waited) {
         int level = ready.level(message.priority());
         if (deliveries.giveBeforeOthers(message, level, position, share, expiresAt, waited)) {
@@ -157,9 +151,7 @@ final class Arrivals {
         }
     }
 
-    // ---- delayed messages
 
-    /** A message is delayed no more. */
     void due(Delayed entry) {
         effects.delayed(-1);
         if (entry.message != null) {
@@ -170,13 +162,12 @@ final class Arrivals {
         stock.came(entry.bodyBytes, entry.expiresAtMillis);
     }
 
-    /** Those that were due are delayed no more. */
     void dueEnded() {
         if (!queue.isRemoved()) {
             expirations.watchBacklog();
             deliveries.dispatchNew();
             capacity.dropOverflow();
-            // If the limits were lowered meanwhile: these could not be dropped then.
+            // Limits may have been lowered while these messages were scheduled and could not be dropped.
             capacity.makeRoom(0, 0);
         }
     }

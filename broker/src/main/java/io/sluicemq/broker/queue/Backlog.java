@@ -9,27 +9,25 @@ import java.util.function.LongPredicate;
 import java.util.function.LongUnaryOperator;
 
 /**
- * The compact index of a queue's messages, of one priority, that wait in the log: first in, first out, 16 bytes each, in
- * chunks of up to {@value BacklogChunk#MAX_ENTRIES}. Messages that are not in the log stand among them with the position −1
- * and are held in memory. An entry's place says where its message is: a position in the log, with {@link #PAGED} added if that
- * record is of this process only; or {@link #IN_MEMORY}. Its sequence number says where it stands and stays with it, so that
- * it can be found, taken out of the middle, and put back.
+ * Compact FIFO index of the paged messages of one priority level: 16 bytes per entry, in chunks of up to
+ * {@value BacklogChunk#MAX_ENTRIES}. An entry's <em>location</em> is a journal position, optionally flagged
+ * {@link #PAGED}, or {@link #IN_MEMORY} for a <em>pinned</em> message, which has no record and stays on the heap.
+ * Entries can be found, removed and reinserted by sequence number. Callbacks must not access the index.
  *
- * <p>Owned by the queue's loop. No chunk is without a live entry, except that an empty backlog may keep one of the smallest
- * size; the first entry of each chunk is live. What a {@link Snapshot} has seen is never overwritten: a chunk that one refers
- * to copies its columns before it changes an entry.
+ * <p>Owned by the queue's loop. Every chunk starts with a live entry, except that an empty index may keep one chunk of
+ * minimum size. Chunks shared with a {@link Snapshot} are copied on write.
  */
 public final class Backlog {
 
-    /** The place of a message that is not in the log. */
+    /** The location of a pinned message. */
     static final long IN_MEMORY = -1;
 
-    /** Added to a position, all of which are divisible by 8: the record is dropped by a start, and no checkpoint may name it. */
+    /** Flag added to a position (always a multiple of 8): the record is not recovered and never checkpointed. */
     static final long PAGED = 1;
 
     private BacklogChunk first;
     private BacklogChunk last;
-    /** Where one was looked for last; null for nowhere. */
+    /** Starting point for the next lookup; may be null. */
     private BacklogChunk near;
     private long nextSequence;
     private int chunks;
@@ -39,21 +37,21 @@ public final class Backlog {
     private long headerBytes;
     private long bodyBytes;
     private long indexBytes;
-    /** Not above the lowest of the live entries. */
+    /** A lower bound on the expiry times of the live entries. */
     private long minExpiresAt = QueueEntry.NEVER;
-    /** Whether the chunk that {@link #minExpiresAt} came from may have left, so that it has to be found again. */
+    /** Whether {@link #minExpiresAt} must be recomputed because its source may have been removed. */
     private boolean minExpiresStale;
 
     static boolean isPaged(long place) {
         return place >= 0 && (place & PAGED) != 0;
     }
 
-    /** Where the record is; {@link #IN_MEMORY} if there is none. */
+    /** Returns the journal position of a location, or {@link #IN_MEMORY}. */
     static long position(long place) {
         return isPaged(place) ? place - PAGED : place;
     }
 
-    /** What stands for the place of a message in memory, where it is to be told apart from others: below {@link #IN_MEMORY}. */
+    /** Returns a unique map key for a pinned message; always below {@link #IN_MEMORY}. */
     static long heldKey(int level, long sequence) {
         return -2 - (sequence << Byte.SIZE | level);
     }
@@ -66,46 +64,41 @@ public final class Backlog {
         return size == 0;
     }
 
-    /** The bodies' bytes of all its entries. */
     long bodyBytes() {
         return bodyBytes;
     }
 
-    /** What its entries count as messages, in memory or not: header, body and {@link Message#OVERHEAD_BYTES} of each. */
+    /** Returns the accounted size of all entries: header, body and {@link Message#OVERHEAD_BYTES} each. */
     long sizeBytes() {
         return headerBytes + bodyBytes + (long) Message.OVERHEAD_BYTES * size;
     }
 
-    /** How many of its messages are held in memory. */
     int held() {
         return held;
     }
 
-    /** The {@linkplain Message#sizeBytes bytes} of those. */
     long heldBytes() {
         return heldBytes;
     }
 
-    /** Bytes of memory that the index takes; messages held in memory count for a reference. */
+    /** Returns the heap size of the index itself; a pinned message counts as one reference. */
     long indexBytes() {
         return indexBytes;
     }
 
-    /** Adds an entry at the end, with the number after the last one's; the parameters are those of the other. */
+    /** Appends an entry with the next sequence number. */
     void append(
             long place, int share, int headerBytes, int bodyBytes, long expiresAtMillis, Message message) {
         append(nextSequence, place, share, headerBytes, bodyBytes, expiresAtMillis, message);
     }
 
     /**
-     * Adds an entry at the end.
+     * Appends an entry whose sequence number is above all others.
      *
-     * @param sequence above those of all others
-     * @param place its position in the log, divisible by 8, {@link #PAGED} added or not; or {@link #IN_MEMORY}
      * @param share bytes of the record that this entry accounts for
-     * @param headerBytes of the message, as {@code bodyBytes}; 0 if it was recovered and nothing says how many
-     * @param expiresAtMillis milliseconds since 1970, or {@link QueueEntry#NEVER}
-     * @param message null unless it is in memory
+     * @param headerBytes 0 if unknown after recovery
+     * @param expiresAtMillis epoch milliseconds, or {@link QueueEntry#NEVER}
+     * @param message null unless pinned
      */
     void append(
             long sequence, long place, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
@@ -120,14 +113,14 @@ public final class Backlog {
         added(last, before, headerBytes, bodyBytes, expiresAtMillis, message);
     }
 
-    /** Adds an entry before the first, whose number is above this one; the parameters are those of {@link #append}. */
+    /** Prepends an entry whose sequence number is below all others; see {@link #append}. */
     void prepend(
             long sequence, long place, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
             Message message) {
         check(place, share, headerBytes, bodyBytes, message);
         nextSequence = Math.max(nextSequence, sequence + 1);
         if (first == null || !first.hasRoomBefore(sequence)) {
-            // Few come back as a rule: only if they fill a chunk the next is larger.
+            // Prepends are usually few, so chunks grow only after one has been filled.
             int capacity = first != null && first.filledFromBehind ? capacityFor(2 * first.capacity()) : capacityFor(0);
             linkFirst(new BacklogChunk(capacity, true));
         }
@@ -136,7 +129,7 @@ public final class Backlog {
         added(first, before, headerBytes, bodyBytes, expiresAtMillis, message);
     }
 
-    /** Puts an entry back between others, to where its number belongs; the parameters are those of {@link #append}. */
+    /** Reinserts an entry in sequence order; see {@link #append}. */
     void insert(
             long sequence, long place, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
             Message message) {
@@ -174,20 +167,18 @@ public final class Backlog {
         added(chunk, before, headerBytes, bodyBytes, expiresAtMillis, message);
     }
 
-    // ---- finding by number
 
-    /** The number of the first entry, of which there must be one. */
     long firstSequence() {
         BacklogChunk chunk = nonEmpty();
         return chunk.sequence(chunk.from());
     }
 
-    /** One more than the number of any entry that was ever added. */
+    /** Returns one more than the highest sequence number ever added. */
     long nextSequence() {
         return nextSequence;
     }
 
-    /** The number of the first entry whose number is not below this one; {@link Long#MAX_VALUE} if there is none. */
+    /** Returns the lowest sequence number at or above {@code sequence}; {@link Long#MAX_VALUE} if none. */
     long firstFrom(long sequence) {
         for (BacklogChunk chunk = size == 0 ? null : chunkOf(sequence); chunk != null; chunk = chunk.next) {
             for (int i = chunk.indexOf(sequence); i < chunk.to(); i++) {
@@ -203,13 +194,12 @@ public final class Backlog {
         return firstFrom(sequence) == sequence;
     }
 
-    /** The place of an entry that is there. */
     long place(long sequence) {
         BacklogChunk chunk = chunkOf(sequence);
         return chunk.place(chunk.indexOf(sequence));
     }
 
-    /** The message of an entry that is there; null if it is not in memory. */
+    /** Returns the message of an existing entry; null unless pinned. */
     Message message(long sequence) {
         BacklogChunk chunk = chunkOf(sequence);
         return chunk.message(chunk.indexOf(sequence));
@@ -220,12 +210,12 @@ public final class Backlog {
         return chunk.expiresAt(chunk.indexOf(sequence));
     }
 
-    /** Removes an entry that is there, wherever it stands; tells it to {@code out}, which must not touch this backlog. */
+    /** Removes an existing entry and passes it to {@code out}. */
     void remove(long sequence, Entries out) {
         BacklogChunk chunk = chunkOf(sequence);
         int index = chunk.indexOf(sequence);
         if (index == chunk.to() || chunk.sequence(index) != sequence || chunk.isHole(index)) {
-            throw new NoSuchElementException("no entry has the number " + sequence);
+            throw new NoSuchElementException("paged index has no entry with sequence number " + sequence);
         }
         chunk.tell(index, out);
         long before = chunk.bytes();
@@ -241,7 +231,7 @@ public final class Backlog {
         removedFrom(chunk);
     }
 
-    /** The last chunk that does not begin behind this number, or the first; there is one. */
+    /** Returns the last chunk starting at or before {@code sequence}, else the first. The index is not empty. */
     private BacklogChunk chunkOf(long sequence) {
         BacklogChunk chunk = near == null ? first : near;
         while (chunk.previous != null && chunk.sequence(chunk.from()) > sequence) {
@@ -256,12 +246,12 @@ public final class Backlog {
 
     private static void check(long place, int share, int headerBytes, int bodyBytes, Message message) {
         if ((share | headerBytes | bodyBytes) < 0) {
-            throw new IllegalArgumentException("no entry has a share of " + share + ", a header of " + headerBytes
-                    + ", a body of " + bodyBytes + " bytes");
+            throw new IllegalArgumentException("negative size in paged index entry: share " + share + ", header "
+                    + headerBytes + ", body " + bodyBytes);
         }
         if (place < 0 ? place != IN_MEMORY || message == null : (position(place) & 7) != 0 || message != null) {
-            throw new IllegalArgumentException("no entry has the place " + place
-                    + (message == null ? " and no message" : " and a message"));
+            throw new IllegalArgumentException("invalid location " + place + " for a paged index entry "
+                    + (message == null ? "without" : "with") + " a pinned message");
         }
     }
 
@@ -281,7 +271,7 @@ public final class Backlog {
         }
     }
 
-    /** A chunk is about as large as the backlog, so that many short ones take little. */
+    /** Chunk size follows index size, so that many short queues use little memory. */
     private static int capacityFor(int entries) {
         return Math.clamp(Integer.highestOneBit(entries), BacklogChunk.MIN_ENTRIES, BacklogChunk.MAX_ENTRIES);
     }
@@ -325,7 +315,7 @@ public final class Backlog {
         indexBytes += chunk.bytes();
     }
 
-    /** The chunk that an empty backlog kept makes way for one that fits. */
+    /** Discards the spare chunk of an empty index. */
     private void dropIfEmpty() {
         if (first != null && first.live() == 0) {
             unlink(first);
@@ -355,17 +345,16 @@ public final class Backlog {
 
     private BacklogChunk nonEmpty() {
         if (size == 0) {
-            throw new NoSuchElementException("the backlog is empty");
+            throw new NoSuchElementException("paged index is empty");
         }
         return first;
     }
 
-    /** Where the first entry's record is, or {@link #IN_MEMORY}. */
+    /** Returns the journal position of the first entry, or {@link #IN_MEMORY}. */
     public long firstPosition() {
         return position(firstPlace());
     }
 
-    /** Whether the first entry's record is dropped by a start. */
     public boolean firstIsPaged() {
         return isPaged(firstPlace());
     }
@@ -390,7 +379,7 @@ public final class Backlog {
         return nonEmpty().expiresAt(first.from());
     }
 
-    /** The first entry's message if it is in memory, otherwise null. */
+    /** Returns the first entry's message; null unless pinned. */
     public Message firstMessage() {
         return nonEmpty().message(first.from());
     }
@@ -422,10 +411,8 @@ public final class Backlog {
     }
 
     /**
-     * Tells the first entries whose numbers are not below {@code from}, up to {@code max} and only as many as {@linkplain
-     * #sizeBytes count} {@code maxBytes} together, but one at least if there is one.
-     *
-     * @return how many; of each, its number and its place are in the arrays
+     * Fills the arrays with entries starting at sequence number {@code from}, limited to {@code max} entries and
+     * {@code maxBytes} of {@linkplain #sizeBytes accounted size}, but at least one if any exists. Returns the count.
      */
     int peek(long from, int max, long maxBytes, long[] sequences, long[] places) {
         int count = 0;
@@ -447,10 +434,7 @@ public final class Backlog {
         return count;
     }
 
-    /**
-     * When the first of its entries expires, in milliseconds since 1970; {@link QueueEntry#NEVER} if none does. Never later
-     * than that; earlier if that one has left since the last {@link #removeDue}.
-     */
+    /** Returns a lower bound on the earliest expiry in epoch milliseconds, or {@link QueueEntry#NEVER}. */
     long minExpiresAt() {
         if (minExpiresStale) {
             minExpiresStale = false;
@@ -462,10 +446,7 @@ public final class Backlog {
         return minExpiresAt;
     }
 
-    /**
-     * Removes up to {@code most} entries that expire by {@code nowMillis}, but none of the first {@code skipFirst}; tells
-     * each, in order, to {@code out}, which must not touch this backlog.
-     */
+    /** Removes up to {@code max} expired entries after the first {@code skipFirst}, and visits them in order. */
     void removeDue(long nowMillis, int skipFirst, int most, Numbered out) {
         long due = Math.min(nowMillis, QueueEntry.NEVER - 1);
         int skip = skipFirst;
@@ -499,7 +480,7 @@ public final class Backlog {
         }
     }
 
-    /** Tells all entries in their order to {@code out}, which must not touch this backlog. */
+    /** Visits all entries in order. */
     void forEach(Entries out) {
         for (BacklogChunk chunk = first; chunk != null; chunk = chunk.next) {
             for (int i = chunk.from(); i < chunk.to(); i++) {
@@ -525,9 +506,9 @@ public final class Backlog {
         minExpiresStale = false;
     }
 
-    /** Tells which positions of its entries are in {@code [lowest, highest]} and are {@code candidate}s; neither may touch it. */
+    /** Reports the positions in {@code [lowest, highest]} that {@code candidate} accepts. */
     void findAny(LongPredicate candidate, long lowest, long highest, LongConsumer found) {
-        // Neither a hole nor an entry in memory has a position from 0 on.
+        // Holes and pinned entries have negative positions.
         long from = Math.max(0, lowest);
         for (BacklogChunk chunk = first; chunk != null; chunk = chunk.next) {
             if (chunk.overlaps(from, highest)) {
@@ -541,12 +522,7 @@ public final class Backlog {
         }
     }
 
-    /**
-     * Records have moved in the log: replaces the positions in {@code [lowest, highest]} for which {@code where} knows another.
-     *
-     * @param where the new position of the one given, or −1 if it stays
-     * @param out told each; it and {@code where} must not touch this backlog
-     */
+    /** Updates positions in {@code [lowest, highest]}; {@code relocation} returns −1 for an unmoved record. */
     void move(long lowest, long highest, LongUnaryOperator where, Moved out) {
         for (BacklogChunk chunk = first; chunk != null; chunk = chunk.next) {
             if (chunk.overlaps(lowest, highest)) {
@@ -555,7 +531,7 @@ public final class Backlog {
         }
     }
 
-    /** Offers the messages that are held in memory, the last first, until {@code pager}, which must not touch this, has enough. */
+    /** Offers the pinned messages to {@code pager}, newest first, until it returns {@code STOP}. */
     void pageHeld(Pager pager) {
         Pager counted = new Pager() {
             @Override
@@ -582,7 +558,7 @@ public final class Backlog {
         }
     }
 
-    /** What is in it now, to be encoded piece by piece; nothing that happens later changes it. */
+    /** Returns an immutable view of the current entries for incremental encoding. */
     Snapshot snapshot() {
         Columns[] parts = new Columns[chunks];
         int count = 0;
@@ -592,43 +568,36 @@ public final class Backlog {
         return new Snapshot(parts);
     }
 
-    /** Is told entries. */
     interface Entries {
 
-        /** The parameters are those of {@link Backlog#append}. */
         void entry(
                 long place, int share, int headerBytes, int bodyBytes, long expiresAtMillis, Message message);
     }
 
-    /** Is told entries and their numbers. */
     interface Numbered {
 
-        /** The parameters are those of {@link Backlog#append}. */
         void entry(
                 long sequence, long place, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
                 Message message);
     }
 
-    /** Is offered messages that are in memory. */
     interface Pager {
 
-        /** It is not to be asked again. */
         long ENOUGH = -3;
 
-        /** The message's position in the log from now on; {@link #ENOUGH}; or another negative number, if it stays in memory. */
+        /** Returns the new journal position, {@link #ENOUGH}, or another negative value to keep it pinned. */
         long page(long sequence, Message message);
 
-        /** The bytes of the record at the position told last. */
+        /** Returns the size in bytes of the record written last. */
         int share();
     }
 
-    /** Is told which entries have another position than before. */
     public interface Moved {
 
         void moved(long from, long to, int share);
     }
 
-    /** The columns of a chunk and the range of them that was in use. */
+    /** The columns of a chunk and their used range. */
     record Columns(
             long[] positions,
             int[] shares,
@@ -650,12 +619,11 @@ public final class Backlog {
         }
     }
 
-    /** The entries of a backlog at one moment. Owned by the backlog's loop. */
+    /** A point-in-time view of an index. Owned by the queue's loop. */
     static final class Snapshot {
 
         private final Columns[] parts;
         private final EntryBlock block = new EntryBlock();
-        /** What belongs between its entries though it is not among them now, in their order; and how many were encoded. */
         private List<QueueSnapshot.Resident> between = List.of();
 
         private int nextBetween;
@@ -667,17 +635,15 @@ public final class Backlog {
             next = parts.length == 0 ? 0 : parts[0].from;
         }
 
-        /** Adds, before anything is encoded, what is to stand among its entries by sequence numbers, which rise. */
+        /** Interleaves other entries, sorted by sequence number. Must be called before encoding starts. */
         void include(List<QueueSnapshot.Resident> others) {
             between = others;
         }
 
         /**
-         * Encodes, as one {@linkplain EntryBlock block}, as many entries in the log as fit into {@code out}, after those that
-         * earlier calls have encoded.
+         * Encodes as many of the remaining durable entries as fit into one block; returns whether more remain.
          *
-         * @return whether more remain
-         * @throws IllegalArgumentException if {@code out} has room for less than {@link EntryBlock#MIN_BYTES}
+         * @throws IllegalArgumentException if {@code out} has less than {@link EntryBlock#MIN_BYTES} remaining
          */
         boolean encodeNext(ByteBuffer out) {
             block.begin(out);
@@ -705,7 +671,7 @@ public final class Backlog {
                         return true;
                     }
                 }
-                // It may be the last that holds on to the columns.
+                // This may be the last reference to the columns.
                 parts[part] = null;
                 part++;
                 next = part < parts.length ? parts[part].from : 0;

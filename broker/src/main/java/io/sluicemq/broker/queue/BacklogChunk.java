@@ -5,13 +5,9 @@ import java.util.Arrays;
 import java.util.function.LongUnaryOperator;
 
 /**
- * A part of a {@link Backlog}: entries in columns, of which those from {@link #from} up to {@link #to} are in use. Some of
- * them may be holes, where an entry was removed; the first is not.
- *
- * <p>Columns that few entries need exist only once one does. Columns that a snapshot refers to are copied before a slot is
- * changed that it may see; new entries behind the last are outside of what it sees. Owned by the queue's loop.
- *
- * <p>Invariant: sequence numbers rise from {@link #from} to {@link #to}, those of holes included.
+ * A columnar chunk of a {@link Backlog}. Slots in {@code [from, to)} are in use, with ascending sequence numbers; any
+ * but the first may be a hole left by a removal. Rarely needed columns are allocated lazily. Columns shared with a
+ * snapshot are copied on write, except for appends, which the snapshot cannot see.
  */
 final class BacklogChunk {
 
@@ -19,7 +15,7 @@ final class BacklogChunk {
     static final int MAX_ENTRIES = 1_024;
 
     private static final long HOLE = Long.MIN_VALUE;
-    /** This object and the heads of the three columns that it always has. */
+    /** This object plus the array headers of its three mandatory columns. */
     private static final int FIXED_BYTES = 96 + 3 * 16;
 
     private static final int ENTRY_BYTES = Long.BYTES + 2 * Integer.BYTES;
@@ -28,36 +24,33 @@ final class BacklogChunk {
 
     BacklogChunk previous;
     BacklogChunk next;
-    /** Whether it was made for entries that come before the first. */
     final boolean filledFromBehind;
 
-    /** Places, as {@link Backlog#PAGED} says. */
+    /** Locations, as defined by {@link Backlog}. */
     private long[] positions;
     private int[] shares;
     private int[] bodyBytes;
-    /** Of each entry; null while {@link #commonHeaderBytes} holds for all: most messages of a queue are alike. */
+    /** Null while all entries have {@link #commonHeaderBytes}, which is the usual case. */
     private int[] headerBytes;
 
     private int commonHeaderBytes;
     private long[] expiresAt;
     private Message[] messages;
-    /** What an entry's sequence number is counted from: its index, or, where numbers are missing in between, its offset. */
+    /** A sequence number is this base plus the slot index or, if there are gaps, plus the slot's offset. */
     private long base;
 
     private int[] offsets;
     private int from;
     private int to;
     private int live;
-    /** How many messages are held in memory. */
     private int held;
-    /** Whether a snapshot refers to the columns. */
     private boolean shared;
 
-    /** The range that no position in the log is outside of. */
+    /** Bounds on the journal positions in this chunk. */
     private long minPosition = Long.MAX_VALUE;
 
     private long maxPosition = -1;
-    /** Not above the lowest. */
+    /** A lower bound. */
     private long minExpiresAt = QueueEntry.NEVER;
 
     BacklogChunk(int capacity, boolean filledFromBehind) {
@@ -93,17 +86,15 @@ final class BacklogChunk {
         return positions[index] == HOLE;
     }
 
-    /** Its position, {@link Backlog#PAGED} added or not; or {@link Backlog#IN_MEMORY}. */
     long place(int index) {
         return positions[index];
     }
 
-    /** The number by which it is found, and which says where its place is. */
     long sequence(int index) {
         return base + (offsets == null ? index : offsets[index]);
     }
 
-    /** The first in use, hole or not, whose sequence number is not below this one; {@link #to} if there is none. */
+    /** Returns the first slot, possibly a hole, at or above {@code sequence}; {@link #to} if none. */
     int indexOf(long sequence) {
         if (from == to || sequence <= sequence(from)) {
             return from;
@@ -154,7 +145,6 @@ final class BacklogChunk {
                 message(index));
     }
 
-    /** Bytes of memory that it takes. */
     long bytes() {
         long bytes = FIXED_BYTES + (long) ENTRY_BYTES * capacity();
         if (headerBytes != null) {
@@ -201,7 +191,7 @@ final class BacklogChunk {
         from--;
     }
 
-    /** Puts an entry into the hole that it has left. */
+    /** Puts an entry back into the hole it left. */
     void refill(
             int index, long position, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
             Message message) {
@@ -209,7 +199,7 @@ final class BacklogChunk {
         set(index, position, share, headerBytes, bodyBytes, expiresAtMillis, message);
     }
 
-    /** Puts an entry between two, or behind the last; there must be {@linkplain #hasRoomBehind room behind}. */
+    /** Inserts an entry at {@code index}; requires {@link #hasRoomBehind}. */
     void insert(
             int index, long sequence, long position, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
             Message message) {
@@ -233,7 +223,7 @@ final class BacklogChunk {
         }
     }
 
-    /** Takes the second half of its entries away, into a chunk of their own. */
+    /** Moves the second half of the entries to a new chunk. */
     BacklogChunk split() {
         own();
         int middle = (from + to) >>> 1;
@@ -321,7 +311,7 @@ final class BacklogChunk {
         }
     }
 
-    /** Removes the first entry; its slot stays as it is for the snapshots, but lets go of a message. */
+    /** Leaves the slot unchanged for snapshots, except for the message reference. */
     void removeFirst() {
         letGo(from);
         from++;
@@ -329,7 +319,6 @@ final class BacklogChunk {
         skipHoles();
     }
 
-    /** Removes one wherever it is. */
     void remove(int index) {
         if (index == from) {
             removeFirst();
@@ -355,7 +344,7 @@ final class BacklogChunk {
         }
     }
 
-    /** Makes it, when it is empty, as good as new; returns false if it is too large to be kept or a snapshot's. */
+    /** Prepares an empty chunk for reuse; returns false if it is too large to keep or shared with a snapshot. */
     boolean reset() {
         if (shared || capacity() > MIN_ENTRIES || offsets != null) {
             return false;
@@ -368,7 +357,6 @@ final class BacklogChunk {
         return true;
     }
 
-    /** Removes up to {@code most} entries that expire by {@code nowMillis}, but none of the first {@code skip}. */
     void removeDue(long nowMillis, int skip, int most, Backlog.Numbered out) {
         long soonest = QueueEntry.NEVER;
         int seen = 0;
@@ -395,14 +383,14 @@ final class BacklogChunk {
         squeezeIfSparse();
     }
 
-    /** A few survivors do not hold a whole chunk. */
+    /** Prevents a few surviving entries from retaining a large chunk. */
     private void squeezeIfSparse() {
         if (live > 0 && live <= capacity() / 4 && capacity() > MIN_ENTRIES) {
             squeeze();
         }
     }
 
-    /** Moves what is left after holes were made into columns that fit, with room for one more. */
+    /** Copies the live entries into right-sized columns with at least one free slot. */
     void squeeze() {
         int capacity = Math.max(MIN_ENTRIES, Integer.highestOneBit(live) * 2);
         int[] newOffsets = new int[capacity];
@@ -473,7 +461,7 @@ final class BacklogChunk {
         maxPosition = max;
     }
 
-    /** Offers the messages that are held in memory, the last first; returns whether {@code pager} may want more. */
+    /** Offers the pinned messages, newest first; returns whether {@code pager} may accept more. */
     boolean pageHeld(Backlog.Pager pager) {
         for (int i = to - 1; i >= from && held > 0; i--) {
             if (messages[i] == null) {
@@ -497,14 +485,12 @@ final class BacklogChunk {
         return true;
     }
 
-    /** Lends its columns to a snapshot. */
     Backlog.Columns share() {
         shared = true;
         return new Backlog.Columns(
                 positions, shares, commonHeaderBytes, headerBytes, bodyBytes, expiresAt, base, offsets, from, to);
     }
 
-    /** Makes sure that no snapshot refers to the columns. */
     private void own() {
         if (shared) {
             shared = false;

@@ -9,18 +9,16 @@ import io.sluicemq.broker.flow.Account;
 import java.util.List;
 
 /**
- * Keeps a queue within its length limit and its account within the policy ring: refuses what comes, or drops the oldest ready messages
- * of the lowest priority. Messages that are delayed count, too, for what is refused; none of them is dropped, and those that are
- * unsettled are neither counted by the length limit nor dropped. Owned by the queue's loop.
+ * Enforces a queue's length limit and the {@code ring} policy of its address, by rejecting new messages or dropping the
+ * oldest ready messages of the lowest priority. Scheduled messages count towards rejection but are never dropped.
+ * Unsettled messages neither count towards the length limit nor are dropped.
  *
- * <p>Invariant: a queue whose limit drops has no more ready messages than that, but for those of which the first is being read to
- * become a dead letter, and while a turn is to come that goes on with dropping: no more than {@value #SLICE} are dropped in one. Until
- * then what comes makes room for as much as it takes itself.
+ * <p>A dropping queue exceeds its limit only while its head is being paged in for dead-lettering, or while drops are
+ * deferred to the next loop iteration. In the latter case each new message evicts its own size.
  */
 @LoopOwned
 final class Capacity {
 
-    /** So many are dropped in one turn. */
     static final int SLICE = 4096;
 
     private final QueueOptions options;
@@ -34,7 +32,6 @@ final class Capacity {
     private final QueueEffects effects;
     private final Account account;
     private final Loop loop;
-    /** Whether a turn is to come that goes on with dropping. */
     private boolean goesOn;
 
     private Paging paging;
@@ -57,19 +54,16 @@ final class Capacity {
         this.account = account;
     }
 
-    /** From now on messages may wait in the log. */
     void include(Paging messages) {
         paging = messages;
     }
 
-    /** They are told of what is dropped. */
     void tell(SlowConsumers told) {
         slowConsumers = told;
     }
 
-    // ---- what comes
 
-    /** Counts a message that has come, if it was not reserved; false if it is dropped, as others can't make room for it. */
+    /** Counts an unreserved message in the account. Returns false if the ring cannot fit it, so it is dropped. */
     boolean counts(Message message, boolean reserved) {
         int bytes = reserved ? 0 : message.sizeBytes();
         int messages = reserved ? 0 : 1;
@@ -93,7 +87,7 @@ final class Capacity {
         return false;
     }
 
-    /** Why a message that has come is refused by the length limit; null if it is not. */
+    /** Returns the error if the length limit rejects the message, otherwise null. */
     BrokerError refusal(Message message) {
         return refusal(1, message.body().length);
     }
@@ -107,7 +101,7 @@ final class Capacity {
                                 : null;
     }
 
-    /** Promises room for messages, or says why not. */
+    /** Sets capacity aside for a transaction; returns the error, or null on success. */
     BrokerError promise(List<Message> messages) {
         BrokerError refusal = refusal(messages.size(), LengthLimit.bodyBytes(messages));
         if (refusal == null && limit.refuses()) {
@@ -122,21 +116,14 @@ final class Capacity {
         }
     }
 
-    // ---- what is there
 
-    /**
-     * Drops what is too much of what is there, when limits have changed or the queue begins: what it begins with may be more than it
-     * may hold, since what was unsettled is ready again, or the log had not come to know what was dropped.
-     */
+    /** Drops excess messages after a limit change or recovery. */
     void fit() {
         makeRoom(0, 0);
         dropOverflow();
     }
 
-    /**
-     * With the policy ring: drops the oldest ready messages to make room for so much; returns whether there is room, or as much more
-     * than before.
-     */
+    /** Applies the ring policy; returns whether the given amount now fits or an equal amount was freed. */
     boolean makeRoom(int bytes, int messages) {
         boolean stopped = false;
         boolean enough = false;
@@ -183,7 +170,7 @@ final class Capacity {
         }
     }
 
-    /** Drops what is too much, unless what is too much is refused. */
+    /** Drops messages beyond the length limit, unless the overflow policy rejects publishes instead. */
     void dropOverflow() {
         if (limit.refuses()) {
             return;
@@ -193,13 +180,12 @@ final class Capacity {
                 goOn();
                 return;
             }
-            // The first to go is the oldest of the lowest priority.
             int level = ready.lowest();
             QueueEntry entry = ready.first(level);
             if (entry != null) {
                 departures.leave(entry, Death.Reason.MAX_LENGTH);
             } else if (paging.isLoading(level) || options.hasLetters(Death.Reason.MAX_LENGTH)) {
-                // It goes when it has been read.
+                // It is dropped once it has been paged in.
                 paging.load(level);
                 return;
             } else {

@@ -3,50 +3,40 @@ package io.sluicemq.broker.queue;
 import io.sluicemq.broker.flow.ConsumerRule;
 
 /**
- * What is seen of one consumer since it was looked at last, for the question whether it is too slow. Made only for consumers of
- * queues that have a rule. Owned by the queue's loop.
- *
- * <p>Invariant: {@link #lowMessages} and {@link #lowBytes} are no more than what waited for it or was held by it whenever it had just
- * settled something, and at the look.
+ * One consumer's activity since the last slow-consumer check. Owned by the queue's loop. {@link #lowMessages} and
+ * {@link #lowBytes} are the minimum of its backlog, sampled at that check and after each settlement.
  */
 final class ConsumerWatch {
 
     private final boolean countsBytes;
-    /** Whether what waits in the queue is for it: not if it may take some of that only. */
+    /** Whether ready messages count towards its backlog; false if it may receive only some of them. */
     boolean countsWaiting = true;
-    /** Whether it was there at the last look. */
+    /** Whether the consumer existed at the last check. */
     boolean begun;
-    /** Whether it had nothing to do at some moment since, or its client had stopped it. */
+    /** Whether it was idle or stopped by its client at any time in this period. */
     boolean free;
-    /** What it had been given at the last look. */
     long givenBefore;
-    /** Whether it held something then. */
     boolean heldBefore;
 
     long done;
     long doneBefore;
     long lowMessages;
     long lowBytes;
-    /** When the oldest message was published that it holds, at this look; {@link Long#MAX_VALUE} for none. */
+    /** Publish time of its oldest unsettled message; {@link Long#MAX_VALUE} if none. */
     long oldestHeldMillis = Long.MAX_VALUE;
-    /** What its client's loop has told last of bytes that move; negative for nothing. */
+    /** Bytes sent to the socket, as last reported by the connection's loop; negative if unknown. */
     long sentBytes = -1;
-    /** Whether that is being asked. */
     boolean asked;
-    /** Whether it is told of as slow. */
     boolean slow;
-    /** Since when, on the loop's clock. */
     long slowSinceNanos;
-    /** By which thresholds, in words. */
     String slowBy;
-    /** Whether it is about to end since it was slow. */
     boolean cut;
 
     ConsumerWatch(ConsumerRule rule) {
         this.countsBytes = rule.maxBytes() != ConsumerRule.NONE;
     }
 
-    /** It has settled a message, which has left or come back by now. */
+    /** Called after a settled message has been removed or requeued. */
     void settled(boolean dealtWith, QueueConsumer consumer, PriorityMessages ready) {
         if (dealtWith) {
             done++;
@@ -57,7 +47,6 @@ final class ConsumerWatch {
         }
     }
 
-    /** Its client wants nothing for now. */
     void stopped() {
         free = true;
     }
@@ -70,12 +59,10 @@ final class ConsumerWatch {
         return consumer.unsettledBytes() + (countsWaiting ? ready.sizeBytes() : 0);
     }
 
-    /** How many messages it has dealt with since the last look. */
     long doneSince(QueueConsumer consumer) {
         return consumer.settles() ? consumer.given() - givenBefore : done - doneBefore;
     }
 
-    /** Whether it has held anything since the last look. */
     boolean hasHeld(QueueConsumer consumer) {
         return heldBefore || holds(consumer) || consumer.given() > givenBefore;
     }
@@ -84,7 +71,6 @@ final class ConsumerWatch {
         return consumer.unsettled() > 0 || !consumer.isWindowOpen();
     }
 
-    /** It was looked at: what is seen from now on is for the next look. */
     void begin(QueueConsumer consumer, PriorityMessages ready, boolean isFree) {
         begun = true;
         free = isFree;

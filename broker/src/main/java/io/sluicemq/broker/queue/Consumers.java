@@ -5,13 +5,12 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A queue's consumers and whose turn it is: the highest priority that has a consumer with room, and within it each in turn.
- * With a single active consumer, only that one counts. Who has found nothing leaves the line, and comes back in turn when there is
- * something new. Owned by the queue's loop.
+ * A queue's consumers and their dispatch order: highest priority first, round-robin within a priority, or only the
+ * single active consumer. A consumer with no matching message leaves the rotation until one may exist. {@code grouped}
+ * parameters mean that message groups make every consumer filter. Owned by the queue's loop.
  */
 final class Consumers {
 
-    /** Consumers of one priority. */
     private static final class Rank {
         final int priority;
         final ArrayDeque<QueueConsumer> line = new ArrayDeque<>();
@@ -25,7 +24,7 @@ final class Consumers {
     private final List<QueueConsumer> all = new ArrayList<>();
     private final List<Rank> ranks = new ArrayList<>(1);
     private QueueConsumer active;
-    /** Behind the one that was served last of those who leave the line. */
+    /** Index after the consumer served last; filtering consumers rejoin the rotation from here. */
     private int turn;
     private int filtering;
     private int browsing;
@@ -48,12 +47,10 @@ final class Consumers {
         return all;
     }
 
-    /** Whether some are there that messages leave the queue for. */
     boolean take() {
         return all.size() > browsing;
     }
 
-    /** Whether some take whatever comes next. */
     boolean takeAll() {
         return all.size() > filtering;
     }
@@ -67,17 +64,16 @@ final class Consumers {
         return false;
     }
 
-    /** Whether it would be given messages, were there room and credit. */
+    /** Returns false for a standby consumer of a single-active-consumer queue. */
     boolean takesPart(QueueConsumer consumer) {
         return !singleActive || consumer == active || consumer.browses();
     }
 
-    /** Whether any draws on a shared allowance. */
     boolean shareCredit() {
         return sharing > 0;
     }
 
-    /** The one that gets all deliveries, or null if that is nobody's privilege. */
+    /** Returns the single active consumer, or null. */
     QueueConsumer active() {
         return active;
     }
@@ -102,7 +98,6 @@ final class Consumers {
         offer(consumer);
     }
 
-    /** Takes a consumer away; returns whether it was there. */
     boolean remove(QueueConsumer consumer) {
         int index = all.indexOf(consumer);
         if (index < 0) {
@@ -142,7 +137,7 @@ final class Consumers {
         return true;
     }
 
-    /** Puts a consumer, for which there may be a message, into the line if it has room and is not there. */
+    /** Adds a consumer to the rotation if it can take a message and is not already there. */
     void offer(QueueConsumer consumer) {
         consumer.mayFind = true;
         if (!consumer.inLine && consumer.canTake() && takesPart(consumer)) {
@@ -151,28 +146,21 @@ final class Consumers {
         }
     }
 
-    /** All of them, beginning with the one whose turn it is among those who leave the line; {@code number} from 0. */
+    /** Returns the consumer at a zero-based offset in round-robin order. */
     QueueConsumer inTurn(int number) {
         return all.get((turn + number) % all.size());
     }
 
-    /**
-     * A consumer is given a message: among those who leave the line, it is the turn of the next.
-     *
-     * @param allFilter whether all look for messages that they may have, as there are groups
-     */
     void served(QueueConsumer consumer, boolean allFilter) {
         if (filtering > 0 || allFilter) {
             turn = all.indexOf(consumer) + 1;
         }
     }
 
-    /** Whether one of them may have messages or not by who has published them. */
     boolean needPublisher() {
         return noLocal > 0;
     }
 
-    /** There are more messages (fewer, if negative) that a consumer is not to have again. */
     void refuses(QueueConsumer consumer, int difference) {
         boolean before = consumer.filters();
         consumer.refusals += difference;
@@ -181,7 +169,7 @@ final class Consumers {
         }
         if (before) {
             filtering--;
-            // It may have left the line as nothing was for it.
+            // It may have left the rotation because nothing matched.
             offer(consumer);
         } else {
             filtering++;
@@ -189,17 +177,11 @@ final class Consumers {
         }
     }
 
-    /** Whether some don't take all messages. */
     boolean filter() {
         return filtering > 0;
     }
 
-    /**
-     * A message came that those who filter have not seen: they are looked at again.
-     *
-     * @param allFilter whether all look for messages that they may have, as there are groups
-     * @param reading whether those who wait for messages to be read will be asked again anyway
-     */
+    /** Offers a new message to filtering consumers; if {@code reading}, skips those that the read will wake. */
     void offerFiltering(boolean allFilter, boolean reading) {
         if (filtering > 0 || allFilter) {
             for (int i = 0; i < all.size(); i++) {
@@ -211,13 +193,13 @@ final class Consumers {
         }
     }
 
-    /** A message came back: those who filter may have seen it, or have passed its place. */
+    /** Offers a requeued message to filtering consumers, whose cursors may have passed it. */
     void cameBack(QueueEntry entry, int level, boolean allFilter) {
         if (filtering > 0 || allFilter) {
             for (int i = 0; i < all.size(); i++) {
                 QueueConsumer consumer = inTurn(i);
                 if (allFilter || consumer.filters()) {
-                    // To one who only looks it may have been shown before.
+                    // A browser may have seen it already.
                     if (!consumer.browses() && consumer.wants(entry)) {
                         consumer.outlook().cameBack(level, entry.sequence);
                     }
@@ -227,7 +209,7 @@ final class Consumers {
         }
     }
 
-    /** Messages that nobody could have, or only some could, are for others from now on: all look at all again. */
+    /** Makes consumers rescan after a message group has lost its owner. */
     void lookAgain() {
         for (int i = 0; i < all.size(); i++) {
             QueueConsumer consumer = inTurn(i);
@@ -238,7 +220,7 @@ final class Consumers {
         }
     }
 
-    /** From now on those look for messages that they may have who took all, or they take all again. */
+    /** Called when message groups start or stop making unfiltered consumers scan. */
     void lookDifferently() {
         for (int i = 0; i < all.size(); i++) {
             QueueConsumer consumer = inTurn(i);
@@ -249,11 +231,7 @@ final class Consumers {
         }
     }
 
-    /**
-     * The next to get a delivery, who leaves the line; null if nobody has room.
-     *
-     * @param filtering whether it must be one that doesn't take all
-     */
+    /** Removes and returns the next consumer that can take a message, optionally only a filtering one; or null. */
     QueueConsumer next(boolean filtering) {
         for (int i = 0; i < ranks.size(); i++) {
             ArrayDeque<QueueConsumer> line = ranks.get(i).line;

@@ -2,31 +2,18 @@ package io.sluicemq.broker.queue;
 
 import io.sluicemq.base.LoopOwned;
 
-/**
- * What a queue has dropped to make room since its rule says that it cycles: for a line of the log now and then, that helps to choose
- * its size. Owned by the queue's loop.
- *
- * <p>Invariant: each message dropped is told of in one line, or in the one to come.
- */
+/** Counts messages dropped by the {@code cycle} policy for a periodic log line. Each drop is reported once. */
 @LoopOwned
 final class Cycled {
 
     private long messages;
     private long bytes;
     private long sinceNanos;
-    /** Dropped since the queue was seen empty: so much more room would have kept them all. */
+    /** Drops since the queue was last seen empty: the extra capacity that would have avoided them. */
     private long lackedMessages;
     private long lackedBytes;
 
-    /**
-     * What was dropped.
-     *
-     * @param messages how many since the last such report
-     * @param bytes of these
-     * @param sinceNanos when the first of them was dropped
-     * @param lackedMessages how many have been dropped since the queue was empty last; for so many more it lacked room
-     * @param lackedBytes bytes of these
-     */
+    /** The drops since the previous report, the first of which happened at {@code sinceNanos}. */
     record Report(long messages, long bytes, long sinceNanos, long lackedMessages, long lackedBytes) {}
 
     void dropped(long count, long theirBytes, long nowNanos) {
@@ -39,7 +26,7 @@ final class Cycled {
         lackedBytes += theirBytes;
     }
 
-    /** What is to be told, if anything is; it counts as told then. Null if the time has not come. */
+    /** Returns and resets the unreported drops; null if there are none or the interval has not elapsed. */
     Report take(long nowNanos, long intervalNanos) {
         if (messages == 0 || nowNanos - sinceNanos < intervalNanos) {
             return null;
@@ -50,7 +37,6 @@ final class Cycled {
         return report;
     }
 
-    /** The queue is empty: whatever it lacked room for is over. */
     void emptied() {
         if (messages == 0) {
             lackedMessages = 0;

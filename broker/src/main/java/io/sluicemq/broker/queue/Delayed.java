@@ -4,30 +4,26 @@ import io.sluicemq.api.Charge;
 import io.sluicemq.api.Message;
 import java.nio.ByteBuffer;
 
-/**
- * A message of a queue that is not to be delivered yet: an index entry if it is in the log, and else the message itself. Owned by
- * the queue's loop.
- */
+/** A message with a future delivery time; only an index entry if it is in the journal. */
 final class Delayed implements Comparable<Delayed> {
 
-    /** What one takes beside its message. */
+    /** Heap size, excluding the message. */
     static final int BYTES = 74;
 
     static final int ENCODED_BYTES = Short.BYTES + Long.BYTES + 3 * Integer.BYTES + 2 * Long.BYTES;
 
     final int level;
-    /** As {@link Backlog} has places. Changes when the log is compacted. */
+    /** A {@link Backlog} location; changed by compaction. */
     long place;
     final int share;
     final int headerBytes;
     final int bodyBytes;
     final long expiresAtMillis;
     final long notBeforeMillis;
-    /** Null unless it is in memory. */
+    /** Null if the message is in the journal. */
     final Message message;
-    /** What it counts for beside its queues; null for nothing. */
+    /** Its charge to accounts other than the queue's; may be null. */
     final Charge charge;
-    /** The order of arrival. */
     long number;
 
     Delayed(
@@ -45,7 +41,7 @@ final class Delayed implements Comparable<Delayed> {
         this.charge = charge;
     }
 
-    /** When it is delayed no more: it is due, or it expires before that. */
+    /** Returns the delivery time or the expiry time, whichever is earlier. */
     long endsAtMillis() {
         return Math.min(notBeforeMillis, expiresAtMillis);
     }
@@ -54,7 +50,6 @@ final class Delayed implements Comparable<Delayed> {
         return headerBytes + bodyBytes + Message.OVERHEAD_BYTES;
     }
 
-    /** Whether a start finds it in the log. */
     boolean isLogged() {
         return place >= 0 && !Backlog.isPaged(place);
     }
@@ -70,7 +65,7 @@ final class Delayed implements Comparable<Delayed> {
                 .putLong(expiresAtMillis).putLong(notBeforeMillis);
     }
 
-    /** Reads what is behind the level. */
+    /** Decodes the fields that follow the level. */
     static Delayed decode(int level, ByteBuffer in) {
         return new Delayed(
                 level, in.getLong(), in.getInt(), in.getInt(), in.getInt(), in.getLong(), in.getLong(), null, null);

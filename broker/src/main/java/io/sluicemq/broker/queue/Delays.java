@@ -13,19 +13,16 @@ import java.util.function.LongPredicate;
 import java.util.function.LongUnaryOperator;
 
 /**
- * The messages of a queue that are not to be delivered yet. When one is due, or expires before that, it joins the ready ones,
- * behind what is ready then; those that are due in one moment in the order in which they are due, and then of their arrival.
- * A message that is in the log leaves memory until then but for an index entry; any other stays, unless messages take more than
- * half of the memory that they may when it comes.
+ * Keeps a queue's scheduled messages until they are due or expire, then appends them to the ready messages in order of
+ * due time and arrival. A journaled message is reduced to an index entry; a transient one is paged out only if message
+ * memory is more than half full when it arrives.
  *
- * <p>Owned by the queue's loop. Invariant: while there are any, one timer runs, for the first of them or for an earlier time: a clock
- * that is set forward is noticed within a minute.
+ * <p>One timer runs while messages are scheduled, for at most a minute, so that clock changes are noticed.
  */
 @LoopOwned
 final class Delays {
 
     private static final long LONGEST_MILLIS = TimeUnit.MINUTES.toMillis(1);
-    /** So many join the ready ones in a turn. */
     private static final int BATCH = 1024;
 
     private final Queue queue;
@@ -48,7 +45,6 @@ final class Delays {
         return waiting == null ? 0 : waiting.size();
     }
 
-    /** What they count as messages, in memory or not. */
     long sizeBytes() {
         return sizeBytes;
     }
@@ -57,7 +53,7 @@ final class Delays {
         return bodyBytes;
     }
 
-    /** Takes a message that is counted and was not stored. */
+    /** Adds a message that is counted in the account but not yet in message memory. */
     void add(int level, Message message, long position, int share, long expiresAtMillis) {
         long place = position;
         int bytes = share;
@@ -89,7 +85,6 @@ final class Delays {
         effects.indexBytes(memoryBytes(entry));
     }
 
-    /** What it takes of memory. */
     private static int memoryBytes(Delayed entry) {
         if (entry.message == null) {
             return Delayed.BYTES;
@@ -103,13 +98,12 @@ final class Delays {
         effects.indexBytes(-memoryBytes(entry));
     }
 
-    /** Takes what was recovered, and counts it no further; {@link #arm} has to follow. */
+    /** Adds recovered messages without counting them in the account; {@link #arm} must follow. */
     void restore(List<Delayed> recovered) {
         recovered.sort(Comparator.comparingLong(entry -> entry.place));
         recovered.forEach(this::add);
     }
 
-    /** Has those that are due join the ready ones in time. */
     void arm() {
         Delayed first = waiting == null ? null : waiting.peek();
         if (first == null || first.endsAtMillis() >= timerMillis) {
@@ -146,7 +140,7 @@ final class Delays {
         arm();
     }
 
-    /** Gives up all; returns how many there were. */
+    /** Drops all scheduled messages and returns their number. */
     int discard(boolean queueIsGone) {
         if (waiting == null) {
             return 0;
@@ -170,9 +164,8 @@ final class Delays {
         return all.size();
     }
 
-    // ---- what the log asks
 
-    /** Those that a checkpoint has to have, as they are now. */
+    /** Returns the messages that a checkpoint must include. */
     List<Delayed> logged() {
         if (waiting == null) {
             return List.of();
@@ -186,7 +179,6 @@ final class Delays {
         return logged;
     }
 
-    /** Finds those that are at a position between two, both included, which {@code candidate} accepts. */
     void findPositions(long lowest, long highest, LongPredicate candidate, LongConsumer found) {
         if (waiting != null) {
             for (Delayed entry : waiting) {
@@ -198,7 +190,6 @@ final class Delays {
         }
     }
 
-    /** Messages were copied: {@code where} tells the new position of an old one, or a negative number. */
     void move(long lowest, long highest, LongUnaryOperator where, Backlog.Moved moved) {
         if (waiting == null) {
             return;

@@ -8,18 +8,15 @@ import java.util.ArrayDeque;
 import java.util.List;
 
 /**
- * Gives a queue's ready messages to whoever may have them: to consumers in turn, to each that doesn't take all what its {@link Scans}
- * find, to those who look only, and to those who ask for one; and knows when one that is to have all there is has had it. Nobody
- * gets any while too many dead letters wait.
+ * Dispatches a queue's ready messages to consumers, browsers and gets, and completes drain requests. Dispatch stops
+ * while too many dead-lettered messages are blocked.
  *
- * <p>Owned by the queue's loop. Invariant: while a message is ready, no consumer that may have it has room, but for shared credit that
- * was asked for, and for what is being read. A consumer on the same loop may settle at once, and whatever else it does
- * then comes back here: it is seen to before {@link #dispatch} ends.
+ * <p>While a message is ready, no matching consumer has capacity, unless it awaits shared credit or a page-in. A
+ * consumer on the same loop may re-enter this class; that work is done before {@link #dispatch} returns.
  */
 @LoopOwned
 final class Deliveries {
 
-    /** Who waits for a message that is being read. */
     private record WaitingGet(QueueConsumer taker, Runnable ifEmpty) {}
 
     private final Queue queue;
@@ -34,10 +31,8 @@ final class Deliveries {
     private final Traffic traffic;
     private final QueueEffects effects;
     private final Loop loop;
-    /** Who asked for a message while the next ones are being read. */
     private final ArrayDeque<WaitingGet> gets = new ArrayDeque<>(0);
     private final Drains drains = new Drains(this);
-    /** Finds messages for those who don't take all. */
     private Scans scans;
     private Paging paging;
     private boolean dispatching;
@@ -62,24 +57,22 @@ final class Deliveries {
         include(null);
     }
 
-    /** From now on messages may wait in the log. */
     void include(Paging messages) {
         paging = messages;
         scans = new Scans(queue, this, ready, effects, loop, messages);
     }
 
-    // ---- in turn
 
-    /** Gives ready messages to consumers with room until one or the other runs out. */
+    /** Delivers until there are no ready messages or no consumers with capacity. */
     void dispatch() {
         if (dispatching) {
-            // A sink on this loop has settled at once: the loop below goes on.
+            // Re-entered by a consumer on this loop; the outer call continues.
             dispatchAgain = true;
             return;
         }
         if (departures.tooManyLettersWait()) {
             drains.check();
-            return; // goes on when there are fewer
+            return; // resumed when the dead-letter backlog shrinks
         }
         dispatching = true;
         scans.begin();
@@ -95,18 +88,17 @@ final class Deliveries {
             readAhead();
             askForCredit();
         } else if (!gets.isEmpty()) {
-            serveGets(); // what they waited for has left otherwise
+            serveGets(); // the messages they waited for are gone
         }
         drains.check();
     }
 
-    /** The same after something new is ready. */
     void dispatchNew() {
         consumers.offerFiltering(groups.anyReady(), scans.isReading());
         dispatch();
     }
 
-    /** The same after something new is ready that waits in the log: those who take all have to wait for more than that. */
+    /** Dispatches a newly paged message, which only filtering consumers can take out of order. */
     void dispatchNewInLog() {
         if (consumers.filter()) {
             consumers.offerFiltering(false, scans.isReading());
@@ -128,10 +120,10 @@ final class Deliveries {
         QueueEntry entry = filters ? nextFor(consumer) : nextUnexpired();
         if (entry == null) {
             if (!filters) {
-                // All that were in memory had expired: it is the first for what is read next.
+                // All resident messages had expired; keep the consumer available for the next page-in.
                 consumers.offer(consumer);
             }
-            // Nothing here is for one that filters; it comes back into the line when something new arrives or was read.
+            // A filtering consumer rejoins the rotation after the next enqueue or read.
             consumer.mayFind &= !filters || consumer.waits();
             return true;
         }
@@ -198,7 +190,7 @@ final class Deliveries {
         }
     }
 
-    /** Not for one that has found nothing: two such would be granted credit, and give it back, in turn and without end. */
+    /** Skips a consumer without a match: two of them would pass the shared credit back and forth forever. */
     private void askForCredit(QueueConsumer consumer) {
         boolean looks = consumer.filters() || groups.anyReady();
         if (looks ? consumer.mayFind : ready.first() != null) {
@@ -206,27 +198,24 @@ final class Deliveries {
         }
     }
 
-    /** Has more messages read back from the log, if somebody wants them. */
     void readAhead() {
         if (paging != null && hasTakers()) {
             paging.readAhead();
         }
     }
 
-    /** Whether somebody wants messages as they come. */
+    /** Returns whether an unfiltered consumer or a get wants the head of the queue. */
     boolean hasTakers() {
         return consumers.takeAll() || !gets.isEmpty();
     }
 
-    // ---- handing over
 
-    /** Takes a ready entry out for a consumer. */
     private void take(QueueEntry entry, QueueConsumer consumer) {
         stock.remove(entry);
         handOver(entry, consumer);
     }
 
-    /** Gives a consumer an entry that is not among the ready ones. */
+    /** Assigns an entry that is not among the ready messages to a consumer. */
     private void handOver(QueueEntry entry, QueueConsumer consumer) {
         entry.taken(consumer);
         consumer.taken(entry.windowBytes());
@@ -248,7 +237,7 @@ final class Deliveries {
         effects.delivered(entry.redelivered);
     }
 
-    /** Gives a message to one who doesn't take all and has looked at all before it, if it would wait in the log otherwise. */
+    /** Delivers a new message to a filtering consumer that has scanned all earlier ones, avoiding a page-out. */
     boolean giveBeforeOthers(
             Message message, int level, long position, int share, long expiresAt, boolean waited) {
         if (!consumers.filter() || groups.anyReady() && consumers.takeAll()
@@ -276,47 +265,42 @@ final class Deliveries {
         return taker != null;
     }
 
-    /** A message has come back among those that wait in the log: what is being read of those behind it is not to be given before it. */
+    /** Prevents a read in flight from overtaking a message that was requeued into the paged index. */
     void cameBackInLog(int level, long sequence) {
         scans.cameBack(level, sequence);
     }
 
-    /** There is nothing ready any more. */
     void cleared() {
         scans.cleared();
         serveGets();
         drains.check();
     }
 
-    /** What was being read of a level is not: whoever waits for it has what is left, or nothing. */
+    /** Serves the gets and drains that were waiting for a cancelled page-in. */
     void readingStopped() {
         serveGets();
         readAhead();
         drains.check();
     }
 
-    /** A read has ended: those who wait for messages may have them. */
     void loadEnded() {
         serveGets();
-        // Who found nothing for it in memory may have waited for this.
+        // Consumers without a resident match may have been waiting for this read.
         dispatchNew();
     }
 
-    // ---- what the scans ask
 
-    /** Whether a consumer may be given a message now. */
     boolean canTake(QueueConsumer consumer) {
         return consumer.canTake() && consumers.takesPart(consumer) && !departures.tooManyLettersWait();
     }
 
-    /** A consumer may look for messages again. */
     void offer(QueueConsumer consumer) {
         if (!consumer.hasEnded()) {
             consumers.offer(consumer);
         }
     }
 
-    /** Runs something that gives messages to consumers, who may settle them meanwhile. */
+    /** Runs an action that delivers messages, guarded against re-entrant dispatch. */
     void present(Runnable presentation) {
         dispatching = true;
         try {
@@ -326,21 +310,20 @@ final class Deliveries {
         }
     }
 
-    /** Messages were read for those who don't take all, or are in memory by now. */
     void scanned() {
         if (!queue.isRemoved()) {
             dispatch();
         }
     }
 
-    /** Gives a message to a consumer that was taken out of those that wait in the log. */
+    /** Delivers an entry that was extracted from the paged index. */
     void giveFromLog(QueueEntry entry, QueueConsumer consumer) {
         stock.left(entry);
         handOver(entry, consumer);
         entry.deliver(loop);
     }
 
-    /** Has a consumer who only looks at messages see one. */
+    /** Delivers a copy to a browser. */
     void show(QueueEntry entry, QueueConsumer consumer) {
         QueueEntry copy = entry.copy();
         copy.taken(consumer);
@@ -350,9 +333,8 @@ final class Deliveries {
         copy.deliver(loop);
     }
 
-    // ---- what consumers do
 
-    /** A consumer may have room. */
+    /** Dispatches to a consumer that may have gained capacity. */
     void reoffer(QueueConsumer consumer) {
         if (!consumer.hasEnded() && !queue.isRemoved()) {
             consumers.offer(consumer);
@@ -367,7 +349,7 @@ final class Deliveries {
             return;
         }
         reoffer(consumer);
-        // What could not be used at once goes back: another consumer of that client may have messages waiting.
+        // Another consumer of the same client may need the unused credit.
         if (!consumer.waits()) {
             consumer.returnUnused(loop);
         }
@@ -384,7 +366,6 @@ final class Deliveries {
         reoffer(consumer);
     }
 
-    // ---- draining
 
     void drain(QueueConsumer consumer, Runnable answer) {
         drains.add(
@@ -395,23 +376,23 @@ final class Deliveries {
     }
 
     /**
-     * Whether nothing more is to come for a consumer that drains, as things are.
+     * Returns whether a draining consumer has received everything that is available to it.
      *
-     * @param enoughLoaded how many messages must have been read back to have seen all that were there when it began
-     * @param ends the numbers behind those, by level, for one that doesn't take all; otherwise null
+     * @param enoughLoaded the page-in count that covers all messages present when the drain began
+     * @param ends for a filtering consumer, each level's next sequence number at that time; otherwise null
      */
     boolean isDrained(QueueConsumer consumer, long enoughLoaded, long[] ends) {
         if (queue.isRemoved()) {
             return true;
         }
         if (dispatching) {
-            return false; // asked again at the end of that
+            return false; // checked again when dispatch ends
         }
         if (ready.size() == 0 || !consumer.wantsMore() || !consumers.takesPart(consumer)
                 || departures.tooManyLettersWait()) {
             return true;
         }
-        // With room it has had all that is for it in memory.
+        // With an open window it has already received every resident match.
         if (consumer.waits() && consumer.isWindowOpen()) {
             return !consumer.outlook().pauses && !paging.mayScan() || ends != null && consumer.outlook().isBehind(ends);
         }
@@ -419,20 +400,19 @@ final class Deliveries {
                 && (paging == null || !paging.isLoading() || paging.loaded() >= enoughLoaded);
     }
 
-    // ---- one message
 
-    /** Delivers the first ready message to {@code taker}, or runs {@code ifEmpty}: later if it has to be read first. */
+    /** Delivers the first ready message or runs {@code ifEmpty}; asynchronously if a page-in is needed. */
     void get(QueueConsumer taker, Runnable ifEmpty) {
         gets.add(new WaitingGet(taker, ifEmpty));
         serveGets();
     }
 
-    /** Those who asked for a message have it, or learn that there is none, if that is known now. */
+    /** Completes the pending gets whose result is known. */
     void serveGets() {
         while (!gets.isEmpty()) {
             boolean removed = queue.isRemoved();
             if (!removed && departures.tooManyLettersWait()) {
-                return; // goes on when there are fewer
+                return; // resumed when the dead-letter backlog shrinks
             }
             QueueEntry entry = removed ? null : nextUnexpired();
             if (entry == null && !removed && ready.size() > 0) {

@@ -9,10 +9,8 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.flow.Account;
 
 /**
- * How messages leave a queue for good: they are counted no more in its account and wherever else they count, let go of in memory,
- * and leave the log; or become dead letters, which do all that when they are where they belong. Owned by the queue's loop.
- *
- * <p>Invariant: a message that was counted is told to leave once in each of these.
+ * Removes messages from a queue permanently, releasing each exactly once from its accounts, message memory and the
+ * journal. A dead-lettered message keeps its account share and record until it reaches its target.
  */
 @LoopOwned
 final class Departures {
@@ -42,10 +40,10 @@ final class Departures {
     }
 
     /**
-     * An entry has left.
+     * Removes an entry that is no longer ready.
      *
-     * @param already whether it has left the log by a record that was written before
-     * @param completion has an obligation met when that is final; may be null
+     * @param already whether an earlier journal record covers the removal
+     * @param completion has one obligation met when the removal is final; may be null
      */
     void ended(QueueEntry entry, boolean already, Completion completion) {
         entry.gone();
@@ -53,7 +51,6 @@ final class Departures {
         unlog(entry, already, completion);
     }
 
-    /** A consumer is given an entry that is settled by that. */
     void endedAsDelivered(QueueEntry entry) {
         ended(entry.message);
         unlog(entry, false, null);
@@ -64,16 +61,11 @@ final class Departures {
         effects.released(message);
     }
 
-    /** A message that was counted is counted no more. */
     void left(Message message) {
         left(message.sizeBytes(), message.charge());
     }
 
-    /**
-     * A message of so many bytes that was counted is counted no more.
-     *
-     * @param charge what it counted for beside this; null for nothing
-     */
+    /** Releases one message from the queue's account and from {@code charge}, which may be null. */
     void left(int sizeBytes, Charge charge) {
         account.left(loop, sizeBytes, 1);
         if (charge != null) {
@@ -81,14 +73,14 @@ final class Departures {
         }
     }
 
-    /** A message leaves that was not counted here, but elsewhere. */
+    /** Releases a message that was never counted in the queue's own account. */
     void uncharge(Message message) {
         if (message.charge() != null) {
             message.charge().left(loop);
         }
     }
 
-    /** A message was read that counts as one of another size: of one that was recovered that may not have been known. */
+    /** Corrects the account after a page-in; the size of a recovered message may have been incomplete. */
     void recount(Message message, int counted) {
         int more = message.sizeBytes() - counted;
         if (more > 0) {
@@ -98,7 +90,6 @@ final class Departures {
         }
     }
 
-    /** What is at this position leaves the log, if it is there. */
     void unlog(long position, int share) {
         if (position != QueueEntry.NOT_LOGGED) {
             effects.unlog(queue, position, share, null);
@@ -117,27 +108,26 @@ final class Departures {
         }
     }
 
-    // ---- dead letters
 
-    /** A ready entry in memory leaves for another reason than a consumer. */
+    /** Dead-letters or drops a resident ready entry. */
     void leave(QueueEntry entry, Death.Reason reason) {
         stock.remove(entry);
         bury(entry, reason, null);
         expirations.left(entry);
     }
 
-    /** An entry that is not among the ready ones any more becomes a dead letter, or is dropped. */
+    /** Dead-letters or drops an entry that is no longer ready. */
     void bury(QueueEntry entry, Death.Reason reason, Completion completion) {
         entry.gone();
         effects.released(entry.message);
         deadLetter(entry.message, reason, entry.position, entry.share, entry.expiresAtMillis, completion);
     }
 
-    /** A message that memory does not hold, or no longer, becomes a dead letter, or is dropped. */
+    /** Dead-letters or drops a message that is not retained in message memory. */
     void deadLetter(
             Message message, Death.Reason reason, long position, int share, long expiresAtMillis,
             Completion completion) {
-        // What a length limit pushes out can't wait for room without end: producers push out more.
+        // Producers keep causing overflow, so these dead letters must not accumulate without bound.
         if (options.hasLetters(reason) && (reason != Death.Reason.MAX_LENGTH || !tooManyLettersWait())) {
             logged.dying(
                     ready.level(message.priority()), position, share, message.header().length, message.body().length,
@@ -154,7 +144,7 @@ final class Departures {
         }
     }
 
-    /** Whether so many dead letters wait for room that consumers must not cause more. */
+    /** Returns whether so many dead letters are blocked that consumers must not cause more. */
     boolean tooManyLettersWait() {
         return options.hasLetters() && effects.lettersWaiting(queue) >= Queue.MOST_LETTERS;
     }

@@ -4,10 +4,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import java.util.concurrent.TimeUnit;
 
-/**
- * Ends a queue that nobody has used for as long as its options say. Owned by the queue's loop. Invariant: for such a queue a timer
- * runs while it is there and has no consumers, once it has started.
- */
+/** Deletes a queue that stays unused for {@code x-expires}. Runs whenever a started queue has no consumers. */
 @LoopOwned
 final class Disuse {
 
@@ -24,7 +21,6 @@ final class Disuse {
         this.loop = loop;
     }
 
-    /** The queue is used at this moment, or not any more from now on: its time starts anew. */
     void begins() {
         stop();
         if (millis != QueueOptions.NONE && consumers.isEmpty() && !queue.isRemoved()) {
@@ -32,7 +28,6 @@ final class Disuse {
         }
     }
 
-    /** It is used, or gone. */
     void stop() {
         if (timer != null) {
             timer.cancel();

@@ -4,17 +4,12 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Consumers that are to be given all there is for them, and then an answer. Owned by the queue's loop. Invariant: each that was
- * added is answered once, by the first {@link #check} that finds it drained; {@link Deliveries} calls that after each event by which one
- * may be.
+ * Pending consumer drain requests. Each is completed once, by the first {@link #check} that finds it drained;
+ * {@link Deliveries} checks after every relevant event. Owned by the queue's loop.
  */
 final class Drains {
 
-    /**
-     * @param enoughLoaded how many messages must have been read back to have seen all that were there when it began
-     * @param limitChanges how often its consumer's limit had been set then
-     * @param ends the numbers behind those, by level, for one that doesn't take all; otherwise null
-     */
+    /** See {@link Deliveries#isDrained}; {@code limitChanges} is the consumer's count when the drain began. */
     private record Drain(QueueConsumer consumer, int limitChanges, long enoughLoaded, long[] ends, Runnable answer) {}
 
     private final Deliveries deliveries;
@@ -28,7 +23,6 @@ final class Drains {
         waiting.add(new Drain(consumer, consumer.limitChanges(), enoughLoaded, ends, answer));
     }
 
-    /** Answers those that are drained. */
     void check() {
         for (int i = 0; i < waiting.size(); i++) {
             Drain drain = waiting.get(i);
@@ -36,7 +30,7 @@ final class Drains {
                 waiting.remove(i);
                 drain.consumer.limitToGiven(drain.limitChanges);
                 drain.answer.run();
-                // On the same loop the answer may have changed anything.
+                // A callback on this loop may have changed the list.
                 i = -1;
             }
         }

@@ -5,30 +5,28 @@ import io.sluicemq.broker.journal.Numbers;
 import java.nio.ByteBuffer;
 
 /**
- * Writes entries of a queue that are in the log into a block that can be read by itself.
+ * Encodes a queue's index entries as a self-contained checkpoint block.
  *
  * <pre>
  *  block = count(i32) group*            until count entries are read
  *  group = tag(varint) delta(zigzag) [share(varint) headerBytes(varint) bodyBytes(varint)] [expires(zigzag)]
  *
- *  tag      entries of the group * 4 + 2 if the three sizes are those of the group before + 1 if it expires
- *  delta    (position - position of the entry before) / 8, for each entry of the group; the first's is its position / 8
- *  expires  expiresAtMillis - that of the entry before that expires, 0 at first; such a group has one entry
+ *  tag      entry count * 4, + 2 if the three sizes equal the previous group's, + 1 if the entry expires
+ *  delta    (position - previous position) / 8, the same for each entry of the group; positions start at 0
+ *  expires  expiresAtMillis - the previous expiry time (initially 0); such a group has one entry
  * </pre>
  *
- * <p>The older encoding has no headerBytes; it is still read.
- *
- * <p>Messages of one size lie in the log at equal distances, so however many there are they make one group. Reusable; owned by
- * the loop that uses it.
+ * <p>The older encoding, without headerBytes, is still read. Equal-sized messages are evenly spaced in the journal,
+ * so any number of them forms one group. Instances are reusable and not thread-safe.
  */
 final class EntryBlock {
 
-    /** The most entries in a block, which bounds what damaged bytes can claim to stand for. */
+    /** Bounds the number of entries that a corrupt block can claim. */
     static final int MAX_ENTRIES = 1 << 24;
 
     private static final int MAX_GROUP_BYTES = 5 + Numbers.MAX_VARINT_BYTES + 5 + 5 + 5 + Numbers.MAX_VARINT_BYTES;
 
-    /** A buffer with less room than this may not take any entry. */
+    /** The buffer space that guarantees that one entry fits. */
     static final int MIN_BYTES = Integer.BYTES + MAX_GROUP_BYTES;
 
     private static final int SAME_SIZES = 2;
@@ -40,13 +38,13 @@ final class EntryBlock {
 
     private long position;
     private long expiresAtMillis;
-    /** The sizes that the last written group left behind. */
+    /** Sizes of the group written last. */
     private int writtenShare;
 
     private int writtenHeaderBytes;
     private int writtenBodyBytes;
 
-    /** Entries in the group that is not written yet: 0 if there is none, otherwise none of them expires. */
+    /** Number of entries in the unwritten group; none of them expires. */
     private int run;
 
     private long runDelta;
@@ -54,14 +52,10 @@ final class EntryBlock {
     private int runHeaderBytes;
     private int runBodyBytes;
 
-    /**
-     * Starts a block at the position of {@code target}.
-     *
-     * @throws IllegalArgumentException if that has room for less than {@link #MIN_BYTES}
-     */
+    /** Starts a block in {@code target}, which must have at least {@link #MIN_BYTES} remaining. */
     void begin(ByteBuffer target) {
         if (target.remaining() < MIN_BYTES) {
-            throw new IllegalArgumentException("a block needs " + MIN_BYTES + " bytes, not " + target.remaining());
+            throw new IllegalArgumentException("index block needs " + MIN_BYTES + " bytes, got " + target.remaining());
         }
         out = target;
         startedAt = target.position();
@@ -75,16 +69,11 @@ final class EntryBlock {
         Numbers.putInt(target, 0);
     }
 
-    /**
-     * Adds an entry; returns false, having changed nothing, if there is no room.
-     *
-     * @param position from 0, divisible by 8
-     * @param expiresAtMillis milliseconds since 1970, or {@link QueueEntry#NEVER}
-     */
+    /** Adds an entry, whose position must be a non-negative multiple of 8; returns false if the block is full. */
     boolean add(long position, int share, int headerBytes, int bodyBytes, long expiresAtMillis) {
         if (position < 0 || (position & 7) != 0 || (share | headerBytes | bodyBytes) < 0) {
             throw new IllegalArgumentException(
-                    "no entry: position " + position + ", share " + share + ", header " + headerBytes + ", body "
+                    "invalid index entry: position " + position + ", share " + share + ", header " + headerBytes + ", body "
                             + bodyBytes);
         }
         long delta = position - this.position >> 3;
@@ -100,7 +89,7 @@ final class EntryBlock {
                 && bodyBytes == runBodyBytes) {
             run++;
         } else {
-            // The group that is not written yet has its room; this one needs as much beyond.
+            // Space is needed for the unwritten group as well as this one.
             if (out.remaining() < (run > 0 ? 2 * MAX_GROUP_BYTES : MAX_GROUP_BYTES)) {
                 return false;
             }
@@ -122,7 +111,7 @@ final class EntryBlock {
         return true;
     }
 
-    /** Completes the block; returns how many entries it has. */
+    /** Finishes the block and returns its entry count. */
     int end() {
         writeRun();
         Numbers.setInt(out, startedAt, entries);
@@ -153,15 +142,15 @@ final class EntryBlock {
     }
 
     /**
-     * Reads the block at the position of {@code in}, which moves behind it; the entries' messages are null.
+     * Consumes one block from {@code in} and visits its entries, with null messages.
      *
-     * @param headers whether it has header bytes; if not, 0 is told
-     * @throws BadRecord if it is malformed; entries before the fault have been told then
+     * @param headers false for the older encoding, whose header sizes are reported as 0
+     * @throws BadRecord if the block is malformed; earlier entries have been visited by then
      */
     static void decode(ByteBuffer in, boolean headers, Backlog.Entries out) throws BadRecord {
         int left = Numbers.readInt(in);
         if (left < 0 || left > MAX_ENTRIES) {
-            throw new BadRecord("a block of " + left + " entries");
+            throw new BadRecord("invalid entry count in checkpoint index block: " + left);
         }
         long position = 0;
         long expiresAtMillis = 0;
@@ -173,7 +162,7 @@ final class EntryBlock {
             long count = tag >>> 2;
             boolean expires = (tag & EXPIRES) != 0;
             if (count == 0 || count > (expires ? 1 : left)) {
-                throw new BadRecord("a group of " + count + " entries where " + left + " are left");
+                throw new BadRecord("invalid index block group: " + count + " entries, " + left + " remaining");
             }
             long delta = Numbers.unzigzag(Numbers.readVarint(in)) << 3;
             if ((tag & SAME_SIZES) == 0) {
@@ -189,7 +178,7 @@ final class EntryBlock {
             for (long i = 0; i < count; i++) {
                 position += delta;
                 if (position < 0) {
-                    throw new BadRecord("an entry at the position " + position);
+                    throw new BadRecord("negative journal position in checkpoint index block: " + position);
                 }
                 out.entry(position, share, headerBytes, bodyBytes, expiry, null);
             }

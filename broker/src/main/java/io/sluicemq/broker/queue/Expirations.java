@@ -7,11 +7,8 @@ import io.sluicemq.base.LoopOwned;
 import java.util.concurrent.TimeUnit;
 
 /**
- * When a queue's messages expire, and the timer by which they leave then, in memory or in the log. Owned by the queue's loop.
- *
- * <p>Invariant: while ready messages expire, the timer is set for the first of them or for an earlier time; but not for those that wait
- * in the log while some of them are just leaving or being read, or while dead letters wait: when that ends {@link #watchBacklog}
- * is called.
+ * Expires a queue's resident and paged messages with one timer, set no later than the earliest expiry. Paged messages
+ * are skipped during a read or while dead letters are blocked; {@link #watchBacklog} must follow.
  */
 @LoopOwned
 final class Expirations {
@@ -31,12 +28,11 @@ final class Expirations {
         this.expiry = new Expiry(ready);
     }
 
-    /** From now on messages may wait in the log. */
     void include(Paging messages) {
         paging = messages;
     }
 
-    /** When a message that comes now expires, in milliseconds since 1970, or {@link QueueEntry#NEVER}. */
+    /** Returns the expiry of a message arriving now, in epoch milliseconds, or {@link QueueEntry#NEVER}. */
     long expiresAt(Message message) {
         long ttl = options.messageTtlMillis();
         if (message.ttlMillis() != Message.NO_TTL && (ttl == QueueOptions.NONE || message.ttlMillis() < ttl)) {
@@ -45,7 +41,7 @@ final class Expirations {
         return ttl == QueueOptions.NONE ? QueueEntry.NEVER : loop.currentTimeMillis() + ttl;
     }
 
-    /** Whether a message expires by its own time rather than its queue's, or may stand behind ones that expire later. */
+    /** Returns whether a message may expire earlier than those ahead of it. */
     private boolean isOutOfOrder(Message message) {
         long ownTtl = message.ttlMillis();
         return message.notBeforeMillis() != 0
@@ -53,7 +49,7 @@ final class Expirations {
                         && (options.messageTtlMillis() == QueueOptions.NONE || ownTtl < options.messageTtlMillis());
     }
 
-    /** An entry is ready that expires; it leaves at once if it has. */
+    /** Tracks a ready entry with an expiry time; expires it immediately if that has passed. */
     void watch(QueueEntry entry) {
         if (isOutOfOrder(entry.message)) {
             expiry.watch(entry);
@@ -66,23 +62,21 @@ final class Expirations {
         }
     }
 
-    /** An entry that expires was read back from the log. */
     void loaded(QueueEntry entry) {
         if (isOutOfOrder(entry.message)) {
             expiry.watch(entry);
         }
         if (entry.expiresAtMillis < timerMillis) {
-            // The timer may have come and gone while it was being read.
+            // The timer may have fired during the read.
             arm(entry.expiresAtMillis, loop.currentTimeMillis());
         }
     }
 
-    /** An entry has left the ready messages in memory. */
     void left(QueueEntry entry) {
         expiry.left(entry);
     }
 
-    /** Sees to it that messages which wait in the log expire in time. */
+    /** Sets the timer for the earliest expiry among the paged messages. */
     void watchBacklog() {
         if (paging != null && queue.hasExpiring()) {
             long next = paging.nextExpiry();
@@ -92,7 +86,6 @@ final class Expirations {
         }
     }
 
-    /** Nothing expires any more. */
     void stop() {
         if (timer != null) {
             timer.cancel();

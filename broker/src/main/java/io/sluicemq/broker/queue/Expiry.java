@@ -4,12 +4,9 @@ import java.util.Comparator;
 import java.util.PriorityQueue;
 
 /**
- * Finds the ready message that expires first. Those that live as long as their queue lets them expire in their order, so
- * looking at the first of each priority is enough; those with a time of their own stand in a heap as well, so that they are
- * found wherever they are in the queue.
- *
- * <p>Owned by the queue's loop. An entry that leaves stays in the heap until half of the heap is such: then it is rebuilt,
- * so that no dead message is held for long.
+ * Finds the resident message that expires first. Messages with the queue's TTL expire in order, so only the head of
+ * each priority matters; those with their own TTL are also kept in a heap. Removal from the heap is lazy: it is rebuilt
+ * when half of it is stale. Owned by the queue's loop.
  */
 final class Expiry {
 
@@ -23,7 +20,7 @@ final class Expiry {
         this.ready = ready;
     }
 
-    /** A ready entry expires at a time of its own. */
+    /** Adds a ready entry that may expire out of order. */
     void watch(QueueEntry entry) {
         if (entry.inExpiryHeap) {
             stale--;
@@ -36,7 +33,6 @@ final class Expiry {
         heap.add(entry);
     }
 
-    /** An entry has left the ready messages. */
     void left(QueueEntry entry) {
         if (!entry.inExpiryHeap) {
             return;
@@ -61,7 +57,7 @@ final class Expiry {
         stale = 0;
     }
 
-    /** The ready entry that expires first, or null if none does. */
+    /** Returns the ready entry that expires first, or null. */
     QueueEntry first() {
         QueueEntry fromOrder = ready.firstToExpire();
         if (heap == null) {
@@ -81,7 +77,7 @@ final class Expiry {
         return fromOrder == null || fromHeap.expiresAtMillis < fromOrder.expiresAtMillis ? fromHeap : fromOrder;
     }
 
-    /** How many entries the heap holds, dead ones included. */
+    /** Includes stale entries. */
     int heapSize() {
         return heap == null ? 0 : heap.size();
     }

@@ -3,16 +3,12 @@ package io.sluicemq.broker.queue;
 import io.sluicemq.base.LoopOwned;
 
 /**
- * Which consumer has which groups of messages. All ready and unsettled messages of a group go to one consumer, in their order, from
- * the first that it is given until it ends and what it held is back or gone; then to another. A group that is nobody's goes to
- * the consumer with the fewest, among those whose turn it may be.
+ * Assigns message groups to consumers. A group stays with one consumer, in order, until that consumer has ended and its
+ * deliveries are settled. An unowned group goes to the eligible consumer with the fewest groups.
  *
- * <p>Groups are told apart by a hash of {@value #BUCKETS} values, so that any number of them takes the same memory, and none
- * before the first message of a group: groups with the same value have the same consumer. A message that the group's consumer
- * does not want, by its filter or as it has refused it, may go to others, and the group stays where it is. Who gets single
- * messages takes no part in this.
- *
- * <p>Owned by the queue's loop. Invariant: a bucket without a consumer has no unsettled messages; one whose consumer has ended has.
+ * <p>Groups are hashed into {@value #BUCKETS} lazily allocated buckets, which bounds memory. A message that the owner
+ * filters out or has refused may go to another consumer without moving the group. Gets ignore groups. An unowned bucket
+ * has no unsettled messages; a bucket whose owner has ended has at least one.
  */
 @LoopOwned
 final class Groups {
@@ -21,9 +17,8 @@ final class Groups {
 
     private final Consumers consumers;
     private QueueConsumer[] owners;
-    /** How many messages of each bucket its consumer holds. */
     private int[] held;
-    /** How many messages of groups are ready in memory. */
+    /** Number of resident ready messages that belong to a group. */
     private int readyMessages;
 
     Groups(Consumers consumers) {
@@ -35,27 +30,25 @@ final class Groups {
         return hash >>> 32 - Integer.numberOfTrailingZeros(BUCKETS);
     }
 
-    /** Whether there are ready messages in memory that not all consumers may have. */
+    /** Returns whether any resident ready message belongs to a group. */
     boolean anyReady() {
         return readyMessages > 0;
     }
 
-    /** A message is among the ready ones in memory. */
     void ready(QueueEntry entry) {
         if (entry.message.group() != null && readyMessages++ == 0) {
             consumers.lookDifferently();
         }
     }
 
-    /** It is no more. */
     void left(QueueEntry entry) {
         if (entry.message.group() != null && --readyMessages == 0) {
-            // Some may have left the line as nothing was for them.
+            // Consumers may have left the rotation because nothing matched.
             consumers.lookDifferently();
         }
     }
 
-    /** Whether a consumer who wants a message of a group may have it. */
+    /** Returns whether group ownership lets a matching consumer receive a grouped message. */
     boolean allows(QueueEntry entry, QueueConsumer consumer) {
         if (owners == null) {
             return true;
@@ -64,7 +57,7 @@ final class Groups {
         return owner == null || owner == consumer || !owner.hasEnded() && !owner.wants(entry);
     }
 
-    /** Who is to have a message that {@code consumer} may have, whose turn it is. */
+    /** Returns {@code consumer} or, for an unowned group, an equally eligible one with fewer groups. */
     QueueConsumer chosen(QueueEntry entry, QueueConsumer consumer) {
         if (entry.message.group() == null || owners != null && owners[bucket(entry.message.group())] != null) {
             return consumer;
@@ -83,7 +76,6 @@ final class Groups {
         return chosen;
     }
 
-    /** A consumer is given a message. */
     void taken(QueueEntry entry, QueueConsumer consumer) {
         if (entry.message.group() == null || consumer.hasEnded()) {
             return;
@@ -103,7 +95,6 @@ final class Groups {
         }
     }
 
-    /** A message has left its group's consumer: it is gone, or ready again. */
     void settled(QueueEntry entry, QueueConsumer consumer) {
         entry.inGroup = false;
         int bucket = bucket(entry.message.group());
@@ -114,7 +105,7 @@ final class Groups {
         }
     }
 
-    /** A consumer has ended: what it holds nothing of is free. */
+    /** Frees the consumer's buckets that have no unsettled messages. */
     void ended(QueueConsumer consumer) {
         if (owners == null) {
             return;

@@ -4,10 +4,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Message;
 import java.util.List;
 
-/**
- * How many ready messages a queue may hold, and how many bytes of their bodies. Room can be promised to transactions that are
- * about to commit; what is promised counts as taken. Owned by the queue's loop.
- */
+/** A queue's limit on ready messages and body bytes. Capacity promised to transactions counts as used. */
 final class LengthLimit {
 
     private final String queue;
@@ -26,12 +23,11 @@ final class LengthLimit {
         this.refuses = options.rejectsOverflow();
     }
 
-    /** Whether what is too much is refused, rather than making room by dropping. */
+    /** Returns whether overflow rejects new messages instead of dropping old ones. */
     boolean refuses() {
         return refuses;
     }
 
-    /** Whether {@code messages} and {@code bodyBytes}, promises added, are too many. */
     boolean isExceededBy(long messages, long bodyBytes) {
         return maxMessages != QueueOptions.NONE && messages + promisedMessages > maxMessages
                 || maxBodyBytes != QueueOptions.NONE && bodyBytes + promisedBodyBytes > maxBodyBytes;
@@ -47,7 +43,6 @@ final class LengthLimit {
         promisedBodyBytes -= bodyBytes(messages);
     }
 
-    /** Why a message is refused. */
     BrokerError error() {
         boolean byCount = maxMessages != QueueOptions.NONE;
         return new BrokerError.LimitReached(

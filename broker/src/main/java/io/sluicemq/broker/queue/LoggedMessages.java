@@ -11,11 +11,8 @@ import java.util.function.LongPredicate;
 import java.util.function.LongUnaryOperator;
 
 /**
- * What the log has of a queue: its ready messages, those that consumers hold, and those that are about to become dead letters; and
- * what the log knows of their deliveries. A checkpoint holds all of them, and all follow when records are copied. Owned by the
- * queue's loop.
- *
- * <p>Invariant: a logged message of the queue is in exactly one of them until its removal is handed to the log.
+ * Tracks a queue's messages in the journal and their delivery state, for checkpoints and compaction. Until its removal
+ * is submitted to the journal, each is exactly one of: ready, unsettled or a pending dead letter.
  */
 @LoopOwned
 final class LoggedMessages {
@@ -23,36 +20,32 @@ final class LoggedMessages {
     private static final long NONE_ACQUIRED = Long.MIN_VALUE;
 
     private final PriorityMessages ready;
-    /** The unsettled messages, in the log or not. */
     private final Unsettled unsettled;
-    /** Messages that have left and whose dead letters are not in the log yet, by the position that they left from. */
+    /** Messages whose dead-lettered copies are not yet journaled, by their position at removal. */
     private final Map<Long, Dying> dying = new LinkedHashMap<>(0);
-    /** Messages up to this position may have been delivered, and up to which the log knows. */
+    /** Messages up to this position may have been delivered. */
     private long deliveredUpTo = QueueEntry.NOT_LOGGED;
 
     private long deliveredKnown = QueueEntry.NOT_LOGGED;
-    /** What {@link #deliveredUpTo} was at the start: what was recovered below it may have been delivered before. */
+    /** The value of {@link #deliveredUpTo} after recovery. */
     private long recoveredUpTo = QueueEntry.NOT_LOGGED;
-    /**
-     * Failed deliveries of messages that wait in the log, by position; 0 for one that was delivered and is behind {@link
-     * #recoveredUpTo}, as its record has moved or it was delivered since.
-     */
+    /** Failed deliveries of paged messages by position; 0 marks a redelivery beyond {@link #recoveredUpTo}. */
     private Map<Long, Integer> failed = new HashMap<>(0);
-    /** The same of messages whose records a start drops, those that were delivered without failing included. */
+    /** The same for transient and pinned messages; 0 marks any redelivery. */
     private final Map<Long, Integer> failedPaged = new HashMap<>(0);
-    /** The last in order of those that a client has given back and that wait in the log: those before it may be such. */
+    /** Highest sequence number of a paged message that a client returned; earlier ones count as acquired too. */
     private long acquiredUpTo = NONE_ACQUIRED;
 
-    /** A message that has left, as a checkpoint keeps it until its dead letter is in the log. */
+    /** A removed message that stays in checkpoints until its dead-lettered copy is journaled. */
     static final class Dying {
         final int level;
         final int share;
         final int headerBytes;
         final int bodyBytes;
         final long expiresAtMillis;
-        /** Whether a start drops its record, so that no checkpoint is to name it. */
+        /** Transient records are excluded from checkpoints. */
         final boolean paged;
-        /** Changes when the log is compacted. */
+        /** Changed by compaction. */
         long position;
 
         Dying(
@@ -80,9 +73,8 @@ final class LoggedMessages {
         failed = recovered.failedDeliveries();
     }
 
-    // ---- deliveries
 
-    /** A message is given to a consumer who will settle it; returns whether the log is to be told that more were delivered. */
+    /** Advances the delivered position; returns whether a journal update must be scheduled. */
     boolean delivered(QueueEntry entry) {
         if (entry.position <= deliveredUpTo) {
             return false;
@@ -92,13 +84,13 @@ final class LoggedMessages {
         return first;
     }
 
-    /** Up to which position messages may have been delivered; the log is told that now. */
+    /** Returns the delivered position, which the caller must write to the journal. */
     long takeDelivered() {
         deliveredKnown = deliveredUpTo;
         return deliveredUpTo;
     }
 
-    /** A message was read back from its {@linkplain Backlog#PAGED place}: it is as it was before. */
+    /** Restores the delivery state of a paged-in entry. */
     void loaded(QueueEntry entry, long place) {
         entry.redelivered = entry.isLogged() && entry.position <= recoveredUpTo;
         entry.acquired = entry.sequence <= acquiredUpTo;
@@ -112,7 +104,6 @@ final class LoggedMessages {
         }
     }
 
-    /** A ready message was let go of in memory; its place in the log is told. */
     void pagedOut(QueueEntry entry, long place) {
         if (entry.acquired) {
             acquiredUpTo = Math.max(acquiredUpTo, entry.sequence);
@@ -126,12 +117,10 @@ final class LoggedMessages {
         }
     }
 
-    /** Whether a start drops what is at this place, or it is in memory. */
     private static boolean isLost(long place) {
         return place < 0 || Backlog.isPaged(place);
     }
 
-    /** A message that was held in memory was written. */
     void heldPaged(long heldKey, long place) {
         if (!failedPaged.isEmpty()) {
             Integer count = failedPaged.remove(heldKey);
@@ -141,7 +130,7 @@ final class LoggedMessages {
         }
     }
 
-    /** Tells a copy of a message what {@link #loaded} would tell the message itself. */
+    /** Like {@link #loaded}, for a message that stays paged. */
     void describe(QueueEntry copy, long place) {
         long position = Backlog.position(place);
         Integer count = (isLost(place) ? failedPaged : failed).get(position);
@@ -150,7 +139,6 @@ final class LoggedMessages {
         copy.deliveryCount = count == null ? 0 : count;
     }
 
-    /** A message has left from among those that wait in the log. */
     void left(long position) {
         if (!failed.isEmpty()) {
             failed.remove(position);
@@ -160,16 +148,14 @@ final class LoggedMessages {
         }
     }
 
-    /** None waits in the log any more. */
     void cleared() {
         failed.clear();
         failedPaged.clear();
         acquiredUpTo = NONE_ACQUIRED;
     }
 
-    // ---- dead letters
 
-    /** A message has left that is to become a dead letter; until it is {@link #buried} a crash must find it here. */
+    /** Keeps a message recoverable from this queue until {@link #buried} is called. */
     void dying(
             int level, long place, int share, int headerBytes, int bodyBytes, long expiresAtMillis) {
         if (place != QueueEntry.NOT_LOGGED) {
@@ -179,23 +165,18 @@ final class LoggedMessages {
         }
     }
 
-    /** Where a message that is dying is by now, if it was at {@code position} when it left. */
+    /** Returns the current position of the pending dead letter that was removed at {@code position}. */
     long dyingAt(long position) {
         Dying found = dying.get(position);
         return found == null ? position : found.position;
     }
 
-    /**
-     * The dead letter of the message that was at this position when it left is in the log, or there is none.
-     *
-     * @return where the message is by now
-     */
+    /** Forgets the pending dead letter that was removed at {@code position}; returns its current position. */
     long buried(long position) {
         Dying found = dying.remove(position);
         return found == null ? position : found.position;
     }
 
-    // ---- what the log asks
 
     PriorityMessages ready() {
         return ready;
@@ -217,7 +198,6 @@ final class LoggedMessages {
         return failed;
     }
 
-    /** Finds messages that are at a position between two, both included, which {@code candidate} accepts. */
     void findPositions(long lowest, long highest, LongPredicate candidate, LongConsumer found) {
         forEachInMemory(entry -> {
             if (entry.position >= lowest && entry.position <= highest && candidate.test(entry.position)) {
@@ -236,7 +216,6 @@ final class LoggedMessages {
         }
     }
 
-    /** Messages were copied: {@code where} tells the new position of an old one, or a negative number. */
     void move(long lowest, long highest, LongUnaryOperator where, Backlog.Moved moved) {
         forEachInMemory(entry -> {
             long to = where.applyAsLong(entry.position);

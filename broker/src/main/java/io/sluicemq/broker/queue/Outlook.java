@@ -6,51 +6,50 @@ import java.util.List;
 import java.util.TreeSet;
 
 /**
- * What a consumer that doesn't take all messages has looked at, by their sequence numbers in each level: all before its cursor,
- * but for the few that came back after that. So it looks at each message once, wherever that is, and in their order. Owned by
- * the queue's loop.
+ * The scan position of a filtering consumer or browser in each priority level, plus the messages requeued before that
+ * position. It lets the consumer examine each message once, in order. Owned by the queue's loop.
  */
 final class Outlook {
 
-    /** Beyond so many that came back it rather looks at everything from the first of them on. */
+    /** With more requeued messages than this, the cursor rewinds to the first of them. */
     private static final int MOST_RETURNED = 1024;
 
     private long[] cursors = {};
-    /** By level, those that came back behind the cursor; null for none. */
+    /** Sequence numbers requeued before the position, by level; elements may be null. */
     private final List<TreeSet<Long>> returned = new ArrayList<>(0);
-    /** At which level it waits for what is in the log to be read; negative if it doesn't. */
+    /** The level for which it awaits a journal read; negative if none. */
     int waitsAt = -1;
-    /** When something was read for it last, in reads. */
+    /** Serial number of the last read made for this consumer. */
     long lastRead;
-    /** How many are to be read for it next. */
+    /** Size of its next read, in messages. */
     int batch = LEAST_BATCH;
 
     static final int LEAST_BATCH = 16;
 
-    /** Whether it goes on in a turn of its own, as it has looked at many. */
+    /** Whether the scan budget ran out, so that it continues in a later loop iteration. */
     boolean pauses;
 
     boolean waits() {
         return waitsAt >= 0;
     }
 
-    /** No message at a level before this one is for it, but for {@link #firstReturned}. */
+    /** Returns the sequence number below which only requeued messages can match. */
     long cursor(int level) {
         return level < cursors.length ? cursors[level] : 0;
     }
 
-    /** The first before the cursor that has come back; {@link Long#MAX_VALUE} for none. */
+    /** Returns the lowest requeued sequence number; {@link Long#MAX_VALUE} if none. */
     long firstReturned(int level) {
         TreeSet<Long> back = level < returned.size() ? returned.get(level) : null;
         return back == null || back.isEmpty() ? Long.MAX_VALUE : back.first();
     }
 
-    /** The first message that it has not looked at, if it is there. */
+    /** Returns the lowest sequence number not yet scanned. */
     long next(int level) {
         return Math.min(cursor(level), firstReturned(level));
     }
 
-    /** It has looked at this one, and at all before it but for those that came back. */
+    /** Marks this message, and all earlier ones that were not requeued, as scanned. */
     void passed(int level, long sequence) {
         if (sequence >= cursor(level)) {
             reach(level, sequence + 1);
@@ -59,7 +58,6 @@ final class Outlook {
         }
     }
 
-    /** There is none for it before this one. */
     void reach(int level, long sequence) {
         if (level >= cursors.length) {
             cursors = Arrays.copyOf(cursors, level + 1);
@@ -67,7 +65,7 @@ final class Outlook {
         cursors[level] = Math.max(cursors[level], sequence);
     }
 
-    /** Whether it has looked at all before these numbers, by level. */
+    /** Returns whether everything below each level's end has been scanned. */
     boolean isBehind(long[] ends) {
         for (int level = 0; level < ends.length; level++) {
             if (next(level) < ends[level]) {
@@ -77,7 +75,6 @@ final class Outlook {
         return true;
     }
 
-    /** A message that is for it has come back. */
     void cameBack(int level, long sequence) {
         if (sequence >= cursor(level)) {
             return;
@@ -97,7 +94,6 @@ final class Outlook {
         }
     }
 
-    /** It has looked at nothing. */
     void restart() {
         cursors = new long[0];
         returned.clear();

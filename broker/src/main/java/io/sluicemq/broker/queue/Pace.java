@@ -9,25 +9,22 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Keeps the producers of a queue at the pace of its consumers where these are fast: so that a flow runs at one rate, rather
- * than pile up while publishing takes the machine from consuming. When messages gather although there are consumers, those
- * who publish are held until most are gone. Whether consumers are fast is seen at a glance: if they have not taken an eighth
- * of the high mark after 20 ms (some 13,000 messages a second), or fall behind that rate at any later glance, the hold is
- * given up, and not tried again for 100 ms, then 200, up to 10 s. So who publishes to slow consumers, and wants
- * the messages to be queued, soon loses 20 ms in 10 s; and a burst of up to {@value #HIGH_MESSAGES} messages is never held.
+ * Throttles a queue's producers to the rate of fast consumers, so that publishing does not starve consuming of CPU.
+ * Throttling starts above the high watermark and ends at the low watermark, when the last consumer or the queue is
+ * removed, or by timer. A burst of up to {@value #HIGH_MESSAGES} messages is never throttled.
  *
- * <p>Owned by the queue's loop. Invariant: whoever is held is released by the queue falling to its low mark, by the end of
- * the last consumer or of the queue, or by the timer.
+ * <p>Consumers are fast if they take an eighth of the high watermark in 20 ms (about 13,000 messages per second) and
+ * keep that rate. Otherwise throttling backs off exponentially from 100 ms to 10 s, so a producer with slow consumers
+ * soon loses only 20 ms every 10 s.
  */
 @LoopOwned
 final class Pace {
 
-    /** Ready messages, and bytes of their bodies, beyond which producers are held. */
+    /** Watermarks, in ready messages and body bytes. */
     static final int HIGH_MESSAGES = 2048;
 
     static final long HIGH_BYTES = 2 << 20;
 
-    /** Ready messages and bytes at which they go on. */
     private static final int LOW_MESSAGES = 512;
 
     private static final long LOW_BYTES = 512 << 10;
@@ -57,7 +54,7 @@ final class Pace {
         return holding;
     }
 
-    /** A message has come from {@code producer} and waits, with these now ready; there are consumers. */
+    /** Called when a new message stays ready although the queue has consumers. */
     void waits(Producer producer, int readyMessages, long readyBytes) {
         if (holding) {
             if (producer != latest) {
@@ -85,7 +82,7 @@ final class Pace {
         }
     }
 
-    /** A message has left the ready ones while producers are held, and so many are there now. */
+    /** Called, only while throttling, when a message is no longer ready. */
     void left(int readyMessages, long readyBytes) {
         taken++;
         if (readyMessages <= LOW_MESSAGES && readyBytes <= LOW_BYTES) {
@@ -95,7 +92,7 @@ final class Pace {
     }
 
     private void firstGlance(int readyAtStart) {
-        // Of a long queue no more is asked than of one that has just come to its high mark.
+        // A long queue need not drain faster than one at the high watermark.
         int needed = Math.min(readyAtStart, HIGH_MESSAGES) / 8;
         if (taken < needed) {
             giveUp();
@@ -110,7 +107,7 @@ final class Pace {
             if (taken - takenBefore < needed) {
                 giveUp();
             } else if (loop.nanoTime() - sinceNanos >= LONGEST_NANOS) {
-                // They are as fast as they should be and have much to do: the producers get a breath, no more.
+                // Consumers are fast but the backlog is long: release the producers briefly.
                 rest(FIRST_REST_NANOS);
             } else {
                 glanceLater(needed);
@@ -129,7 +126,6 @@ final class Pace {
         release();
     }
 
-    /** Lets everybody go. */
     void release() {
         if (!holding) {
             return;

@@ -5,14 +5,11 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import org.agrona.collections.Long2ObjectHashMap;
 
-/**
- * What a queue's messages count for in the accounts of exchanges, of those that wait in the log: by their positions, since a
- * message that is read back knows nothing of it. Owned by the queue's loop.
- */
+/** Keeps the exchange account charges of paged messages by position, because records do not contain them. */
 @LoopOwned
 final class PagedCharges {
 
-    /** The charge, its counter and its place in the map, about. */
+    /** Approximate heap size of a charge, its counter and its map slot. */
     private static final long BYTES_EACH = 96;
 
     private final Loop loop;
@@ -22,12 +19,11 @@ final class PagedCharges {
         this.loop = loop;
     }
 
-    /** Bytes of memory that they take. */
     long bytes() {
         return charges == null ? 0 : BYTES_EACH * charges.size();
     }
 
-    /** A message leaves memory for the log; {@code charge} is null if it counts for no exchange. */
+    /** Ignores a null charge. */
     void put(long position, Charge charge) {
         if (charge != null) {
             if (charges == null) {
@@ -37,7 +33,7 @@ final class PagedCharges {
         }
     }
 
-    /** A message comes back to memory, or leaves the queue; returns its charge, or null. */
+    /** Removes and returns a message's charge, or null. */
     Charge take(long position) {
         if (charges == null) {
             return null;
@@ -49,7 +45,6 @@ final class PagedCharges {
         return taken;
     }
 
-    /** All messages leave the queue. */
     void leave() {
         if (charges != null) {
             Long2ObjectHashMap<Charge> all = charges;

@@ -15,43 +15,37 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Moves a queue's ready messages between memory and the log. A message that comes while enough are in memory goes to the {@link
- * Backlog} of its level at once, as an index entry: one that is in the log anyway, as soon as the queue has its part of the
- * memory; any other is written there for that, when memory is more than half full. What is in memory already goes when memory
- * is short, a {@linkplain PageSlice slice} a turn. The next ones are read back ahead of the consumers, and what was written for
- * memory's sake is then let go of in the log.
+ * Pages a queue's ready messages out to the journal and back in. A new message goes straight to its level's
+ * {@link Backlog} once the queue has used its share of memory; a transient one only if message memory is also more than
+ * half full. Resident messages are paged out when memory is low, one {@link PageSlice} per loop iteration. Messages are
+ * paged in ahead of consumers, which releases their transient records.
  *
- * <p>A limit of its own holds for ready messages in memory and those that consumers hold, together. A ready message always stays,
- * and where consumers hold all that the limit allows one message at a time is read, so that those who may have more get it; but
- * not for a queue with more than {@value #MOST_UNSETTLED_WHEN_SHORT} messages unsettled. So a queue exceeds its limit by what
- * consumers hold beyond it, and one message. A message that the log has no room for stays in memory, limit or not.
+ * <p>A per-queue limit covers resident and unsettled messages. One ready message always stays resident. If unsettled
+ * messages fill the limit, messages are paged in singly until more than {@value #MOST_UNSETTLED_WHEN_SHORT} are
+ * unsettled. A message that the journal cannot accept stays in memory regardless of the limit.
  *
- * <p>Owned by the queue's loop. Invariants: in each level, what is in memory precedes what waits in the log; one read for
- * consumers that take all is under way at a time, and until it is done the entries that it is for leave their backlog only to
- * consumers. Only
- * entries of a backlog are at {@linkplain Backlog#PAGED paged places}; a message in memory never is.
+ * <p>Invariants: in each level, resident messages precede paged ones. At most one page-in is in flight, and its entries
+ * leave the index only to consumers. A resident entry never has a {@link Backlog#PAGED} location.
  */
 @LoopOwned
 final class Paging {
 
     private static final Logger LOG = LoggerFactory.getLogger(Paging.class);
 
-    /** Ready messages of a level in memory, beyond which others wait in the log. */
+    /** Resident ready messages above which new ones are paged. */
     static final int MOST_RESIDENT = 4096;
 
-    /** More are read when fewer are in memory. */
     private static final int FEW_RESIDENT = 1024;
 
-    /** How many are read at a time, and how many bytes. */
     private static final int BATCH = 1024;
 
     private static final long BATCH_BYTES = 1 << 20;
     private static final long LEAST_BATCH_BYTES = 16 << 10;
-    /** When memory is short, those who hold more unsettled messages than this get no more of the log. */
+    /** When memory is low, page-in stops above this number of unsettled messages. */
     private static final int MOST_UNSETTLED_WHEN_SHORT = 1024;
     private static final int NONE = -1;
 
-    /** With a limit of its own, more is read when that part of it is free, so that each message that goes is not a read. */
+    /** With a per-queue limit, read-ahead waits until a quarter of it is free, so that reads are batched. */
     private static final int WORTH_READING = 4;
 
     private static final int DUE_BATCH = 256;
@@ -64,18 +58,17 @@ final class Paging {
     private final LogLimit failures = new LogLimit(TimeUnit.SECONDS.toNanos(60));
     private final PagedCharges charges;
     private long indexBytes;
-    /** Messages that are held in memory among those that wait in the log, and their bytes. */
     private int held;
 
     private long heldBytes;
     private long maxBytes = NONE;
     private long maxMessages = NONE;
     private int loading = -1;
-    /** Messages that reads for consumers have brought. */
+    /** Total number of messages paged in. */
     private long loaded;
     private int round;
     private boolean resting;
-    /** Whether expired messages are being read, to become dead letters. */
+    /** Whether expired messages are being read for dead-lettering. */
     private boolean expiring;
 
     Paging(Queue queue, PriorityMessages ready, QueueEffects effects, Loop loop) {
@@ -86,7 +79,6 @@ final class Paging {
         this.charges = new PagedCharges(loop);
     }
 
-    // ---- how much is in memory
 
     int resident() {
         return ready.resident() + held;
@@ -106,7 +98,7 @@ final class Paging {
         return maxBytes != NONE || maxMessages != NONE;
     }
 
-    /** What its own limit still allows; negative if that is exceeded. */
+    /** Returns the unused part of the per-queue limit; negative if exceeded. */
     private long freeBytes() {
         return maxBytes == NONE ? Long.MAX_VALUE : maxBytes - residentBytes() - queue.unsettledBytes();
     }
@@ -121,30 +113,25 @@ final class Paging {
                 || effects.memoryLow() && residentBytes() + bytes > effects.keptBytes();
     }
 
-    /** How many of the highest level stay even so: those who want messages must find the next one. */
+    /** Returns how many messages of the highest level stay resident so that consumers can proceed. */
     private int least() {
         return queue.deliveries().hasTakers() || isLimited() && !effects.memoryLow() ? 1 : 0;
     }
 
-    /** Whether more is in memory than should be, and there is some to go. */
     boolean hasTooMuch() {
         return exceeds(0, 0) && (held > 0 || ready.resident() > least());
     }
 
-    /** Has what is too much leave memory, as events of their own. */
+    /** Requests an asynchronous page-out if too much is resident. */
     void trim() {
         if (hasTooMuch()) {
             effects.shrink(queue);
         }
     }
 
-    // ---- to the log
+    // ---- page-out
 
-    /**
-     * Takes a new message that is to wait in the log, or behind those that do; returns false if it is to stay in memory.
-     *
-     * @param position where it is in the log, or {@link QueueEntry#NOT_LOGGED}
-     */
+    /** Appends a new message to the paged index; returns false if it should become resident instead. */
     boolean takes(int level, long position, int share, Message message, long expiresAtMillis) {
         boolean waits = ready.waitsInLog(level);
         boolean logged = position != QueueEntry.NOT_LOGGED;
@@ -187,14 +174,13 @@ final class Paging {
         return true;
     }
 
-    /** Whether so much is in memory that a new message is not to join it. */
     private boolean isEnough(Message message, boolean logged) {
         return exceeds(1, message.sizeBytes())
                 || (logged || effects.memoryTight())
                         && (resident() > MOST_RESIDENT || residentBytes() > effects.residentBytes());
     }
 
-    /** A message that is in the log is ready from now on, behind all others of its level. */
+    /** Appends a scheduled message that is in the journal and now due. */
     void due(Delayed entry) {
         ready.openBacklog(entry.level).append(
                 ready.takeSequence(entry.level), entry.place, entry.share, entry.headerBytes, entry.bodyBytes,
@@ -204,14 +190,13 @@ final class Paging {
         countIndex();
     }
 
-    /** Takes back what was recovered. */
     void restore(int level, Backlog backlog) {
         ready.restoreBacklog(level, backlog);
         ready.waiting(backlog.size());
         countIndex();
     }
 
-    /** Lets go of what is too much in memory, the last of the lowest level first; returns whether that was all. */
+    /** Pages out excess messages, newest of the lowest level first; returns whether it finished. */
     boolean pageOut(PageSlice slice) {
         if (queue.pagesTransient()) {
             for (int level = 0; level < ready.levels() && held > 0 && exceeds(0, 0); level++) {
@@ -222,7 +207,7 @@ final class Paging {
             }
         }
         for (int level = 0; level < ready.levels() && !slice.isUsedUp(); level++) {
-            // What is being read must stay the first of its backlog.
+            // Entries being read must stay at the head of their index.
             if (loading != level) {
                 pageOut(level, slice);
             }
@@ -234,7 +219,7 @@ final class Paging {
     private void pageOut(int level, PageSlice slice) {
         int least = level == ready.highest() ? least() : 0;
         while (exceeds(0, 0) && ready.resident(level) > least && !slice.isUsedUp()) {
-            // One that came back stays as long as one before it may come back, too.
+            // A requeued message stays resident while an earlier one may still be requeued.
             QueueEntry entry = ready.last(level, queue.unsettled() == 0);
             if (entry == null) {
                 return;
@@ -266,7 +251,6 @@ final class Paging {
         }
     }
 
-    /** Writes messages that are held in memory among those that wait in the log. */
     private final class HeldPager implements Backlog.Pager {
 
         private final int level;
@@ -321,9 +305,9 @@ final class Paging {
         }
     }
 
-    // ---- from the log
+    // ---- page-in
 
-    /** Reads ahead if few are in memory and somebody may want more. */
+    /** Starts a page-in if few messages are resident. */
     void readAhead() {
         if (loading >= 0 || resting) {
             return;
@@ -340,18 +324,14 @@ final class Paging {
         }
     }
 
-    /**
-     * Whether more of the highest level may be read that waits in the log.
-     *
-     * @param deliverable whether it or a higher one has some in memory: if not, nothing can be delivered, whatever lower ones have
-     */
+    /** @param deliverable whether this level or a higher one has resident messages; if not, dispatch is stalled */
     private boolean mayLoad(int level, boolean deliverable) {
         int resident = ready.resident(level);
         if (effects.memoryLow() || freeBytes() <= 0 || freeMessages() <= 0) {
             return !deliverable && queue.unsettled() <= MOST_UNSETTLED_WHEN_SHORT;
         }
         return !deliverable
-                // Else what was read for nobody would leave memory again at once, and so on.
+                // Otherwise messages read ahead would be paged out again at once.
                 || !effects.memoryTight()
                         && resident < FEW_RESIDENT
                         && ready.residentBytes() <= effects.residentBytes()
@@ -360,13 +340,12 @@ final class Paging {
                         && (maxMessages == NONE || freeMessages() >= maxMessages / WORTH_READING);
     }
 
-    /** What the first of those counts that wait in the log. */
     private long firstBytes(int level) {
         Backlog backlog = ready.backlog(level);
         return sizeBytes(backlog.firstHeaderBytes(), backlog.firstBodyBytes());
     }
 
-    /** Reads the first ones of a level, whoever wants them; after a read that has failed, later. */
+    /** Pages in the head of a level regardless of demand, unless a read is in flight or backing off. */
     void load(int level) {
         if (loading >= 0 || resting) {
             return;
@@ -396,22 +375,21 @@ final class Paging {
         }
     }
 
-    /** Whether more are being read for consumers; {@link Queue#loadEnded} follows. */
+    /** Returns whether a page-in is in flight. */
     boolean isLoading() {
         return loading >= 0;
     }
 
-    /** How many messages reads for consumers have brought so far. */
+    /** Returns the total number of messages paged in. */
     long loaded() {
         return loaded;
     }
 
-    /** A level that is being read; its first ones must not leave otherwise, but to a consumer. */
+    /** While true, the head of this level may be removed only by a consumer. */
     boolean isLoading(int level) {
         return loading == level;
     }
 
-    /** What a read brings. */
     private final class Load implements QueueEffects.Loaded {
 
         private final int level;
@@ -436,7 +414,6 @@ final class Paging {
             messages.add(message);
         }
 
-        /** Whether the one that could not be read is at the position that it was read from. */
         private boolean isWhereItWas(long[] asked, int failed) {
             int index = 0;
             for (int read = 0; index < count; index++) {
@@ -465,15 +442,15 @@ final class Paging {
                 Message wanted = wasRead ? messages.get(next++) : null;
                 long first = backlog.firstFrom(Long.MIN_VALUE);
                 if (first > sequences[i]) {
-                    continue; // a consumer that doesn't take all has it
+                    continue; // taken by a filtering consumer
                 }
                 if (first < sequences[i]) {
-                    break; // one before it has come back
+                    break; // an earlier message was requeued
                 }
                 long place = backlog.firstPlace();
                 Message message = backlog.firstMessage();
                 if (place != Backlog.IN_MEMORY) {
-                    // One that was held in memory may have been written meanwhile: that is still to be read.
+                    // A pinned message was paged out during the read and needs another one.
                     if (wanted == null) {
                         break;
                     }
@@ -505,7 +482,7 @@ final class Paging {
         }
     }
 
-    /** Takes a message out of those that wait in the log, which was read for that unless it is held in memory. */
+    /** Removes a message from the paged index; {@code read} is its content unless it is pinned. */
     QueueEntry takeOut(int level, long sequence, Message read) {
         Taking taking = new Taking(level, sequence, read);
         ready.backlog(level).remove(sequence, taking);
@@ -514,7 +491,6 @@ final class Paging {
         return taking.entry;
     }
 
-    /** Makes an entry of a queue out of what the backlog has of one. */
     private final class Taking implements Backlog.Entries {
 
         private final int level;
@@ -546,7 +522,7 @@ final class Paging {
         }
     }
 
-    /** A message whose place is among those that wait in the log has come back from a consumer. */
+    /** Reinserts a requeued message into the paged index. */
     void takeBack(QueueEntry entry) {
         int level = ready.level(entry);
         Message message = entry.message;
@@ -570,7 +546,7 @@ final class Paging {
         countIndex();
     }
 
-    /** Whether more are being read into memory, or would be as soon as somebody asks. */
+    /** Returns whether a page-in is in flight or would start on demand. */
     boolean readsAhead() {
         if (loading >= 0) {
             return true;
@@ -585,19 +561,19 @@ final class Paging {
         return false;
     }
 
-    /** Whether it is worth to read something now for consumers that don't take all. */
+    /** Returns whether reads for filtering consumers are currently allowed. */
     boolean mayScan() {
         return !resting && (!effects.memoryLow() || queue.unsettled() <= MOST_UNSETTLED_WHEN_SHORT);
     }
 
-    /** How many bytes are read at a time for those. */
+    /** Returns the byte limit of one read for filtering consumers. */
     long scanBytes() {
         return effects.memoryLow() || freeBytes() <= 0
                 ? Math.min(LEAST_BATCH_BYTES, effects.keptBytes())
                 : Math.clamp(effects.residentBytes() / 2, LEAST_BATCH_BYTES, BATCH_BYTES);
     }
 
-    /** A read has failed, and not since the record has moved: there is a rest before the next. */
+    /** Backs off after a read failure that compaction does not explain. */
     void scanFailed(IOException failure) {
         failed(failure);
         rest();
@@ -607,9 +583,9 @@ final class Paging {
         long times = failures.take(loop.nanoTime());
         if (times > 0) {
             LogEvent.MESSAGES_UNREADABLE.log(LOG,
-                    "{}: messages could not be read from the log; trying again in 5 s: {}{}", queue,
+                    "Failed to read paged messages of {} from the journal; retrying in 5 s. Cause: {}{}", queue,
                     failure.toString(),
-                    times == 1 ? "" : " (so it was " + (times - 1) + " more times since the last such line)");
+                    times == 1 ? "" : " (" + (times - 1) + " similar messages suppressed)");
         }
     }
 
@@ -621,9 +597,9 @@ final class Paging {
         });
     }
 
-    // ---- leaving from the log
+    // ---- removal of paged messages
 
-    /** What is being read of that level is not wanted: the first of it may be taken otherwise. */
+    /** Cancels a level's page-in so that its head can be dropped. */
     void stopLoading(int level) {
         if (loading == level) {
             round++;
@@ -631,7 +607,7 @@ final class Paging {
         }
     }
 
-    /** Drops the first of a level, which waits in the log and is not being read, without a dead letter. */
+    /** Drops the paged head of a level without dead-lettering it. It must not be being read. */
     void dropFirst(int level, Runnable dropped) {
         Backlog backlog = ready.backlog(level);
         long place = backlog.firstPlace();
@@ -660,12 +636,12 @@ final class Paging {
         countIndex();
     }
 
-    /** By what facts are kept of a message that waits in the log. */
+    /** Returns the key under which a paged message's state is stored. */
     private static long key(int level, long sequence, long place) {
         return place == Backlog.IN_MEMORY ? Backlog.heldKey(level, sequence) : Backlog.position(place);
     }
 
-    /** When the first message expires of those that wait in the log; {@link QueueEntry#NEVER} if none does, or some are about to. */
+    /** Returns the earliest expiry of a paged message; {@link QueueEntry#NEVER} if none or expiry is suspended. */
     long nextExpiry() {
         if (expiring || effects.deadLettersWait(queue)) {
             return QueueEntry.NEVER;
@@ -680,10 +656,10 @@ final class Paging {
         return soonest;
     }
 
-    /** Lets messages go that have expired, a bounded number at a time. */
+    /** Removes one batch of expired paged messages. */
     void expireDue(long nowMillis, boolean deadLetters) {
         if (expiring || deadLetters && effects.deadLettersWait(queue)) {
-            return; // watched again when that ends
+            return; // the timer is set again afterwards
         }
         List<Due> due = new ArrayList<>();
         for (int level = 0; level < ready.levels() && due.size() < DUE_BATCH; level++) {
@@ -741,7 +717,6 @@ final class Paging {
         }
     }
 
-    /** A message that has expired in the log. */
     private final class Due {
 
         private final long position;
@@ -750,7 +725,6 @@ final class Paging {
         private final int sizeBytes;
         private final Message message;
         private final Charge charge;
-        /** Where it is being read. */
         private long askedAt;
 
         Due(long place, int share, int sizeBytes, Message message, Charge charge) {
@@ -762,7 +736,7 @@ final class Paging {
             this.charge = charge;
         }
 
-        /** Ends it, by way of the dead letters if the message is given. */
+        /** Dead-letters the given message, or drops this one if the argument is null. */
         void leave(Message letter) {
             if (message != null) {
                 effects.released(message);
@@ -786,7 +760,6 @@ final class Paging {
         }
     }
 
-    /** Reads expired messages, which become dead letters. */
     private final class ExpiredLoad implements QueueEffects.Loaded {
 
         private final List<Due> due;
@@ -802,7 +775,7 @@ final class Paging {
             due.get(next++).leave(letter);
         }
 
-        /** Those in between that need no reading. */
+        /** Handles the pinned messages between those that are read. */
         private void inMemory() {
             while (next < due.size() && due.get(next).message != null) {
                 Due each = due.get(next++);
@@ -829,19 +802,15 @@ final class Paging {
         }
     }
 
-    // ---- the end of all of them
 
-    /** What a message counts for. */
     private static int sizeBytes(int headerBytes, int bodyBytes) {
         return headerBytes + bodyBytes + Message.OVERHEAD_BYTES;
     }
 
-    /** A message was copied to another position. */
     void moved(long from, long to) {
         charges.put(to, charges.take(from));
     }
 
-    /** Bytes that the messages count for which wait in the log. */
     long waitingBytes() {
         long bytes = 0;
         for (int level = 0; level < ready.levels(); level++) {
@@ -851,7 +820,7 @@ final class Paging {
         return bytes;
     }
 
-    /** Gives up all messages that wait in the log; returns how many. */
+    /** Drops all paged messages and returns their number. */
     int discard(boolean queueIsGone) {
         int count = 0;
         charges.leave();

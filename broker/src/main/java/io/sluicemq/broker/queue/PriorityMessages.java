@@ -1,10 +1,8 @@
 package io.sluicemq.broker.queue;
 
 /**
- * The ready messages of a queue by priority: the highest first, each priority in its order. A queue without priorities has
- * one level. In each level those in memory come first, and behind them those that wait in the log; each has a sequence number
- * among those of its level, which it keeps while it goes from one to the other or comes back from a consumer. Owned by the
- * queue's loop.
+ * A queue's ready messages by priority level. In each level resident messages precede paged ones. A message keeps its
+ * per-level sequence number across paging and requeueing. Owned by the queue's loop.
  */
 final class PriorityMessages {
 
@@ -14,10 +12,10 @@ final class PriorityMessages {
     private int size;
     private int inBacklog;
     private long residentBytes;
-    /** No level above this one has a message. */
+    /** An upper bound on the highest non-empty level. */
     private int highest;
 
-    /** @param maxPriority the highest priority told apart; 0 for a queue without priorities */
+    /** @param maxPriority 0 for a queue without priorities */
     PriorityMessages(int maxPriority) {
         levels = new ReadyMessages[maxPriority + 1];
         levels[0] = new ReadyMessages();
@@ -25,27 +23,24 @@ final class PriorityMessages {
         nextSequence = new long[levels.length];
     }
 
-    /** How many there are, those that wait in the log included. */
+    /** Returns the number of resident and paged messages. */
     int size() {
         return size + inBacklog;
     }
 
-    /** So many more (fewer, if negative) wait in the log. */
     void waiting(int difference) {
         inBacklog += difference;
     }
 
-    /** Those in memory. */
     int resident() {
         return size;
     }
 
-    /** Bytes of those in memory. */
     long residentBytes() {
         return residentBytes;
     }
 
-    /** What all of them {@linkplain Backlog#sizeBytes count}, in memory or not. */
+    /** Returns the {@linkplain Backlog#sizeBytes accounted size} of resident and paged messages. */
     long sizeBytes() {
         long bytes = residentBytes;
         for (Backlog backlog : backlogs) {
@@ -66,33 +61,30 @@ final class PriorityMessages {
         return level(entry.message.priority());
     }
 
-    /** The number that the next new message of a level is to have. */
     long nextSequence(int level) {
         return nextSequence[level];
     }
 
-    /** The numbers that the next new messages of all levels are to have. */
     long[] nextSequences() {
         return nextSequence.clone();
     }
 
-    /** The number of a new message. */
     long takeSequence(int level) {
         return nextSequence[level]++;
     }
 
-    /** Whether a message's place is behind the first that waits in the log. */
+    /** Returns whether an entry sorts after the first paged message of its level. */
     boolean belongsInLog(QueueEntry entry) {
         int level = level(entry);
         return waitsInLog(level) && entry.sequence > backlogs[level].firstSequence();
     }
 
-    /** What waits in the log at a level; null if nothing ever did. */
+    /** Returns a level's paged index; null if none was created. */
     Backlog backlog(int level) {
         return backlogs[level];
     }
 
-    /** What waits in the log at a level, for more to be added. */
+    /** Returns a level's paged index for adding entries, creating it if needed. */
     Backlog openBacklog(int level) {
         if (backlogs[level] == null) {
             backlogs[level] = new Backlog();
@@ -101,14 +93,12 @@ final class PriorityMessages {
         return backlogs[level];
     }
 
-    /** Takes what waits in the log at a level from the start. */
     void restoreBacklog(int level, Backlog backlog) {
         backlogs[level] = backlog;
         nextSequence[level] = Math.max(nextSequence[level], backlog.nextSequence());
         highest = Math.max(highest, level);
     }
 
-    /** Takes away what waits in the log at a level. */
     Backlog takeBacklog(int level) {
         Backlog taken = backlogs[level];
         backlogs[level] = null;
@@ -119,22 +109,21 @@ final class PriorityMessages {
         return backlogs[level] != null && !backlogs[level].isEmpty();
     }
 
-    /** How many are in memory at a level. */
     int resident(int level) {
         return levels[level] == null ? 0 : levels[level].size();
     }
 
-    /** The first in memory at a level, or null. */
+    /** Returns the first resident entry of a level, or null. */
     QueueEntry first(int level) {
         return levels[level] == null ? null : levels[level].first();
     }
 
-    /** The last in memory at a level, which {@link #remove} takes out; null as {@link ReadyMessages#last} says. */
+    /** See {@link ReadyMessages#last}. */
     QueueEntry last(int level, boolean returnedToo) {
         return levels[level] == null ? null : levels[level].last(returnedToo);
     }
 
-    /** The highest level that has a message; 0 if there is none. */
+    /** Returns the highest non-empty level, or 0. */
     int highest() {
         while (highest > 0 && resident(highest) == 0 && !waitsInLog(highest)) {
             highest--;
@@ -142,7 +131,7 @@ final class PriorityMessages {
         return highest;
     }
 
-    /** The lowest level that has a message, of which there must be one. */
+    /** Returns the lowest non-empty level; the queue must not be empty. */
     int lowest() {
         int level = 0;
         while (resident(level) == 0 && !waitsInLog(level)) {
@@ -151,7 +140,7 @@ final class PriorityMessages {
         return level;
     }
 
-    /** All in memory at a level, in any order. */
+    /** Visits a level's resident entries in no particular order. */
     void forEachResident(int level, java.util.function.Consumer<QueueEntry> each) {
         if (levels[level] != null) {
             levels[level].forEach(each);
@@ -187,7 +176,7 @@ final class PriorityMessages {
         residentBytes -= entry.message.sizeBytes();
     }
 
-    /** The next to deliver; null if there is none, or if it waits in the log. */
+    /** Returns the next entry to deliver; null if there is none or it is paged. */
     QueueEntry first() {
         if (size == 0) {
             return null;
@@ -195,17 +184,17 @@ final class PriorityMessages {
         return first(highest());
     }
 
-    /** Those in memory at a level; null if there never were any. */
+    /** Returns a level's resident messages; null if it never had any. */
     ReadyMessages residents(int level) {
         return levels[level];
     }
 
-    /** The one in memory at a level that has this number, or null. */
+    /** Returns the resident entry with this sequence number, or null. */
     QueueEntry find(int level, long sequence) {
         return levels[level] == null ? null : levels[level].find(sequence);
     }
 
-    /** Among the first of each priority, the one that expires first; null if none expires. */
+    /** Returns the level head that expires first, or null. */
     QueueEntry firstToExpire() {
         QueueEntry soonest = null;
         for (int level = 0; level <= highest; level++) {

@@ -24,20 +24,16 @@ import java.util.function.LongPredicate;
 import java.util.function.LongUnaryOperator;
 
 /**
- * An ordered store of messages with consumers. It decides who gets what and when a message must leave; what follows from
- * that outside the queue is done by its {@link QueueEffects}. This is what others ask of it, and its life from its start to its
- * removal. A message goes through its parts: {@link Arrivals} within {@link Capacity}, the {@link Stock} of ready ones with {@link
- * Transits} to the log and back, {@link Deliveries}, {@link Settlements}, {@link Departures}.
+ * A message queue with its consumers. This class wires the parts together, manages their life cycle and is the entry
+ * point for the rest of the broker. It acts on the broker only through {@link QueueEffects}.
  *
- * <p>Owned by its loop: every method but the plain facts (name, spec, options, owner, loop) is called there.
- *
- * <p>Invariants: a message is ready, or unsettled with one consumer, or gone; while a message is ready, no consumer that may
- * have it has room (but for shared credit that was asked for); after {@link #remove} it holds nothing.
+ * <p>All methods but the accessors of immutable state must be called on the queue's loop. A message is ready, unsettled
+ * with one consumer, or removed. After {@link #remove} the queue is empty.
  */
 @LoopOwned
 public final class Queue {
 
-    /** So many dead letters that wait for room stop deliveries, so that rejections can't fill the memory with them. */
+    /** Dispatch stops at this many blocked dead letters, so that rejections cannot exhaust memory. */
     static final int MOST_LETTERS = 1024;
 
     private final String name;
@@ -64,26 +60,20 @@ public final class Queue {
     private final Disuse disuse;
     private final SlowConsumers slowConsumers;
     private boolean removed;
-    /** Whether an operator has stopped its deliveries. */
+    /** Whether an operator has paused deliveries. */
     private boolean paused;
     private boolean hadConsumers;
 
-    /** Its number; 0 if there is no log. Set before it starts. */
     private long id;
-    /** Whether it outlives the broker. Set before it starts. */
     private boolean survives;
-    /** Where its messages go when memory has enough of them; null if there is no log. */
+    /** Null if the broker has no journal. */
     private Paging paging;
-    /** What the log has of it. */
     private final LoggedMessages logged;
     private final Refusals refusals;
     private final Groups groups;
     private final Delays delays;
 
-    /**
-     * @param owner the identity of the only connection that may use it, or whose end it shares; null for none
-     * @param account what its messages are counted in
-     */
+    /** @param owner the connection that has exclusive use of the queue or whose close deletes it; may be null */
     public Queue(
             QueueSpec spec, QueueOptions options, String virtualHost, Object owner, Loop loop, QueueEffects effects,
             Account account) {
@@ -127,7 +117,7 @@ public final class Queue {
         account.gate().makesRoom(bytes -> effects.lettersLetGo(this, bytes));
     }
 
-    // ---- plain facts, for any loop
+    // ---- callable from any loop
 
     public String name() {
         return name;
@@ -141,7 +131,7 @@ public final class Queue {
         return options;
     }
 
-    /** The connection it belongs to, or null. */
+    /** Returns the identity of the owning connection, or null. */
     public Object owner() {
         return owner;
     }
@@ -150,12 +140,12 @@ public final class Queue {
         return loop;
     }
 
-    /** What its messages are counted in: they are reserved there before they come. */
+    /** Returns the account in which publishers reserve capacity before they enqueue. */
     public Account account() {
         return account;
     }
 
-    /** Whether {@code client} is shut out since the queue is exclusive to another. */
+    /** Returns whether the queue is exclusive to another connection. */
     public boolean lockedFor(Object client) {
         return options.exclusive() && owner != client;
     }
@@ -165,25 +155,24 @@ public final class Queue {
         return "queue '" + name + "' in vhost '" + virtualHost + "'";
     }
 
-    /** Its number, which no other queue of this process has and no queue in the log ever had; 0 if there is no log. */
+    /** Returns an id that is unique in this process and in the journal's history; 0 without a journal. */
     public long id() {
         return id;
     }
 
-    /** Whether it is in the log, and its persistent messages with it; they outlive the broker. */
+    /** Returns whether the queue and its persistent messages survive a restart. */
     public boolean isLogged() {
         return survives;
     }
 
-    // ---- what it is asked
 
-    /** Makes it one whose persistent messages are in the log. Before it {@link #start}s. */
+    /** Makes the queue durable and enables paging. Call before {@link #start}. */
     public void logged(long number) {
         numbered(number);
         survives = true;
     }
 
-    /** Gives it its number, by which the log can have messages that memory has no room for. Before it {@link #start}s. */
+    /** Assigns the id under which messages are paged to the journal. Call before {@link #start}. */
     public void numbered(long number) {
         id = number;
         paging = new Paging(this, ready, effects, loop);
@@ -194,7 +183,7 @@ public final class Queue {
         arrivals.include(paging);
     }
 
-    /** Takes what was recovered of it from the log, before it {@link #start}s. */
+    /** Adds the recovered messages. Call before {@link #start}. */
     public void restore(RecoveredMessages messages) {
         loop.assertCurrent();
         logged.restore(messages);
@@ -214,7 +203,7 @@ public final class Queue {
         effects.changed(0, ready.size(), 0);
     }
 
-    /** Its address's limits are others now; with effect on what is there and on whoever waits. */
+    /** Applies new address limits, also to existing messages and blocked producers. */
     public void limits(AddressLimits limits) {
         loop.assertCurrent();
         if (!removed) {
@@ -224,12 +213,7 @@ public final class Queue {
         }
     }
 
-    /**
-     * Another rule holds for its consumers, with effect on those there are.
-     *
-     * @param rule null for none: {@link #checkConsumers} is to be called no more
-     * @param kind which subscription it is
-     */
+    /** Applies new slow-consumer settings, also to existing consumers; null disables detection. */
     public void consumerRule(ConsumerRule rule, SubscriptionKind kind) {
         loop.assertCurrent();
         if (!removed) {
@@ -238,13 +222,13 @@ public final class Queue {
         }
     }
 
-    /** Looks for consumers that are too slow by its rule; to be called once a period of that. */
+    /** Detects slow consumers and applies the policy. Call once per check period. */
     public void checkConsumers() {
         loop.assertCurrent();
         slowConsumers.check();
     }
 
-    /** What holds for its consumers; null for nothing. */
+    /** Returns the slow-consumer settings, or null. */
     public ConsumerRule consumerRule() {
         loop.assertCurrent();
         return slowConsumers.rule();
@@ -255,13 +239,12 @@ public final class Queue {
         pageLimits(pages ? limits.maxBytes() : AddressLimits.NONE, pages ? limits.maxMessages() : AddressLimits.NONE);
     }
 
-    /** Starts its life: from now on it may expire unused. */
+    /** Starts the queue's timers and enforces its limits. */
     public void start() {
         loop.assertCurrent();
         used();
-        // As when limits change: those it starts with may be lower than when it ended, what it had dropped may be back if the log has
-        // not come to know of it, and what consumers held is ready. Now, before there are clients: what a start finds goes by the
-        // log alone.
+        // A recovered queue may exceed its limits: they may be lower now, unrecorded drops are back, and unsettled
+        // messages are ready again. Trim before clients connect, so that the result depends only on the journal.
         capacity.fit();
         expirations.watchBacklog();
         delays.arm();
@@ -277,7 +260,7 @@ public final class Queue {
         return new QueueStatus(name, ready.size(), consumers.size());
     }
 
-    /** What its consumers have done, for people; in no order that means anything. */
+    /** Returns statistics for each consumer, in no particular order. */
     public List<ConsumerSample> consumers() {
         loop.assertCurrent();
         slowConsumers.prepareMeasures();
@@ -285,12 +268,10 @@ public final class Queue {
     }
 
     /**
-     * A consumer at a moment.
+     * A consumer's statistics at one point in time.
      *
-     * @param connection the name of its connection
-     * @param settledMessages how many it has settled since it began
-     * @param measure how much it has to do; null if there is no rule about that
-     * @param slowMillis for how long it has been too slow; negative if it isn't
+     * @param measure null without slow-consumer settings
+     * @param slowMillis how long it has been slow; negative if it is not
      */
     public record ConsumerSample(
             Object identity, String connection, String tag, int unsettledMessages, long settledMessages,
@@ -310,63 +291,59 @@ public final class Queue {
         return ready.size();
     }
 
-    /** Messages that are not to be delivered yet. */
+    /** Returns the number of scheduled messages. */
     public int delayed() {
         return delays.size();
     }
 
-    /** Bytes of these, in memory or not, as {@link #readyBytes} counts. */
+    /** Returns the size of the scheduled messages, counted like {@link #readyBytes}. */
     public long delayedBytes() {
         return delays.sizeBytes();
     }
 
-    /** Bytes of messages that consumers hold. */
     long unsettledBytes() {
         return settlements.unsettledBytes();
     }
 
-    /** Ready messages that are in memory; the others wait in the log. */
+    /** Returns the number of ready messages in memory. */
     public int residentMessages() {
         return paging == null ? ready.resident() : paging.resident();
     }
 
-    /** Bytes of ready messages in memory. */
     public long residentBytes() {
         return paging == null ? ready.residentBytes() : paging.residentBytes();
     }
 
-    /** Bytes of ready messages, in memory or not: header, body and {@link Message#OVERHEAD_BYTES} of each. */
+    /** Returns the size of all ready messages: header, body and {@link Message#OVERHEAD_BYTES} each. */
     public long readyBytes() {
         return ready.sizeBytes();
     }
 
-    /** It was declared again, or read: an unused queue's time starts anew. */
+    /** Restarts the {@code x-expires} timer. */
     public void used() {
         disuse.begins();
     }
 
     /**
-     * Takes a message.
+     * Adds a message.
      *
-     * @param producer where it comes from, to be held if consumers are a little behind; null for none to hold
-     * @param position where it is in the log, or a negative number
+     * @param position its journal position; negative if it has none
      * @param share the bytes of its record that this queue accounts for
-     * @param reserved whether room was reserved for it in the queue's account
-     * @return null if it is taken care of (also if the queue is gone), or why it is refused
+     * @param reserved whether capacity was reserved in the queue's account
+     * @param producer the producer to throttle if consumers lag; may be null
+     * @return the reason for rejection, otherwise null (also if the queue was deleted)
      */
     public BrokerError enqueue(Message message, long position, int share, boolean reserved, Producer producer) {
         assert loop.isCurrent();
         return arrivals.enqueue(message, position, share, reserved, producer);
     }
 
-    /** The dead letter of a message that has left is where it belongs, or there is none: it counts here no more. */
+    /** Releases a dead-lettered message from the account once it has been enqueued elsewhere or dropped. */
     public void departed(Message message) {
         departures.left(message);
     }
 
-    // ---- what waits in the log
 
-    /** A read has ended: those who wait for messages may have them. */
     void loadEnded() {
         if (removed) {
             return;
@@ -376,7 +353,7 @@ public final class Queue {
         expirations.watchBacklog();
     }
 
-    /** Dead letters have found room: what has expired meanwhile may follow. */
+    /** Resumes expiry and dispatch. */
     public void deadLettersGoOn() {
         loop.assertCurrent();
         if (!removed) {
@@ -386,7 +363,6 @@ public final class Queue {
         }
     }
 
-    /** Memory is no longer short. */
     public void memoryRecovered() {
         loop.assertCurrent();
         if (!removed) {
@@ -395,13 +371,7 @@ public final class Queue {
         }
     }
 
-    /**
-     * Limits what it keeps in memory of its ready messages and of those that consumers hold; the other ready ones wait in the
-     * log, if there is one. What is there by now follows.
-     *
-     * @param maxResidentBytes header, body and {@link Message#OVERHEAD_BYTES} of each; -1 for no limit
-     * @param maxResidentMessages how many; -1 for no limit
-     */
+    /** Limits resident plus unsettled messages, counted like {@link #readyBytes}; -1 means unlimited. */
     public void pageLimits(long maxResidentBytes, long maxResidentMessages) {
         loop.assertCurrent();
         if (paging != null && !removed) {
@@ -410,12 +380,11 @@ public final class Queue {
         }
     }
 
-    /** Whether it has more in memory than it should, and the log could take some of that. */
     public boolean hasTooMuch() {
         return paging != null && !removed && paging.hasTooMuch();
     }
 
-    /** Lets go of what it has too much in memory, as far as the slice allows; returns whether that was all. */
+    /** Pages out excess messages within the budget; returns whether it finished. */
     public boolean pageOut(PageSlice slice) {
         loop.assertCurrent();
         if (paging == null || removed) {
@@ -426,41 +395,35 @@ public final class Queue {
         return all;
     }
 
-    /** Whether what is read back from the log will do for all who take part: it has lost who had published it. */
+    /** Paging loses the publisher's identity, which no-local consumers need. */
     boolean pagesTransient() {
         return !consumers.needPublisher();
     }
 
-    /** Up to which position messages may have been delivered. */
+    /** Returns the position up to which messages may have been delivered; the caller must journal it. */
     public long takeDelivered() {
         return logged.takeDelivered();
     }
 
-    /** Promises room for a transaction's messages; {@link #enqueuePromised} or {@link #withdraw} must follow. */
+    /** Sets capacity aside for {@link #enqueuePromised} or {@link #withdraw}; returns the error, or null. */
     public BrokerError promise(List<Message> messages) {
         loop.assertCurrent();
         return removed ? null : capacity.promise(messages);
     }
 
-    /** Gives a promise back. */
+    /** Cancels a {@link #promise}. */
     public void withdraw(List<Message> messages) {
         loop.assertCurrent();
         capacity.withdraw(messages);
     }
 
-    /**
-     * Takes messages that it has promised room for.
-     *
-     * @param positions where each is in the log, or a negative number
-     * @param shares the bytes of each record that this queue accounts for
-     * @param reserved whether room was reserved for them in the queue's account
-     */
+    /** Adds a transaction's messages after a {@link #promise}; the parameters are those of {@link #enqueue}. */
     public void enqueuePromised(List<Message> messages, long[] positions, int[] shares, boolean reserved) {
         withdraw(messages);
         arrivals.enqueuePromised(messages, positions, shares, reserved);
     }
 
-    /** Adds a consumer; returns why not, or null. */
+    /** Adds a consumer; returns the error, or null on success. */
     public BrokerError subscribe(QueueConsumer consumer) {
         loop.assertCurrent();
         if (removed) {
@@ -481,13 +444,13 @@ public final class Queue {
         return null;
     }
 
-    /** Starts deliveries to a consumer that was added; apart from {@link #subscribe} so that its answer leaves first. */
+    /** Starts dispatch to a new consumer. Separate from {@link #subscribe} so that the response is sent first. */
     public void startDeliveries(QueueConsumer consumer) {
         loop.assertCurrent();
         deliveries.reoffer(consumer);
     }
 
-    /** Takes a consumer away; what it holds stays unsettled. */
+    /** Removes a consumer; its deliveries stay unsettled. */
     public void cancel(QueueConsumer consumer) {
         loop.assertCurrent();
         if (!consumers.remove(consumer)) {
@@ -508,7 +471,7 @@ public final class Queue {
         deliveries.dispatch();
     }
 
-    /** As {@link #cancel}, but not at its client's wish; false if it had ended already. */
+    /** Cancels a consumer on the broker's initiative; returns false if it had already ended. */
     public boolean revoke(QueueConsumer consumer) {
         boolean there = !consumer.hasEnded();
         cancel(consumer);
@@ -525,17 +488,15 @@ public final class Queue {
         consumer.returnUnused(loop);
     }
 
-    /** Which groups of messages go to which consumers. */
     Groups groups() {
         return groups;
     }
 
-    /** Which consumers are not to have which messages again. */
     Refusals refusals() {
         return refusals;
     }
 
-    /** A consumer may have had so many deliveries since it began. */
+    /** Sets the total number of deliveries that a consumer may receive, counted from its start. */
     public void limit(QueueConsumer consumer, long deliveries) {
         loop.assertCurrent();
         consumer.limit(deliveries);
@@ -543,30 +504,28 @@ public final class Queue {
     }
 
     /**
-     * Gives a consumer what there is for it, up to its limit, and then limits it to what it has had, unless its limit is set
-     * meanwhile.
-     *
-     * @param answer run after that; on this loop, and always
+     * Delivers the available messages up to the consumer's limit, then discards its remaining credit unless the limit
+     * was set again meanwhile. The callback always runs afterwards, on this loop.
      */
     public void drain(QueueConsumer consumer, Runnable answer) {
         loop.assertCurrent();
         deliveries.drain(consumer, answer);
     }
 
-    /** A consumer was granted shared credit. */
+    /** Grants shared credit to a consumer. */
     public void grant(QueueConsumer consumer, int messages) {
         loop.assertCurrent();
         deliveries.grant(consumer, messages);
     }
 
-    /** Bytes of a consumer's deliveries have left for the socket. */
+    /** Reopens a consumer's window by the bytes written to its socket. */
     public void written(QueueConsumer consumer, long bytes) {
         assert loop.isCurrent();
         deliveries.written(consumer, bytes);
         slowConsumers.looked(consumer);
     }
 
-    /** A consumer is not to have a message that was delivered to another and is not settled. */
+    /** Marks another consumer's unsettled message as undeliverable to this consumer. */
     public void refuse(QueueConsumer consumer, QueueEntry entry) {
         loop.assertCurrent();
         if (entry.queue == this && !removed) {
@@ -574,14 +533,14 @@ public final class Queue {
         }
     }
 
-    /** A client stops or resumes a consumer. */
+    /** Pauses or resumes one consumer. */
     public void pause(QueueConsumer consumer, Consumer.Pause pause) {
         loop.assertCurrent();
         consumer.pause(pause);
         deliveries.reoffer(consumer);
     }
 
-    /** An operator stops its deliveries, or has them go on; those who only look go on looking. */
+    /** Pauses or resumes deliveries on an operator's request. Browsers are not affected. */
     public void pauseDeliveries(boolean pauses) {
         loop.assertCurrent();
         if (removed || paused == pauses) {
@@ -589,7 +548,7 @@ public final class Queue {
         }
         paused = pauses;
         if (pauses) {
-            pace.release(); // producers would wait for consumers that get nothing
+            pace.release(); // paused consumers would never end the throttling
         }
         for (QueueConsumer consumer : List.copyOf(consumers.all())) {
             if (!consumer.browses()) {
@@ -599,12 +558,10 @@ public final class Queue {
         }
     }
 
-    /** Whether an operator has stopped its deliveries. */
     public boolean isPaused() {
         return paused;
     }
 
-    /** What an operator wants to know of it. */
     public QueueFigures figures() {
         loop.assertCurrent();
         long oldest = Ages.oldestKnownMillis(ready);
@@ -615,10 +572,7 @@ public final class Queue {
                 traffic.look(loop.nanoTime()));
     }
 
-    /**
-     * Delivers the first ready message to {@code taker}, who takes part once and not in turn; or runs {@code ifEmpty}. If it has
-     * to be read first, that happens later.
-     */
+    /** Delivers one message to a one-off consumer or runs {@code ifEmpty}; asynchronously after a page-in. */
     public void get(QueueConsumer taker, Runnable ifEmpty) {
         loop.assertCurrent();
         taker.end();
@@ -630,7 +584,7 @@ public final class Queue {
         deliveries.get(taker, ifEmpty);
     }
 
-    /** Drops the ready messages; returns how many. */
+    /** Drops the ready and scheduled messages and returns their number. */
     public long purge() {
         loop.assertCurrent();
         return purge(false);
@@ -658,7 +612,7 @@ public final class Queue {
         return count;
     }
 
-    /** Removes the queue if the conditions hold; returns why not, or null. */
+    /** Deletes the queue if the conditions hold; returns the error, or null on success. */
     public BrokerError removeIf(boolean ifUnused, boolean ifEmpty) {
         loop.assertCurrent();
         if (removed) {
@@ -674,7 +628,7 @@ public final class Queue {
         return null;
     }
 
-    /** Ends the queue: its messages are dropped, its consumers told. */
+    /** Deletes the queue, dropping its messages and cancelling its consumers. */
     public void remove() {
         loop.assertCurrent();
         if (removed) {
@@ -697,17 +651,10 @@ public final class Queue {
         }
     }
 
-    /** On the client's loop: somebody waits for the end of a delivery. */
     void settling(Completion completion) {
         effects.settling(completion);
     }
 
-    /**
-     * A delivery has ended.
-     *
-     * @param completion has an obligation met when that is final; may be null
-     * @param committed whether the log has its end already
-     */
     void settled(QueueEntry entry, Outcome outcome, Completion completion, boolean committed) {
         assert loop.isCurrent();
         QueueConsumer consumer = entry.consumer;
@@ -723,70 +670,57 @@ public final class Queue {
         }
     }
 
-    // ---- its parts
 
-    /** By which way messages come. */
     Arrivals arrivals() {
         return arrivals;
     }
 
-    /** How messages are given to consumers. */
     Deliveries deliveries() {
         return deliveries;
     }
 
-    /** By which way they go from memory to the log and back. */
     Transits transits() {
         return transits;
     }
 
-    /** By which way its messages leave for good. */
     Departures departures() {
         return departures;
     }
 
-    /** What the log has of it. */
     LoggedMessages logged() {
         return logged;
     }
 
-    /**
-     * The dead letter of the message that was at this position when it left is in the log, or there is none.
-     *
-     * @return where the message is by now
-     */
+    /** See {@link LoggedMessages#buried}. */
     public long buried(long position) {
         return logged.buried(position);
     }
 
-    // ---- expiry
 
-    /** A ready entry in memory has expired. */
     void expired(QueueEntry entry) {
         departures.leave(entry, Death.Reason.EXPIRED);
     }
 
-    /** Whether any of its ready messages expires. */
     boolean hasExpiring() {
         return stock.expires();
     }
 
-    // ---- what the log asks
+    // ---- checkpoints and compaction
 
-    /** What is in the log of it, to be written into a checkpoint; null for a queue that isn't there. */
+    /** Returns the state to checkpoint; null if the queue is not journaled or was deleted. */
     public QueueSnapshot snapshot() {
         loop.assertCurrent();
         return survives && !removed ? QueueSnapshot.of(id, logged, delays.logged()) : null;
     }
 
-    /** Finds those of its messages that are at a position between two, both included, which {@code candidate} accepts. */
+    /** Reports the positions of its messages in {@code [lowest, highest]} that {@code candidate} accepts. */
     public void findPositions(long lowest, long highest, LongPredicate candidate, LongConsumer found) {
         loop.assertCurrent();
         logged.findPositions(lowest, highest, candidate, found);
         delays.findPositions(lowest, highest, candidate, found);
     }
 
-    /** Messages were copied: {@code where} tells the new position of an old one, or a negative number. */
+    /** Updates positions after compaction; {@code relocation} returns a negative value for an unmoved record. */
     public void move(long lowest, long highest, LongUnaryOperator where, Backlog.Moved moved) {
         loop.assertCurrent();
         logged.move(lowest, highest, where, (from, to, share) -> {

@@ -7,17 +7,15 @@ import io.sluicemq.api.Message;
 import io.sluicemq.base.Loop;
 
 /**
- * A consumer as its queue sees it, owned by the queue's loop: how many more deliveries it may have. It may have one while it
- * has credit (its prefetch less what it holds unsettled, what was granted from a shared allowance, its limit less what it has
- * had), its window is open (bytes sent to its connection that have not left for the socket, which bounds what a connection
- * buffers), and it is not paused.
+ * The queue-side state of a consumer, owned by the queue's loop. It can take a message while it is not paused, has
+ * credit (prefetch, shared credit and delivery limit) and its window of unwritten bytes is open.
  */
 public final class QueueConsumer {
 
-    /** Bytes that may be on their way from a queue to one consumer's socket. */
+    /** Maximum bytes in flight between a queue and one consumer's socket. */
     public static final int WINDOW_BYTES = 256 * 1024;
 
-    /** The argument of a consumer that is an operator's; no protocol passes on one of that name. */
+    /** The consumer argument that marks an admin operation; no protocol passes this name through. */
     public static final String OPERATES = "";
 
     private static final int UNLIMITED = Integer.MAX_VALUE;
@@ -29,35 +27,32 @@ public final class QueueConsumer {
     private int credit;
     private int granted;
     private boolean creditAsked;
-    /** How many deliveries it may have had since it began. */
+    /** Total deliveries allowed since the consumer started. */
     private long limit;
 
     private long given;
     private int limitChanges;
     private long windowBytes = WINDOW_BYTES;
     private Consumer.Pause paused = Consumer.Pause.NONE;
-    /** Whether its queue gives it nothing, since an operator has stopped that. */
+    /** Whether an operator has paused the queue. */
     private boolean queuePaused;
     private boolean ended;
     private int unsettled;
     private long settledMessages;
     private long unsettledBytes;
-    /** What is seen of how fast it is; null if nobody looks. */
+    /** Null without slow-consumer settings. */
     ConsumerWatch watch;
-    /** Whether its client has set its limit so that nothing more may come. */
     private boolean limitStops;
-    /** How many messages of the queue it is not to have again. */
+    /** Number of messages marked undeliverable to this consumer. */
     int refusals;
-    /** How many buckets of groups are its own. */
+    /** Number of message group buckets it owns. */
     int groups;
-    /** What it has looked at; null for one that takes all. */
     private Outlook outlook;
-    /** Whether there may be a message for it that it has not looked at, if it looks for those that it may have. */
+    /** For a scanning consumer: whether unscanned messages may exist. */
     boolean mayFind = true;
-    /** Whether it stands in the line of those that may have a delivery. */
     boolean inLine;
 
-    /** @param client the identity of the connection it belongs to */
+    /** @param client the identity of its connection */
     public QueueConsumer(ConsumerSpec spec, ConsumerSink sink, Loop clientLoop, Object client) {
         this.spec = spec;
         this.sink = sink;
@@ -80,17 +75,16 @@ public final class QueueConsumer {
         return clientLoop;
     }
 
-    /** Whether its deliveries count as accepted when sent. */
+    /** Returns whether deliveries count as accepted when sent. */
     boolean settles() {
         return spec.settled() || spec.browses();
     }
 
-    /** Whether it leaves messages where they are. */
     boolean browses() {
         return spec.browses();
     }
 
-    /** Whether it is an operator's, for whom a queue that was paused is not. */
+    /** Admin consumers may get messages from a paused queue. */
     boolean operates() {
         return spec.arguments().containsKey(OPERATES);
     }
@@ -99,7 +93,7 @@ public final class QueueConsumer {
         return unsettled;
     }
 
-    /** How many messages it has settled, or was given settled. */
+    /** Includes presettled deliveries. */
     long settledMessages() {
         return settledMessages;
     }
@@ -116,18 +110,18 @@ public final class QueueConsumer {
         ended = true;
     }
 
-    /** Whether it takes only some messages. */
+    /** Returns whether it scans for messages instead of taking the head of the queue. */
     boolean filters() {
         return spec.noLocal() || refusals > 0 || spec.filter() != null || spec.browses();
     }
 
-    /** Whether it may have this message at all. */
+    /** Returns whether the message matches and its group, if any, allows this consumer. */
     boolean accepts(QueueEntry entry) {
         return wants(entry)
                 && (entry.message.group() == null || browses() || entry.queue.groups().allows(entry, this));
     }
 
-    /** Whether the message is for it, were there no groups. */
+    /** Applies no-local, the selector and undeliverable-here marks. */
     boolean wants(QueueEntry entry) {
         Message message = entry.message;
         return (!spec.noLocal() || message.publisher() != client)
@@ -135,12 +129,11 @@ public final class QueueConsumer {
                 && !entry.isRefusedBy(this);
     }
 
-    /** Whether it is to look at more messages, when they were read or in another turn. */
+    /** Returns whether its scan continues after a read or in a later loop iteration. */
     boolean waits() {
         return outlook != null && (outlook.waits() || outlook.pauses);
     }
 
-    /** What it has looked at, if it doesn't take all. */
     Outlook outlook() {
         if (outlook == null) {
             outlook = new Outlook();
@@ -148,7 +141,7 @@ public final class QueueConsumer {
         return outlook;
     }
 
-    /** Sets how many deliveries it may have had since it began. */
+    /** Sets the total number of deliveries allowed. */
     void limit(long deliveries) {
         limit = deliveries;
         limitChanges++;
@@ -158,12 +151,11 @@ public final class QueueConsumer {
         }
     }
 
-    /** How often its limit was set. */
     int limitChanges() {
         return limitChanges;
     }
 
-    /** It may have no more than it has had, unless its limit was set since it had been set so often. */
+    /** Discards the remaining credit, unless the limit was set since {@code changes} was read. */
     void limitToGiven(int changes) {
         if (limitChanges == changes) {
             limit = given;
@@ -174,7 +166,7 @@ public final class QueueConsumer {
         }
     }
 
-    /** Whether nothing but its window and shared credit stand between it and a delivery. */
+    /** Like {@link #canTake}, ignoring the window and shared credit. */
     boolean wantsMore() {
         return !ended && paused == Consumer.Pause.NONE && !queuePaused && credit > 0 && given < limit;
     }
@@ -183,12 +175,11 @@ public final class QueueConsumer {
         return windowBytes > 0;
     }
 
-    /** Whether it may have a delivery now. */
     boolean canTake() {
         return wantsMore() && windowBytes > 0 && (!spec.sharedCredit() || granted > 0);
     }
 
-    /** Asks for shared credit, once, if that is all it lacks while messages wait. */
+    /** Requests shared credit, once, if nothing else prevents a delivery. */
     void askForCredit(Loop here) {
         if (spec.sharedCredit() && granted == 0 && !creditAsked && wantsMore() && windowBytes > 0) {
             creditAsked = true;
@@ -201,7 +192,6 @@ public final class QueueConsumer {
         granted += messages;
     }
 
-    /** Gives back shared credit for which there is no message or no use now. */
     void returnUnused(Loop here) {
         if (granted > 0) {
             int unused = granted;
@@ -210,7 +200,6 @@ public final class QueueConsumer {
         }
     }
 
-    /** It is given a message. */
     void taken(int bytes) {
         windowBytes -= bytes;
         given++;
@@ -228,7 +217,6 @@ public final class QueueConsumer {
         }
     }
 
-    /** It has settled one. */
     void settledOne(int bytes) {
         unsettled--;
         unsettledBytes -= bytes;
@@ -238,7 +226,6 @@ public final class QueueConsumer {
         }
     }
 
-    /** Bytes on their way to its socket. */
     long unwrittenBytes() {
         return WINDOW_BYTES - windowBytes;
     }
@@ -254,7 +241,6 @@ public final class QueueConsumer {
         }
     }
 
-    /** Its queue gives it nothing, or goes on. */
     void queuePaused(boolean pauses) {
         queuePaused = pauses;
         if (pauses && watch != null) {
@@ -262,22 +248,19 @@ public final class QueueConsumer {
         }
     }
 
-    /** Bytes of messages that it holds unsettled. */
     long unsettledBytes() {
         return unsettledBytes;
     }
 
-    /** How many messages it was given since it began. */
     long given() {
         return given;
     }
 
-    /** Whether its client has said that nothing is to come, or an operator. */
+    /** Returns whether its client or an operator has stopped deliveries. */
     boolean isStopped() {
         return paused == Consumer.Pause.WISHED || limitStops || queuePaused;
     }
 
-    /** Whether it has used up the credit that its client gave it. */
     boolean isOutOfLimit() {
         return given >= limit;
     }

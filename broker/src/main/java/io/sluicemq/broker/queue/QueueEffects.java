@@ -5,164 +5,134 @@ import io.sluicemq.api.Death;
 import io.sluicemq.api.Message;
 import java.io.IOException;
 
-/** What a queue wants done outside itself. Called on the queue's loop. */
+/** The services that a queue needs from the broker. Called on the queue's loop. */
 public interface QueueEffects {
 
     /**
-     * Publishes a message again by the queue's dead-letter exchange; it has left the queue in the log, too, only after that.
+     * Republishes a message to the dead-letter exchange, and only then records its removal from the queue.
      *
-     * @param position where the queue's own message is in the log, or a negative number
-     * @param completion has an obligation met when that is durable; may be null
+     * @param position the original's journal position; negative if it has none
+     * @param completion has one obligation met when the move is durable; may be null
      */
     void deadLetter(
             Queue queue, Message message, Death.Reason reason, long position, int share, Completion completion);
 
-    /** Whether dead letters of the queue wait for room, so that no more should be made that can wait. */
+    /** Returns whether dead letters are waiting for capacity, so that deferrable ones should not be created. */
     boolean deadLettersWait(Queue queue);
 
-    /** How many dead letters of the queue wait for room. */
+    /** Returns the number of dead letters waiting for capacity. */
     int lettersWaiting(Queue queue);
 
     /**
-     * Has dead letters of the queue that wait for room elsewhere count in its account no more, for so many bytes but only a
-     * few of them and what is beyond a lowered limit, so that messages may come in by which others make room for those: where queues dead-letter to each other in a
-     * circle, all of them full, none could move otherwise. Returns whether it has done so for any.
+     * Releases blocked dead letters from the queue's account to free {@code bytes}: only a few, plus any above a
+     * lowered limit. This breaks the deadlock of full queues that dead-letter in a cycle. Returns whether any was.
      */
     boolean lettersLetGo(Queue queue, long bytes);
 
-    /** Somebody waits for a settlement's end. Called on the completion's loop. */
+    /** Called on the completion's loop when a client awaits the result of a settlement. */
     void settling(Completion completion);
 
-    // ---- the log
 
-    /**
-     * A message has left the queue and is to leave the log.
-     *
-     * @param completion has an obligation met when that is durable; may be null
-     */
+    /** Records a removal. {@code completion}, if not null, has one obligation met when the removal is durable. */
     void unlog(Queue queue, long position, int share, Completion completion);
 
-    /**
-     * A message has left the queue by a record that was written before: a transaction's, or the end of the queue.
-     *
-     * @param completion has an obligation met when that is durable; may be null
-     */
+    /** Like {@link #unlog}, for a removal already covered by a commit or queue deletion record. */
     void unlogged(long position, int share, Completion completion);
 
-    /** Messages that waited in the log have left the queue, all of them. */
+    /** Removes all messages in the index. */
     void discard(Queue queue, Backlog messages, boolean queueIsGone);
 
-    /** A message was delivered that was not before, as far as the log knows: {@link Queue#takeDelivered} tells up to where. */
+    /** Schedules a record of the position up to which messages may have been delivered. */
     void deliveredFirst(Queue queue);
 
-    /** Counts a failed delivery of a message in the log. */
     void deliveryFailed(Queue queue, long position, int count);
 
-    /** {@link #page}: there is no room now; {@link Queue#pageOut} is called again when there is. */
+    /** The journal is temporarily full; page-out is retried when it has capacity. */
     long NO_ROOM = -1;
 
-    /** {@link #page}: the log has no room for a message of that size, ever. */
+    /** The message can never fit into the journal. */
     long TOO_LONG = -2;
 
-    /** Writes a message that is in memory only to the log; returns its position, {@link #NO_ROOM} or {@link #TOO_LONG}. */
+    /** Writes a transient message for paging; returns its position, {@link #NO_ROOM} or {@link #TOO_LONG}. */
     long page(Queue queue, Message message);
 
-    /** The bytes of the record that {@link #page} has written last. */
+    /** Returns the size of the record that {@link #page} wrote last. */
     int pagedBytes();
 
-    /** A message that was {@linkplain #page written} so is back in memory, or has left the queue. */
+    /** Releases a transient record whose message was paged in or removed. */
     void unpage(long position, int share);
 
-    /** The queue has more in memory than it should: has {@link Queue#pageOut} called, as events of their own. */
+    /** Schedules an asynchronous page-out of the queue. */
     void shrink(Queue queue);
 
-    /** Reads messages back from the log; {@code batch} gets them as an event. */
+    /** Reads messages asynchronously; the callback runs on the queue's loop. */
     void read(long[] positions, int count, Loaded batch);
 
-    /** Takes messages that were read, in their order. */
+    /** Receives messages in the requested order. */
     interface Loaded {
 
         void message(Message message);
 
-        /**
-         * @param messages how many of those asked for were handed over
-         * @param failure why the next one could not be read; null if none failed
-         */
+        /** Reports how many messages were read; {@code failure} is why the next was not, or null. */
         void done(int messages, IOException failure);
     }
 
-    /** Bytes of ready messages that a queue may hold in memory before others wait in the log. */
+    /** Returns the bytes of ready messages that a queue may keep in memory before it pages. */
     long residentBytes();
 
-    /** Bytes of ready messages that a queue keeps in memory while {@link #memoryLow memory is short}. */
+    /** Returns the same limit while {@linkplain #memoryLow memory is low}. */
     long keptBytes();
 
-    /** Whether messages take more than half of the memory that they may. */
+    /** Returns whether more than half of the message memory is in use. */
     boolean memoryTight();
 
-    /** Whether messages take more memory than they should. */
+    /** Returns whether the message memory limit is exceeded. */
     boolean memoryLow();
 
-    /** The queue's index of messages in the log has grown by so many bytes. */
+    /** Counts a change in the heap size of the queue's indexes. */
     void indexBytes(long difference);
 
-    // ---- memory and counters
 
-    /** The queue is gone for good: take it out of the topology. */
+    /** Removes a deleted queue from the topology. */
     void removed(Queue queue);
 
-    /** A message has come into the queue. */
+    /** Counts a message that the queue keeps in memory. */
     void stored(Message message);
 
-    /** A message came, but the queue does not keep it. */
+    /** Drops the queue's reference to a message that it never retained. */
     void notStored(Message message);
 
-    /** A message has left the queue. */
+    /** Reverses {@link #stored} and drops the queue's reference. */
     void released(Message message);
 
-    /** What has left the queue for good on its way to one consumer, and has not reached its socket, was and is so many bytes. */
+    /** Updates the bytes of one consumer's presettled deliveries that have not reached its socket. */
     void underWay(long bytesBefore, long bytesNow);
 
-    /**
-     * Counts: a message was given to a consumer.
-     *
-     * @param again whether somebody had it before
-     */
     void delivered(boolean again);
 
-    /** A consumer has settled a message as accepted. */
     default void acknowledged() {}
 
-    /** Counts: a message was dropped by a limit, expiry or rejection, with nowhere to go. */
+    /** Counts a message that was dropped instead of dead-lettered. */
     void dropped(Death.Reason reason);
 
-    /** Counts: a message was dropped by the policy of its address. */
+    /** Counts a new message dropped by the address-full policy. */
     void droppedByPolicy();
 
-    /** Counts: so was one of the oldest messages of a ring. */
+    /** Counts an old message dropped by the ring policy. */
     void droppedOldest();
 
-    /** Counts: a message of so many bytes has left memory, and waits in the log. */
     void pagedOut(long bytes);
 
-    /** Counts: the queue has gained or lost consumers, or turned messages from ready to unsettled (positive) or back. */
+    /** Adds signed changes to the gauges. */
     void changed(int consumers, int ready, int unsettled);
 
-    /** A consumer, or a subscription that nobody is attached to, is too slow from now on, and this is done about it. */
+    /** Reports that a consumer or offline subscription has become slow, and the action taken. */
     void slow(SlowConsumer consumer, SlowConsumer.Action action);
 
-    /** It isn't any more. */
     void slowEnded(SlowConsumer consumer, SlowConsumer.End end);
 
-    /**
-     * A queue whose rule says that it cycles has dropped messages to make room.
-     *
-     * @param sinceMillis since how long
-     * @param lackedMessages for how many more it would have needed room to drop none
-     * @param lackedBytes bytes of these
-     */
+    /** Reports drops in the last {@code sinceMillis}; the shortfall is the extra capacity needed to avoid them. */
     void cycled(Queue queue, long messages, long bytes, long sinceMillis, long lackedMessages, long lackedBytes);
 
-    /** Counts: so many more messages (fewer, if negative) are not to be delivered yet. */
     void delayed(int difference);
 }

@@ -6,16 +6,14 @@ import io.sluicemq.api.Message;
 import io.sluicemq.base.Loop;
 
 /**
- * One message in one queue. It belongs to the queue's loop while it is ready. When it is delivered it travels to the
- * consumer's loop, belongs to that until it is settled, and travels back; it is itself the item in both batches, so neither
- * way allocates.
+ * One message in one queue. It is owned by the queue's loop while ready and by the consumer's loop from delivery to
+ * settlement. The entry itself is the task sent between the loops, so neither direction allocates.
  */
 public final class QueueEntry implements Delivery, Runnable {
 
-    /** {@link #expiresAtMillis}: it does not expire. */
     static final long NEVER = Delivery.NEVER;
 
-    /** {@link #position}: it is in memory only. */
+    /** The position of a message that is only in memory. */
     static final long NOT_LOGGED = -1;
 
     private static final int READY = 0;
@@ -26,37 +24,35 @@ public final class QueueEntry implements Delivery, Runnable {
 
     final Queue queue;
     final Message message;
-    /** The order of arrival in the queue, which is also its place when it returns. */
+    /** Arrival order within its priority level; preserved when requeued. */
     final long sequence;
-    /** When it expires, in milliseconds since 1970, or {@link #NEVER}. */
+    /** Epoch milliseconds, or {@link #NEVER}. */
     final long expiresAtMillis;
-    /** Its absolute place in the ring of {@link ReadyMessages}, while it is there. */
+    /** Absolute slot in the ring of resident messages, valid while {@link #inRing}. */
     long slot;
-    /** Whether it stands in the ring, rather than among the returned ones. */
     boolean inRing;
-    /** Whether the heap of {@link Expiry} refers to it. */
     boolean inExpiryHeap;
 
-    /** Whether it was ready and nobody took it at once; a message with no time to live is expired from then on. */
+    /** Whether immediate dispatch failed; only then does a message with a TTL of zero expire. */
     boolean waited;
 
     boolean redelivered;
-    /** Whether a client has had it and given it back, without a failure. */
+    /** Whether a client received and returned it without a failure. */
     boolean acquired;
-    /** How many messages stayed ready when a get took this one. */
+    /** Number of ready messages left after a get took this one. */
     int remaining;
     int deliveryCount;
-    /** Whether its consumer has it as one of a group that is that consumer's. */
+    /** Whether it is counted as unsettled by the owner of its message group. */
     boolean inGroup;
-    /** Consumers that are not to have it again; null for none. Those that have ended may still be among them. */
+    /** Consumers it must not be redelivered to, possibly including ended ones; null if none. */
     QueueConsumer[] refusers;
 
     QueueConsumer consumer;
-    /** Where it is in the log, or {@link #NOT_LOGGED}; changes when the log is compacted. */
+    /** Journal position or {@link #NOT_LOGGED}; changed by compaction. */
     long position = NOT_LOGGED;
     /** Bytes of its record that this entry accounts for. */
     int share;
-    /** Its neighbours among the queue's unsettled messages. */
+    /** Links in the list of unacknowledged messages. */
     QueueEntry before;
 
     QueueEntry after;
@@ -72,7 +68,7 @@ public final class QueueEntry implements Delivery, Runnable {
         this.expiresAtMillis = expiresAtMillis;
     }
 
-    /** One that tells the same and belongs to nobody: what becomes of it changes nothing in the queue. */
+    /** Returns a detached copy for a browser. */
     QueueEntry copy() {
         QueueEntry copy = new QueueEntry(queue, message, sequence, expiresAtMillis);
         copy.redelivered = redelivered;
@@ -85,25 +81,22 @@ public final class QueueEntry implements Delivery, Runnable {
         return state == READY;
     }
 
-    /** It is no longer ready: {@code to} has it. */
     void taken(QueueConsumer to) {
         consumer = to;
         state = DELIVERING;
     }
 
-    /** Sends it, taken, from the queue's loop to the consumer's. */
+    /** Sends an assigned entry to its consumer's loop. */
     void deliver(Loop here) {
         here.send(consumer.clientLoop(), this);
     }
 
-    /** It is back at the queue and ready again. */
     void returned() {
         consumer = null;
         completion = null;
         state = READY;
     }
 
-    /** It has left the queue. */
     void gone() {
         state = GONE;
         if (refusers != null) {
@@ -130,7 +123,7 @@ public final class QueueEntry implements Delivery, Runnable {
                 consumer.sink().deliver(this);
             }
             case SETTLING -> queue.settled(this, outcome, completion, committed);
-            default -> throw new IllegalStateException("an entry in state " + state + " was sent");
+            default -> throw new IllegalStateException("queue entry sent between loops in invalid state " + state);
         }
     }
 
@@ -187,7 +180,7 @@ public final class QueueEntry implements Delivery, Runnable {
     @Override
     public void settle(Outcome outcome, Completion completion) {
         if (state != DELIVERED || consumer.settles()) {
-            throw new IllegalStateException("a delivery was settled twice");
+            throw new IllegalStateException("delivery is already settled");
         }
         if (completion != null) {
             queue.settling(completion);
@@ -198,25 +191,20 @@ public final class QueueEntry implements Delivery, Runnable {
         consumer.clientLoop().send(queue.loop(), this);
     }
 
-    /** Whether it is in the log, so that its removal must be, too. */
     public boolean isLogged() {
         return position != NOT_LOGGED;
     }
 
-    /**
-     * Where it is in the log. Asked on the client's loop it may be a position that it had a moment ago; a recovery knows where
-     * records went.
-     */
+    /** Returns the journal position. On the consumer's loop it may be stale; recovery follows moved records. */
     public long position() {
         return position;
     }
 
-    /** The {@linkplain Queue#id id} of its queue. */
     public long queueId() {
         return queue.id();
     }
 
-    /** From {@code here}, any loop: ends it as accepted, by a record that is in the log already. */
+    /** Accepts a delivery whose commit record is already journaled. {@code loop} is the caller's loop. */
     public void settleCommitted(Loop here) {
         if (here != consumer.clientLoop()) {
             here.send(consumer.clientLoop(), () -> settleCommitted(consumer.clientLoop()));

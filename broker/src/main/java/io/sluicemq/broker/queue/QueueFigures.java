@@ -3,9 +3,9 @@ package io.sluicemq.broker.queue;
 import io.sluicemq.api.operate.Rates;
 
 /**
- * A queue's numbers at a moment; see {@link io.sluicemq.api.operate.QueueView} for each.
+ * A queue's statistics at one point in time; see {@link io.sluicemq.api.operate.QueueView}.
  *
- * @param oldestMillis for how long the oldest ready message has been there; -1 if there is none, or it isn't known
+ * @param oldestMillis age of the oldest ready message; -1 if there is none or it is unknown
  */
 public record QueueFigures(
         int readyMessages, long readyBytes, int unsettledMessages, long unsettledBytes, int delayedMessages,

@@ -10,38 +10,37 @@ import java.util.Map;
 import java.util.function.Function;
 
 /**
- * What a queue's declaration asks for, checked. The arguments it accepts:
+ * The validated options of a queue declaration. Supported arguments:
  *
  * <pre>
- * x-message-ttl              milliseconds, 0 or more     messages that wait longer expire
- * x-expires                  milliseconds, 1 or more     the queue goes when unused for so long
- * x-max-length               messages, 0 or more         more ready ones than that overflow
- * x-max-length-bytes         bytes of body, 0 or more    likewise
+ * x-message-ttl              milliseconds, 0 or more     time to live of ready messages
+ * x-expires                  milliseconds, 1 or more     deletes the queue after this time unused
+ * x-max-length               messages, 0 or more         limit on ready messages
+ * x-max-length-bytes         body bytes, 0 or more       limit on ready messages
  * x-overflow                 drop-head (default), reject-publish, reject-publish-dlx
- * x-dead-letter-exchange     name                        where expired, rejected and overflowing messages go
- * x-dead-letter-routing-key  key                         with this key instead of their own; needs the exchange
- * x-expiry-address           a queue's name              where expired messages go instead
- * x-max-priority             0 to 255                    priorities told apart
- * x-single-active-consumer   boolean                     one consumer gets all until it ends
- * x-delivery-limit           0 or more                   a message that comes back more often is dead-lettered
- * x-queue-type               classic, quorum             a queue; quorum asks for a durable one
- * x-queue-mode               default, lazy               accepted: where messages are kept is the broker's decision
- * x-queue-master-locator, x-queue-leader-locator, x-queue-version, x-ha-policy    accepted: they choose among nodes or
- *                            formats of another broker
+ * x-dead-letter-exchange     name                        receives expired, rejected and overflowing messages
+ * x-dead-letter-routing-key  key                         replaces their routing key; requires the exchange
+ * x-expiry-address           queue name                  receives expired messages instead
+ * x-max-priority             0 to 255                    highest distinct priority
+ * x-single-active-consumer   boolean                     delivers to one consumer until it ends
+ * x-delivery-limit           0 or more                   redeliveries before a message is dead-lettered
+ * x-queue-type               classic, quorum             quorum requires a durable queue
+ * x-queue-mode               default, lazy               ignored; paging is automatic
+ * x-queue-master-locator, x-queue-leader-locator, x-queue-version, x-ha-policy    ignored
  * qpid.lifetime_policy       PERMANENT, DELETE_ON_CONNECTION_CLOSE, DELETE_ON_NO_OUTBOUND_LINKS, DELETE_ON_NO_LINKS,
- *                            DELETE_ON_NO_INBOUND_LINKS (refused)
- * qpid.exclusivity_policy    NONE, CONNECTION; others are refused
+ *                            DELETE_ON_NO_INBOUND_LINKS (rejected)
+ * qpid.exclusivity_policy    NONE, CONNECTION; others are rejected
  * qpid.priorities, x-qpid-priorities           levels, 1 to 256
  * qpid.max_count, qpid.max_size                as x-max-length, x-max-length-bytes
  * qpid.policy_type           ring (drop-head), reject (reject-publish)
  * x-qpid-maximum-delivery-count                as x-delivery-limit, counting the last delivery; 0 for none
- * no-local                   boolean                     drops what its owner's connection publishes
- * x-filter                   selector                    other messages are not routed to it
- * x-no-local                 a client's identity         what clients of that identity publish is not routed to it
+ * no-local                   boolean                     drops messages published by the owning connection
+ * x-filter                   selector                    only matching messages are routed to the queue
+ * x-no-local                 client ID                   messages from this client are not routed to the queue
  * </pre>
  *
- * Other arguments are kept, compared at a redeclaration, and have no effect, as clients of the field expect; those of
- * {@code qpid.} and {@code x-qpid-} that would change what the queue does are refused.
+ * Other arguments are stored and compared on redeclaration but have no effect, as clients expect. Unknown
+ * {@code qpid.} and {@code x-qpid-} arguments are rejected, because they would change the queue's behaviour.
  */
 public record QueueOptions(
         boolean durable,
@@ -63,57 +62,52 @@ public record QueueOptions(
         MessageFilter filter,
         String noLocalIdentity) {
 
-    /** {@link #messageTtlMillis}, {@link #expiresMillis}, {@link #maxMessages}, {@link #deliveryLimit}: not set. */
+    /** The value of a numeric option that is not set. */
     public static final long NONE = -1;
 
     private static final String DEFAULT_EXCHANGE = "";
 
-    /** What happens to a message too many. */
     public enum Overflow {
-        /** The oldest of the lowest priority makes room. */
+        /** Drops the oldest message of the lowest priority. */
         DROP_HEAD,
-        /** The new one is refused. */
+        /** Rejects the new message. */
         REJECT_PUBLISH,
-        /** The new one is refused and dead-lettered. */
+        /** Rejects and dead-letters the new message. */
         REJECT_PUBLISH_DLX
     }
 
-    /** Whether some messages are not routed to the queue, whatever its bindings say. */
+    /** Returns whether the queue filters messages in addition to its bindings. */
     public boolean isSelective() {
         return filter != null || noLocalIdentity != null;
     }
 
-    /**
-     * Whether a message may be routed to the queue. Called on any loop.
-     *
-     * @param publisher the identity of the client that publishes it; null for a dead letter
-     */
+    /** Applies the filters, on any loop. {@code publisher} is the client ID; null for a dead-lettered message. */
     public boolean takes(Message message, String publisher) {
         return (noLocalIdentity == null || !noLocalIdentity.equals(publisher))
                 && (filter == null || filter.matches(message));
     }
 
-    /** Whether failed deliveries count against a limit. */
+    /** Returns whether there is a delivery limit. */
     public boolean countsDeliveries() {
         return deliveryLimit != NONE;
     }
 
-    /** Whether any messages that leave it go elsewhere. */
+    /** Returns whether the queue has a dead-letter exchange or expiry address. */
     public boolean hasLetters() {
         return deadLetterExchange != null || expiryAddress != null;
     }
 
-    /** Whether messages that leave it for that reason go elsewhere. */
+    /** Returns whether messages removed for this reason are dead-lettered. */
     public boolean hasLetters(Death.Reason reason) {
         return deadLetterExchange != null || goesToExpiryAddress(reason);
     }
 
-    /** The exchange that messages go to which leave it for that reason; null if they are dropped. */
+    /** Returns the target exchange for this reason; null if messages are dropped. */
     public String letterExchange(Death.Reason reason) {
         return goesToExpiryAddress(reason) ? DEFAULT_EXCHANGE : deadLetterExchange;
     }
 
-    /** The routing key that they go by; null for their own. */
+    /** Returns the routing key for this reason; null to keep the original. */
     public String letterRoutingKey(Death.Reason reason) {
         return goesToExpiryAddress(reason) ? expiryAddress : deadLetterRoutingKey;
     }
@@ -126,7 +120,6 @@ public record QueueOptions(
         return overflow != Overflow.DROP_HEAD && (maxMessages != NONE || maxBodyBytes != NONE);
     }
 
-    /** Thrown by {@link #parse}. */
     public static final class Invalid extends Exception {
         private static final long serialVersionUID = 1L;
 
@@ -142,17 +135,16 @@ public record QueueOptions(
         }
     }
 
-    /** Reads a declaration where nobody reads filters: one that has a filter is refused. */
+    /** Parses a declaration without selector support; {@code x-filter} is rejected. */
     public static QueueOptions parse(QueueSpec spec, String virtualHost) throws Invalid {
         return parse(spec, virtualHost, null);
     }
 
     /**
-     * Reads a declaration.
+     * Parses a declaration.
      *
-     * @param filters reads a filter's text; null for a broker that has none. It returns null for one that takes all, and throws an
-     *     IllegalArgumentException whose message says what is wrong
-     * @throws Invalid if an argument has the wrong type or a value out of bounds, or two contradict each other
+     * @param filters the selector parser, or null; returns null for match-all, throws IllegalArgumentException
+     * @throws Invalid if an argument has the wrong type, is out of range or contradicts another
      */
     public static QueueOptions parse(QueueSpec spec, String virtualHost, Function<String, MessageFilter> filters)
             throws Invalid {
@@ -234,10 +226,9 @@ public record QueueOptions(
                 in.identity("x-no-local"));
     }
 
-    /** A declaration's arguments, read with their types and bounds. */
     private record Arguments(String queue, String virtualHost, Map<String, Object> values) {
 
-        /** About a hundred years: what timers can count. */
+        /** About 100 years, which timers can still represent. */
         static final long LONGEST_MILLIS = 3_155_760_000_000L;
 
         boolean has(String name) {
@@ -275,7 +266,7 @@ public record QueueOptions(
                 return null;
             }
             if (filters == null) {
-                throw invalid(name, "this broker has no filters");
+                throw invalid(name, "selectors are not enabled on this broker");
             }
             try {
                 return filters.apply(text);
@@ -287,7 +278,7 @@ public record QueueOptions(
         String identity(String name) throws Invalid {
             String identity = text(name, null);
             if (identity != null && identity.isEmpty()) {
-                throw invalid(name, "expected the identity of a client, got ''");
+                throw invalid(name, "expected a client ID, got ''");
             }
             return identity;
         }

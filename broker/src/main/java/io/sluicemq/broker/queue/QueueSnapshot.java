@@ -9,20 +9,19 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What is in the log of a queue at one moment, as sections of a checkpoint. Owned by the queue's loop; what happens to the queue
- * meanwhile doesn't change it.
+ * A point-in-time view of a queue's journaled messages, encoded as checkpoint sections on the queue's loop.
  *
  * <pre>
- *  section   = head | entries | delayed | older
+ *  section   = head | entries | scheduled | older
  *  head      = 1 (u8) queue id (i64) delivered up to (i64) count (i32) count * { position (i64) failed deliveries (i32) }
- *              0 failed deliveries: it was delivered, too, though it is behind that position, as its record has moved
+ *              0 failed deliveries marks a delivered message whose record has moved beyond "delivered up to"
  *  entries   = 6 (u8) queue id (i64) level (u16) a block of {@link EntryBlock}
- *  delayed   = 7 (u8) queue id (i64) count (i32) count * { level (u16) position (i64) share (i32) header bytes (i32)
- *              body bytes (i32) expires at, in milliseconds (i64) not before, likewise (i64) }    in no order
- *  older     = 2 (u8) queue id (i64) level (u16) a block of its older encoding, which is still read
+ *  scheduled = 7 (u8) queue id (i64) count (i32) count * { level (u16) position (i64) share (i32) header bytes (i32)
+ *              body bytes (i32) expires at (i64) not before (i64) }    epoch milliseconds; unordered
+ *  older     = 2 (u8) queue id (i64) level (u16) a block in the older encoding, which is still read
  * </pre>
  *
- * The entries of a level come in their order, over any number of sections.
+ * The entries of a level are in queue order and may span several sections.
  */
 public final class QueueSnapshot {
 
@@ -31,19 +30,18 @@ public final class QueueSnapshot {
     static final int ENTRIES = 6;
     static final int DELAYED = 7;
 
-    /** What is dying stands before what is ready, in the order in which it left. */
+    /** Sorts pending dead letters before ready messages, in order of removal. */
     private static final long BEFORE_ALL = -1;
 
     private static final int FAILED_BYTES = Long.BYTES + Integer.BYTES;
     private static final int HEAD_BYTES = 1 + Long.BYTES + Long.BYTES + Integer.BYTES;
     private static final int ENTRIES_BYTES = 1 + Long.BYTES + Short.BYTES;
     private static final int DELAYED_BYTES = 1 + Long.BYTES + Integer.BYTES;
-    /** A buffer must have room for this. */
     public static final int LEAST_BYTES = Math.max(
             Math.max(HEAD_BYTES + FAILED_BYTES, ENTRIES_BYTES + EntryBlock.MIN_BYTES),
             DELAYED_BYTES + Delayed.ENCODED_BYTES);
 
-    /** A message that is in the log, but not among those that wait there. */
+    /** A journaled message that is not in the paged index. */
     record Resident(
             long sequence, long position, int share, int headerBytes, int bodyBytes, long expiresAtMillis) {
 
@@ -59,7 +57,7 @@ public final class QueueSnapshot {
         private long backlogBegins = Long.MAX_VALUE;
         private int next;
 
-        /** Those that consumers have from behind the first that waits in the log belong there. */
+        /** Unsettled messages that sort after the first paged one are merged into the index snapshot. */
         private void sort() {
             residents.sort(Comparator.comparingLong(Resident::sequence));
             int before = 0;
@@ -82,7 +80,7 @@ public final class QueueSnapshot {
     private final Iterator<Map.Entry<Long, Integer>> failed;
     private final List<Level> levels = new ArrayList<>();
     private final EntryBlock block = new EntryBlock();
-    /** Where one has moved since, its new position is as good. */
+    /** Not copied: a position updated by compaction is equally valid. */
     private final List<Delayed> delayed;
 
     private boolean headWritten;
@@ -155,12 +153,7 @@ public final class QueueSnapshot {
         }
     }
 
-    /**
-     * Writes the next section.
-     *
-     * @param out with room for {@link #LEAST_BYTES} or more
-     * @return whether there are more
-     */
+    /** Writes the next section into a buffer of at least {@link #LEAST_BYTES}; returns whether more remain. */
     public boolean encodeNext(ByteBuffer out) {
         if (!headWritten || failed.hasNext()) {
             encodeHead(out);

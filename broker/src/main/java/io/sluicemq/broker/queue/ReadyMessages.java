@@ -6,10 +6,8 @@ import java.util.Iterator;
 import java.util.TreeMap;
 
 /**
- * The ready messages of a queue, or of one priority of it, in their order. New ones are appended to a ring; those that come
- * back from a consumer return to their place by their sequence number. Any one can be taken out of the middle.
- *
- * <p>Owned by the queue's loop. Invariant: sequence numbers rise along the ring, and {@code size} counts what is not a hole.
+ * The in-memory ready messages of one priority level, in sequence order. New entries go into a ring buffer, requeued
+ * ones into a sorted map. Removal from the middle leaves a hole. Owned by the queue's loop.
  */
 final class ReadyMessages {
 
@@ -31,7 +29,7 @@ final class ReadyMessages {
         return inRing == 0 && (returned == null || returned.isEmpty());
     }
 
-    /** Appends an entry that is younger than all before it. */
+    /** Appends an entry whose sequence number is above all others. */
     void append(QueueEntry entry) {
         if (ring == null) {
             ring = new QueueEntry[SMALLEST_RING];
@@ -44,7 +42,6 @@ final class ReadyMessages {
         inRing++;
     }
 
-    /** Puts an entry back to its place. */
     void restore(QueueEntry entry) {
         if (returned == null) {
             returned = new TreeMap<>();
@@ -53,7 +50,7 @@ final class ReadyMessages {
         returned.put(entry.sequence, entry);
     }
 
-    /** The first entry, or null. */
+    /** Returns the first entry, or null. */
     QueueEntry first() {
         QueueEntry fromRing = inRing == 0 ? null : ring[(int) (head & (ring.length - 1))];
         if (returned == null || returned.isEmpty()) {
@@ -63,7 +60,7 @@ final class ReadyMessages {
         return fromRing == null || fromReturned.sequence < fromRing.sequence ? fromReturned : fromRing;
     }
 
-    /** The entry of that sequence number, or null. */
+    /** Returns the entry with this sequence number, or null. */
     QueueEntry find(long sequence) {
         QueueEntry fromReturned = returned == null ? null : returned.get(sequence);
         if (fromReturned != null) {
@@ -78,10 +75,7 @@ final class ReadyMessages {
         return null;
     }
 
-    /**
-     * The first entry with a sequence number of {@code from} or more that {@code consumer} may have; null if there is none, or if
-     * that would take more than {@code most} looks: {@link #stoppedAt} tells.
-     */
+    /** Returns the first entry at or after {@code from} that the consumer accepts; null after {@code max} misses. */
     QueueEntry firstFor(QueueConsumer consumer, long from, int most) {
         looks = 0;
         stoppedAt = Long.MAX_VALUE;
@@ -117,17 +111,17 @@ final class ReadyMessages {
         }
     }
 
-    /** How many the last {@link #firstFor} has looked at. */
+    /** Returns the number of entries that the last {@link #firstFor} examined. */
     int looks() {
         return looks;
     }
 
-    /** The sequence number of the first that the last {@link #firstFor} should have looked at; {@link Long#MAX_VALUE} for none. */
+    /** Returns the sequence number at which the last {@link #firstFor} gave up, else {@link Long#MAX_VALUE}. */
     long stoppedAt() {
         return stoppedAt;
     }
 
-    /** The first slot of the ring before which no entry has a sequence number of {@code from} or more. */
+    /** Binary search for the slot where sequence numbers of {@code from} and above start. */
     private long firstSlot(long from) {
         long low = head;
         long high = tail;
@@ -146,7 +140,6 @@ final class ReadyMessages {
         return low;
     }
 
-    /** Takes an entry out, wherever it stands. */
     void remove(QueueEntry entry) {
         if (!entry.inRing) {
             returned.remove(entry.sequence);
@@ -163,11 +156,7 @@ final class ReadyMessages {
         }
     }
 
-    /**
-     * The youngest; null if there is none.
-     *
-     * @param returnedToo whether it may be one that was returned; if not, and it is, null
-     */
+    /** Returns the newest entry; null if there is none, or if it was requeued and those are not included. */
     QueueEntry last(boolean returnedToo) {
         QueueEntry fromReturned = returned == null || returned.isEmpty() ? null : returned.lastEntry().getValue();
         if (inRing == 0) {
@@ -183,7 +172,7 @@ final class ReadyMessages {
         return returnedToo ? fromReturned : null;
     }
 
-    /** All entries, in any order. */
+    /** Visits all entries in no particular order. */
     void forEach(java.util.function.Consumer<QueueEntry> each) {
         for (long slot = head; slot < tail; slot++) {
             QueueEntry entry = ring[(int) (slot & (ring.length - 1))];
@@ -221,7 +210,6 @@ final class ReadyMessages {
         tail = count;
     }
 
-    /** Empties it and frees its memory. */
     void clear() {
         if (ring != null) {
             Arrays.fill(ring, null);

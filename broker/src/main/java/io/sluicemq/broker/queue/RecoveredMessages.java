@@ -11,11 +11,8 @@ import java.util.function.LongUnaryOperator;
 import org.agrona.collections.LongHashSet;
 
 /**
- * A queue's messages as a recovery finds them: those of the checkpoint, then what the log says behind it. Used by the thread that
- * recovers.
- *
- * <p>Removals are remembered, and carried out once by {@link #finish}: so each costs a look into a table, wherever the message
- * stands.
+ * Collects a queue's messages from the checkpoint and the journal replay, on the recovery thread. Removals are applied
+ * in one pass by {@link #finish}, so that each costs one hash lookup.
  */
 public final class RecoveredMessages {
 
@@ -26,7 +23,7 @@ public final class RecoveredMessages {
     private final int[] expiring;
     private List<Delayed> delayed = new ArrayList<>(0);
     private final LongHashSet removed = new LongHashSet();
-    /** Positions of messages that the checkpoint may have, too. */
+    /** Positions that may be in both the checkpoint and the replay. */
     private final LongHashSet perhapsTwice = new LongHashSet();
     private Map<Long, Integer> failed = new HashMap<>();
     private long deliveredUpTo = QueueEntry.NOT_LOGGED;
@@ -37,11 +34,7 @@ public final class RecoveredMessages {
         this.expiring = new int[levels.length];
     }
 
-    /**
-     * A message of the log behind the checkpoint.
-     *
-     * @param notBeforeMillis when it may be delivered first, in milliseconds since 1970; 0 for at once
-     */
+    /** Adds a replayed message. {@code notBeforeMillis} is its delivery time in epoch milliseconds, or 0. */
     public void published(
             long position, int share, int headerBytes, int bodyBytes, int priority, long publishedMillis,
             long ttlMillis, long notBeforeMillis) {
@@ -59,10 +52,7 @@ public final class RecoveredMessages {
         }
     }
 
-    /**
-     * A message was published by a record behind the checkpoint, but is itself before it: the checkpoint has it, too, if its queue
-     * had it when that was written.
-     */
+    /** Marks a message that may be in the checkpoint although a later record publishes it. */
     public void perhapsTwice(long position) {
         perhapsTwice.add(position);
     }
@@ -87,12 +77,12 @@ public final class RecoveredMessages {
         failed.put(position, deliveries);
     }
 
-    /** Whose section of a checkpoint it is, which begins at the buffer's position. */
+    /** Returns the queue id of the checkpoint section at the buffer's position. */
     public static long queueId(ByteBuffer section) {
         return section.getLong(section.position() + 1);
     }
 
-    /** Whether a piece of a checkpoint is such a section. */
+    /** Returns whether a checkpoint piece is a {@link QueueSnapshot} section. */
     public static boolean isSection(ByteBuffer piece) {
         int kind = piece.get(piece.position());
         return kind == QueueSnapshot.HEAD
@@ -101,7 +91,7 @@ public final class RecoveredMessages {
                 || kind == QueueSnapshot.DELAYED;
     }
 
-    /** Takes a section of a checkpoint of that position: the log has what is there and behind, perhaps once more. */
+    /** Loads a section of the checkpoint at position {@code checkpoint}; later messages may be replayed again. */
     public void restore(ByteBuffer section, long checkpoint) throws BadRecord {
         int kind = section.get();
         section.getLong();
@@ -134,23 +124,18 @@ public final class RecoveredMessages {
 
     private int checked(int level) throws BadRecord {
         if (level < 0 || level >= levels.length) {
-            throw new BadRecord("a queue of " + levels.length + " priorities has messages of priority " + level);
+            throw new BadRecord("invalid priority " + level + " in checkpoint of a queue with " + levels.length + " levels");
         }
         return level;
     }
 
-    /** Is told of each message that is left. */
     public interface Kept {
 
-        /** Has its record kept in the log; false if that is not there. */
+        /** Retains a surviving message's journal record; returns false if the record no longer exists. */
         boolean keep(long position, int share);
     }
 
-    /**
-     * Takes out what was removed, what has moved elsewhere, and what is there twice.
-     *
-     * @param moves the position to which a record was copied, or a negative number
-     */
+    /** Applies removals and moves and drops duplicates. {@code moves} is negative for an unmoved record. */
     public void finish(LongUnaryOperator moves, boolean anyMoves, Kept out) {
         LongHashSet twice = new LongHashSet();
         perhapsTwice.forEachLong(position -> twice.add(lastOf(position, moves)));
@@ -179,7 +164,7 @@ public final class RecoveredMessages {
                     count[here]++;
                 }
                 if (at != position && position <= deliveredUpTo) {
-                    stillFailed.put(at, 0); // where it is now says no more that it was delivered
+                    stillFailed.put(at, 0); // the new position no longer implies that it was delivered
                 }
                 if (!asItIs) {
                     left.append(at, share, headerBytes, bodyBytes, expires, null);
@@ -187,7 +172,7 @@ public final class RecoveredMessages {
             });
             levels[level] = asItIs && !lost.isEmpty() ? without(lost, found) : left;
         }
-        // After those that are ready: one that has become so is not delayed once more.
+        // After the ready messages, so that one that was already due is not scheduled again.
         List<Delayed> stillDelayed = new ArrayList<>(delayed.size());
         for (Delayed entry : delayed) {
             long at = lastOf(entry.place, moves);
@@ -237,7 +222,6 @@ public final class RecoveredMessages {
         return levels[level];
     }
 
-    /** Those that are not due yet, as far as the log knows. */
     List<Delayed> delayed() {
         return delayed;
     }
@@ -254,7 +238,6 @@ public final class RecoveredMessages {
         return failed;
     }
 
-    /** How many there are. */
     public long size() {
         long count = delayed.size();
         for (Backlog backlog : levels) {

@@ -6,11 +6,8 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Which messages of a queue which consumers are not to have again. It is remembered with the message, also while that waits in
- * the log, and forgotten when the consumer ends. Owned by the queue's loop.
- *
- * <p>Invariant: what {@link QueueConsumer#refusals} counts of a consumer that has not ended are the messages, ready or unsettled,
- * that name it.
+ * Records which messages must not be redelivered to which consumers (AMQP 1.0 {@code undeliverable-here}). A mark
+ * survives paging and ends with its consumer. {@link QueueConsumer#refusals} counts a live consumer's marks.
  */
 @LoopOwned
 final class Refusals {
@@ -18,14 +15,13 @@ final class Refusals {
     private static final QueueConsumer[] NONE = {};
 
     private final Consumers consumers;
-    /** Who refuses messages that wait in the log, by position. */
+    /** The marks of paged messages, by position. */
     private final Map<Long, QueueConsumer[]> waiting = new HashMap<>(0);
 
     Refusals(Consumers consumers) {
         this.consumers = consumers;
     }
 
-    /** A message that is coming back is not for this consumer. */
     void refused(QueueEntry entry, QueueConsumer consumer) {
         if (consumer.hasEnded() || entry.isRefusedBy(consumer)) {
             return;
@@ -48,7 +44,6 @@ final class Refusals {
         return count == all.length ? all : Arrays.copyOf(live, count);
     }
 
-    /** A message has left that somebody refuses. */
     void gone(QueueEntry entry) {
         forgive(entry.refusers);
         entry.refusers = null;
@@ -60,7 +55,6 @@ final class Refusals {
         }
     }
 
-    /** A ready message was let go of in memory. */
     void pagedOut(QueueEntry entry, long place) {
         if (entry.refusers != null) {
             waiting.put(Backlog.position(place), entry.refusers);
@@ -68,19 +62,17 @@ final class Refusals {
         }
     }
 
-    /** Who is not to have a message that waits in the log, at a place or {@linkplain Backlog#heldKey held}; null for nobody. */
+    /** Returns the consumers that refused the paged message at this location or pinned key; null if none. */
     QueueConsumer[] of(long place) {
         return waiting.isEmpty() ? null : waiting.get(Backlog.position(place));
     }
 
-    /** A message was read back. */
     void loaded(QueueEntry entry, long place) {
         if (!waiting.isEmpty()) {
             entry.refusers = waiting.remove(Backlog.position(place));
         }
     }
 
-    /** A message has left from among those that wait in the log. */
     void left(long position) {
         if (!waiting.isEmpty()) {
             QueueConsumer[] all = waiting.remove(position);
@@ -90,7 +82,6 @@ final class Refusals {
         }
     }
 
-    /** A message was copied to another position. */
     void moved(long from, long to) {
         if (!waiting.isEmpty()) {
             QueueConsumer[] all = waiting.remove(from);
@@ -100,13 +91,12 @@ final class Refusals {
         }
     }
 
-    /** None waits in the log any more. */
     void cleared() {
         waiting.values().forEach(this::forgive);
         waiting.clear();
     }
 
-    /** A consumer has ended: what it holds unsettled or others hold may still name it, until that is refused again or leaves. */
+    /** Removes a consumer's marks from ready messages. Those on unsettled messages are removed lazily. */
     void ended(QueueConsumer consumer, PriorityMessages ready) {
         if (consumer.refusals == 0) {
             return;

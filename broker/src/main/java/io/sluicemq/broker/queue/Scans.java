@@ -8,19 +8,17 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Finds messages for consumers that don't take all: first in memory, then, by reading forward, among those that wait in the log.
- * What somebody wants is taken out from where it stands; the rest stays in the log and is not kept in memory. What one reads is
- * shown to all who have come as far, so consumers that go along a backlog together share the reads; of those that don't, the
- * one that has waited longest is next.
+ * Finds messages for filtering consumers and browsers, first in memory, then by reading paged messages in batches.
+ * Matches are extracted; the rest stay paged. Each batch is offered to every consumer whose cursor has reached it, and
+ * the consumer that has waited longest gets the next read.
  *
- * <p>Owned by the queue's loop. Invariants: one read is under way at a time; a consumer that could take a message and is not for
- * any in memory either waits for a read, or has looked at all there are.
+ * <p>At most one read is in flight. A consumer with capacity and no resident match awaits a read or is caught up.
  */
 @LoopOwned
 final class Scans {
 
     private static final int MOST_BATCH = 1024;
-    /** How many messages in memory are looked at in one turn, so that nothing else on the loop waits for long. */
+    /** Resident messages examined per loop iteration, so that other work is not delayed. */
     private static final int MOST_LOOKS = 4096;
 
     private final Queue queue;
@@ -30,10 +28,9 @@ final class Scans {
     private final Loop loop;
     private final Paging paging;
     private final List<QueueConsumer> waiting = new ArrayList<>(0);
-    /** Those that go on in another turn. */
     private List<QueueConsumer> pausing = new ArrayList<>(0);
     private int looksLeft = MOST_LOOKS;
-    /** What is being read or shown; null for nothing. */
+    /** The batch being read or offered; null if none. */
     private Batch batch;
     private long reads;
 
@@ -48,10 +45,7 @@ final class Scans {
         this.paging = paging;
     }
 
-    /**
-     * The next message in memory that a consumer may have; null if there is none, or if one before it may be in the log: then the
-     * consumer waits for that.
-     */
+    /** Returns the next resident match; null if there is none or the consumer must first await a read. */
     QueueEntry next(QueueConsumer consumer) {
         Outlook outlook = consumer.outlook();
         stopWaiting(consumer);
@@ -114,14 +108,12 @@ final class Scans {
         }
     }
 
-    /** Messages are given out, beginning now. */
     void begin() {
         if (pausing.isEmpty()) {
             looksLeft = MOST_LOOKS;
         }
     }
 
-    /** The first of those that have come back behind the consumer's cursor. */
     private QueueEntry returned(QueueConsumer consumer, Outlook outlook, int level) {
         long sequence = outlook.firstReturned(level);
         while (sequence != Long.MAX_VALUE) {
@@ -153,19 +145,18 @@ final class Scans {
         }
     }
 
-    /** Whether something is being read, after which all who wait look again. */
+    /** Returns whether a read is in flight; its completion wakes all waiting consumers. */
     boolean isReading() {
         return batch != null;
     }
 
-    /** A message has come back among those that wait in the log: what is behind it is not to be shown before it. */
+    /** Truncates the current batch so that it does not overtake the requeued message. */
     void cameBack(int level, long sequence) {
         if (batch != null && batch.level == level) {
             batch.end = Math.min(batch.end, sequence);
         }
     }
 
-    /** None waits in the log any more. */
     void cleared() {
         batch = null;
         for (QueueConsumer consumer : waiting) {
@@ -174,13 +165,8 @@ final class Scans {
         waiting.clear();
     }
 
-    // ---- what has just come
 
-    /**
-     * Offers a message that is about to wait in the log to those who have looked at all before it, so that they need not read it.
-     *
-     * @return who takes it; null for nobody
-     */
+    /** Offers a new message to caught-up consumers, saving them a read; returns the one that takes it, or null. */
     QueueConsumer takerOf(QueueEntry entry, int level, Consumers consumers) {
         QueueConsumer taker = null;
         for (int i = 0; i < consumers.size(); i++) {
@@ -208,19 +194,16 @@ final class Scans {
         return taker;
     }
 
-    /** Whether the next message of a level is the next for a consumer to look at. */
     private static boolean hasComeTo(QueueConsumer consumer, int level, long sequence) {
         return consumer.filters() && !consumer.waits() && consumer.outlook().next(level) == sequence;
     }
 
-    /** Whether one that would take a message need not be asked, as another takes it whose turn comes first. */
     private static boolean isNoBetter(QueueConsumer consumer, QueueConsumer taker) {
         return taker != null && !consumer.browses() && consumer.spec().priority() <= taker.spec().priority();
     }
 
-    // ---- reading
 
-    /** Reads for the one who has waited longest, if nothing is being read; returns whether one is to look again at once. */
+    /** Starts a read for the longest-waiting consumer; returns true if a consumer should rescan at once instead. */
     boolean read() {
         if (batch != null || waiting.isEmpty()) {
             return false;
@@ -274,7 +257,7 @@ final class Scans {
         return false;
     }
 
-    /** Some messages in a row, and what was read of them. */
+    /** One read of consecutive paged messages. */
     private final class Batch implements QueueEffects.Loaded {
 
         private final QueueConsumer reader;
@@ -285,9 +268,8 @@ final class Scans {
         private final int count;
         private final long[] positions;
         private final List<Message> messages = new ArrayList<>();
-        /** The first that is not to be shown, as one before it has come back. */
+        /** Messages above this sequence number are not offered, because an earlier one was requeued. */
         private long end = Long.MAX_VALUE;
-        /** How many were shown. */
         private int shown;
 
         Batch(
@@ -333,7 +315,7 @@ final class Scans {
             }
         }
 
-        /** Some of what they wait for may be in memory by now. */
+        /** The awaited messages may have been paged in during the read. */
         private void lookAtWhatWasLoaded() {
             for (QueueConsumer consumer : List.copyOf(waiting)) {
                 Outlook outlook = consumer.outlook();
@@ -346,7 +328,7 @@ final class Scans {
             deliveries.scanned();
         }
 
-        /** Shows them, in their order, to all who have come as far. */
+        /** Offers the messages in order to every consumer whose cursor has reached them. */
         private void show() {
             int next = 0;
             boolean somebody = true;
@@ -360,7 +342,7 @@ final class Scans {
                     Backlog backlog = ready.backlog(level);
                     Message held = backlog.message(sequences[i]);
                     if (held == null && read == null) {
-                        break; // it was held in memory and has been written meanwhile
+                        break; // a pinned message was paged out during the read
                     }
                     somebody = show(backlog, sequences[i], held == null ? read : held, read);
                 }
@@ -368,7 +350,7 @@ final class Scans {
             }
         }
 
-        /** Shows one; returns whether anybody is left for the next. */
+        /** Offers one message; returns whether any consumer can proceed to the next. */
         private boolean show(Backlog backlog, long sequence, Message message, Message read) {
             long place = backlog.place(sequence);
             long key = place == Backlog.IN_MEMORY ? Backlog.heldKey(level, sequence) : place;
@@ -396,7 +378,7 @@ final class Scans {
             }
             if (taker != null) {
                 taker.outlook().passed(level, sequence);
-                // The next is for another, if that wants it.
+                // Round-robin among the waiting consumers.
                 waiting.remove(taker);
                 waiting.add(taker);
                 deliveries.giveFromLog(paging.takeOut(level, sequence, read), taker);
@@ -404,7 +386,6 @@ final class Scans {
             return somebody;
         }
 
-        /** Whether this is the next message for a consumer to look at. */
         private boolean isAt(QueueConsumer consumer, long sequence) {
             Outlook outlook = consumer.outlook();
             long next = outlook.next(level);
@@ -412,7 +393,6 @@ final class Scans {
                     && (next < outlook.cursor(level) ? next == sequence : next >= from && next <= sequence);
         }
 
-        /** How many of those that were shown had been read. */
         private int shownFromLog() {
             int read = 0;
             for (int i = 0; i < shown; i++) {
@@ -421,7 +401,6 @@ final class Scans {
             return read;
         }
 
-        /** Whether the one that could not be read is at the position that it was read from. */
         private boolean isWhereItWas() {
             return shown < count
                     && ready.waitsInLog(level)

@@ -7,10 +7,8 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 
 /**
- * The deliveries of a queue that consumers have not settled, and what becomes of each when they do: it is gone, or a dead letter, or
- * back in its place, which may be among those that wait in the log. Owned by the queue's loop.
- *
- * <p>Invariant: it counts each from its delivery until it is settled, also when its consumer has ended or its queue is removed.
+ * Applies the outcome of each delivery: removes, dead-letters or requeues the message. A delivery is counted until it
+ * is settled, even if its consumer has ended or the queue was deleted.
  */
 @LoopOwned
 final class Settlements {
@@ -53,7 +51,6 @@ final class Settlements {
         this.loop = loop;
     }
 
-    /** From now on messages may wait in the log. */
     void include(Paging messages) {
         paging = messages;
     }
@@ -66,7 +63,6 @@ final class Settlements {
         return unsettledBytes;
     }
 
-    /** A consumer has an entry and is to settle it. */
     void awaits(QueueEntry entry) {
         held.add(entry);
         unsettled++;
@@ -77,13 +73,7 @@ final class Settlements {
         }
     }
 
-    /**
-     * A delivery has ended; the messages that are ready then are to be given out.
-     *
-     * @param completion has an obligation met when that is final; may be null
-     * @param committed whether the log has its end already
-     * @return whether it is ready again
-     */
+    /** Applies an outcome and returns whether the message was requeued. The caller must dispatch afterwards. */
     boolean settled(QueueEntry entry, Outcome outcome, Completion completion, boolean committed) {
         QueueConsumer consumer = entry.consumer;
         consumer.settledOne(entry.message.sizeBytes());
@@ -92,7 +82,7 @@ final class Settlements {
         unsettledBytes -= entry.message.sizeBytes();
         effects.changed(0, 0, -1);
         if (queue.isRemoved()) {
-            // The record of the queue's end may still be on its way to the disk.
+            // The queue's deletion record may not be durable yet.
             departures.ended(entry, true, completion);
             return false;
         }
@@ -144,7 +134,7 @@ final class Settlements {
                 || outcome == Outcome.RETURNED_ELSEWHERE;
     }
 
-    /** A delivery has failed; returns whether there may be another, or else the message is buried. */
+    /** Counts a failed delivery; at the delivery limit, dead-letters the message and returns false. */
     private boolean mayTryAgain(QueueEntry entry, Completion completion) {
         entry.redelivered = true;
         entry.deliveryCount++;
@@ -171,7 +161,7 @@ final class Settlements {
         }
     }
 
-    /** One that a consumer who doesn't take all has had, from behind others that wait in the log, returns to its place. */
+    /** Requeues a message that a filtering consumer took from the middle of the paged index. */
     private void giveBackToLog(QueueEntry entry) {
         int level = ready.level(entry);
         stock.came(entry);

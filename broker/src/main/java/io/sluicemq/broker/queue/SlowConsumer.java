@@ -4,56 +4,49 @@ import io.sluicemq.broker.flow.ConsumerRule;
 import java.util.List;
 
 /**
- * A consumer that is too slow, or was, as it is told of. Immutable.
+ * Describes a consumer or offline subscription that has become slow or is no longer slow.
  *
- * @param queue the name of its queue
- * @param client the identity of its connection; null if this is about a subscription that nobody is attached to
- * @param tag its name, for people; empty likewise
- * @param exceeded the thresholds that it exceeds, each in words with what was measured; empty if it exceeds none any more
- * @param sinceMillis how long that has been so
- * @param others how many other consumers its queue has
+ * @param client the identity of the connection; null for an offline subscription
+ * @param tag the consumer tag; empty for an offline subscription
+ * @param exceeded descriptions of the exceeded thresholds; empty if it is no longer slow
+ * @param sinceMillis how long it has been slow
+ * @param others the number of other consumers of the queue
  */
 public record SlowConsumer(
         String queue, String virtualHost, Object client, String tag, ConsumerRule rule, Measure measure,
         List<String> exceeded, long sinceMillis, int others) {
 
     /**
-     * How much a consumer has to do, and how much it does.
+     * A consumer's backlog of ready and unsettled messages, and its processing rate.
      *
-     * @param messages messages that wait for it or that it holds unsettled
-     * @param bytes bytes of these
-     * @param oldestMillis how long the oldest of them has been there; 0 also if nobody wants to know
-     * @param perSecond how many it has dealt with a second since it was looked at last; negative if that is not known
+     * @param oldestMillis age of the oldest message; 0 if there is no age threshold
+     * @param perSecond messages processed per second since the last check; negative if unknown
      */
     public record Measure(long messages, long bytes, long oldestMillis, double perSecond) {}
 
-    /** What is done about one. */
+    /** The action taken. The constant names are exported as metric labels. */
     public enum Action {
-        /** Nothing but that it is told of. */
+        /** The consumer is only reported. */
         NONE,
-        /** It is cut. */
         CUT,
-        /** It is cut, and its durable subscription is kept, since the configuration doesn't say that it be deleted. */
+        /** The durable subscription is kept because {@code delete-persistent} is not set. */
         CUT_AND_KEEP,
-        /** Producers of its queue are held. */
+        /** The queue's producers are blocked. */
         HOLD,
-        /** Its queue, which nobody consumes from, is deleted. */
+        /** The offline subscription is deleted. */
         DELETE,
-        /** Its queue, which nobody consumes from, could be deleted, and is not, since the configuration doesn't say so. */
+        /** The offline subscription is kept because {@code delete-persistent} is not set. */
         KEEP,
-        /** The same, since the client that it belongs to is connected. */
+        /** The offline subscription is kept because its owner is connected. */
         KEEP_FOR_OWNER
     }
 
-    /** Why one is no longer told of. */
+    /** The reason a consumer or subscription is no longer slow. */
     public enum End {
-        /** It has caught up, or its client has stopped it. */
+        /** It caught up or was stopped by its client. */
         RECOVERED,
-        /** It is there no more. */
         GONE,
-        /** Somebody is attached to the subscription again. */
         ATTENDED,
-        /** Another rule holds. */
         OTHER_RULE
     }
 }

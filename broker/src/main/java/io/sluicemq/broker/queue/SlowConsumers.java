@@ -15,20 +15,18 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Finds the consumers of a queue that are too slow by its rule, and does what the rule says. {@link #check} looks at them all, once a
- * period; between two looks a {@link ConsumerWatch} each sees what the consumer does. One is too slow that had something to deal with
- * all the time since the last look, was beyond a threshold whenever it had dealt with something, and is not about to catch up.
+ * Detects a queue's slow consumers and applies the policy: disconnects them, blocks producers or only reports. A
+ * consumer is slow if, for a whole check period, it was busy, stayed above a threshold and is not catching up.
  *
- * <p>Owned by the queue's loop. Invariant: there is a watch for each consumer as long as there is a rule; producers are held by it only
- * while a consumer is told of as slow.
+ * <p>While settings apply, each consumer has a {@link ConsumerWatch}. Producers are blocked only while a consumer or
+ * the offline subscription is reported as slow.
  */
 @LoopOwned
 final class SlowConsumers {
 
-    /** How many unsettled messages are looked at for the oldest: those that were delivered first. */
+    /** Unsettled messages examined, in delivery order, to find the oldest. */
     private static final int MOST_LOOKS = 1024;
 
-    /** Between two lines about what a queue has dropped to make room. */
     private static final long CYCLED_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     private final Queue queue;
@@ -50,7 +48,7 @@ final class SlowConsumers {
     private long periodNanos;
     private long arrivedBefore;
     private long arrived;
-    /** How many consumers take all messages in turn. */
+    /** Number of unfiltered consumers that share the queue. */
     private long sharing;
 
     SlowConsumers(
@@ -71,7 +69,7 @@ final class SlowConsumers {
                 new UnattendedSubscription(queue, ready, settlements, unsettled, ages, effects, loop);
     }
 
-    /** The limits of the queue's address, which its rule may change. */
+    /** Returns the address limits as modified by the policy. */
     EffectiveLimits limits() {
         return limits;
     }
@@ -80,9 +78,8 @@ final class SlowConsumers {
         return rule;
     }
 
-    // ---- what holds
 
-    /** Another rule holds from now on, null for none: what was seen until now counts no more. */
+    /** Replaces the settings (null disables detection); a change discards all observations. */
     void rule(ConsumerRule next, SubscriptionKind subscription) {
         kind = subscription;
         if (next == null ? rule == null : next.equals(rule)) {
@@ -101,7 +98,7 @@ final class SlowConsumers {
         }
     }
 
-    /** It is no subscription any more, so that nobody need be attached to it. */
+    /** Called when the queue is no longer a subscription. */
     private void nobodyIsMissed() {
         boolean missed = unattended.isTooSlow();
         unattended.ends(rule, End.OTHER_RULE);
@@ -110,7 +107,6 @@ final class SlowConsumers {
         }
     }
 
-    /** Nobody is looked at any more. */
     void stop(End end) {
         Cycled.Report left = cycled.take(loop.nanoTime(), 0);
         if (left != null) {
@@ -138,12 +134,12 @@ final class SlowConsumers {
         }
     }
 
-    /** A consumer has ended, and is among the consumers no more; returns whether the queue goes with it. */
+    /** Called after a consumer was removed; returns whether the queue must be deleted. */
     boolean removed(QueueConsumer consumer) {
         boolean lastWasCut = consumer.watch != null && consumer.watch.cut && !consumers.take();
         boolean goes = lastWasCut && goes();
         if (lastWasCut && !goes && kind == SubscriptionKind.DURABLE && consumer.watch.slow) {
-            // What it leaves behind is no other fact than that it was too slow.
+            // The remaining backlog continues the same episode and is not reported again.
             consumer.watch.slow = !unattended.takesOver(rule, consumer.watch.slowSinceNanos);
         }
         ended(consumer, End.GONE);
@@ -165,28 +161,26 @@ final class SlowConsumers {
         effects.slowEnded(event(consumer, measure, List.of(), consumer.watch.slowSinceNanos), end);
     }
 
-    /** Whether the rule has the queue deleted. */
     private boolean goes() {
         return rule.policy() == ConsumerPolicy.DELETE
                 && (kind == SubscriptionKind.TRANSIENT || kind == SubscriptionKind.DURABLE && rule.deletesDurable());
     }
 
-    /** A consumer has settled something, or its socket has taken some, and what there was for it is given to it. */
+    /** Notes whether a consumer is idle after the dispatch that follows a settlement or socket write. */
     void looked(QueueConsumer consumer) {
         if (consumer.watch != null && isFree(consumer)) {
             consumer.watch.free = true;
         }
     }
 
-    /** Whether a consumer has nothing to deal with, or nothing can be given to it for reasons that are not its own. */
+    /** Returns whether a consumer has no work, or receives none through no fault of its own. */
     private boolean isFree(QueueConsumer consumer) {
         return consumer.unsettled() == 0 && consumer.isWindowOpen()
                 && (ready.size() == 0 || consumer.canTake() || consumer.isOutOfLimit());
     }
 
-    // ---- the look
 
-    /** Looks at all consumers. */
+    /** Checks all consumers; called once per period. */
     void check() {
         if (rule == null || queue.isRemoved()) {
             return;
@@ -200,7 +194,7 @@ final class SlowConsumers {
         sharing = sharing();
         findOldest();
         for (QueueConsumer consumer : new ArrayList<>(consumers.all())) {
-            // What follows for one may end others, or the queue.
+            // The action on one consumer may end others or delete the queue.
             if (consumer.watch != null && rule != null) {
                 check(consumer);
             }
@@ -214,7 +208,6 @@ final class SlowConsumers {
         tellCycled(now);
     }
 
-    /** The queue has dropped messages to make room. */
     void dropped(long messages, long bytes) {
         if (rule != null && rule.cycles()) {
             cycled.dropped(messages, bytes, loop.nanoTime());
@@ -281,12 +274,12 @@ final class SlowConsumers {
         }
     }
 
-    /** Whether a message that is larger than its window is on its way to its socket. */
+    /** Returns whether a message larger than the window is in flight to the socket. */
     private static boolean isSendingLarge(QueueConsumer consumer) {
         return consumer.unwrittenBytes() > 2L * QueueConsumer.WINDOW_BYTES;
     }
 
-    /** Of one that is being sent a large message it matters whether its bytes move, which its client's loop knows. */
+    /** A consumer receiving a large message is not slow while bytes flow, which only its own loop can tell. */
     private void ask(QueueConsumer consumer, Measure measure, List<String> exceeded, boolean hadNothing) {
         ConsumerWatch watch = consumer.watch;
         if (watch.asked) {
@@ -299,7 +292,7 @@ final class SlowConsumers {
             consumer.clientLoop().send(loop, () -> {
                 watch.asked = false;
                 if (consumer.watch != watch) {
-                    return; // it has ended, or another rule holds
+                    return; // the consumer ended or the settings changed
                 }
                 boolean moves = watch.sentBytes < 0 || watch.sentBytes != sent;
                 watch.sentBytes = sent;
@@ -320,12 +313,12 @@ final class SlowConsumers {
                 withRate && watch.begun ? watch.doneSince(consumer) * 1e9 / periodNanos : -1);
     }
 
-    /** The thresholds that a consumer has exceeded since the last look, in words. */
+    /** Describes the thresholds exceeded since the last check. */
     private List<String> exceeded(QueueConsumer consumer, Measure measure) {
         ConsumerWatch watch = consumer.watch;
         long done = watch.doneSince(consumer);
         Thresholds thresholds = new Thresholds(rule);
-        // If all did as this one: so of several only those are slow that do less than their part.
+        // Extrapolate to all sharing consumers, so that only those doing less than their share are slow.
         long pace = watch.countsWaiting ? sharing * done - arrived : done;
         List<String> exceeded = thresholds.exceeded(measure, watch.lowMessages, watch.lowBytes, pace);
         if (thresholds.isBelowRate(done, periodNanos)) {
@@ -344,13 +337,11 @@ final class SlowConsumers {
         return sharing;
     }
 
-    // ---- what follows
 
-    /** @param hadNothing whether it had nothing to deal with at some moment since the last look */
     private void judge(QueueConsumer consumer, Measure measure, List<String> exceeded, boolean hadNothing) {
         ConsumerWatch watch = consumer.watch;
         if (exceeded.isEmpty()) {
-            // Held producers make the queue short, so only one that has run out of messages shows that it has caught up.
+            // Blocking producers shortens the queue, so only running idle proves that the consumer caught up.
             if (watch.slow && (hadNothing || rule.policy() != ConsumerPolicy.FLOW)) {
                 told(consumer, End.RECOVERED, measure);
             }
@@ -383,11 +374,11 @@ final class SlowConsumers {
         consumer.watch.cut = true;
         ConsumerSink sink = consumer.sink();
         ConsumerSink.Cut cut = rule.cut();
-        // As an event of its own: on this loop it would end the consumer while it is being looked at.
+        // Deferred, because on the same loop it would remove the consumer in the middle of the check.
         loop.execute(() -> loop.send(consumer.clientLoop(), () -> sink.tooSlow(cut)));
     }
 
-    /** Holds producers; while the oldest is too old for less and less, so that it is not for ever. */
+    /** Caps the queue at its current length, and halves the cap while the oldest message is too old. */
     private void hold(boolean begins, Measure measure, QueueConsumer consumer) {
         long used = Math.max(1, account.usedMessages());
         boolean tooOld = rule.maxAgeMillis() != ConsumerRule.NONE && measure.oldestMillis() > rule.maxAgeMillis();
@@ -404,7 +395,7 @@ final class SlowConsumers {
         }
         for (QueueConsumer consumer : consumers.all()) {
             if (consumer.watch != null && consumer.watch.slow) {
-                limits.heldFor(inWords(consumer)); // it may have been another until now
+                limits.heldFor(inWords(consumer)); // a different consumer may be the cause now
                 return;
             }
         }
@@ -415,10 +406,10 @@ final class SlowConsumers {
         }
     }
 
-    /** What producers wait for while they are held, as a noun. */
+    /** Returns a noun phrase for the cause of blocking. */
     private String inWords(QueueConsumer consumer) {
-        return "consumer '" + consumer.spec().tag() + "' of " + consumer.client() + ", which is too slow since "
-                + Ages.timeOf(consumer.watch.slowSinceNanos, loop) + " by " + consumer.watch.slowBy
+        return "consumer '" + consumer.spec().tag() + "' of " + consumer.client() + ", slow since "
+                + Ages.timeOf(consumer.watch.slowSinceNanos, loop) + " with " + consumer.watch.slowBy
                 + " (policy flow)";
     }
 
@@ -444,16 +435,15 @@ final class SlowConsumers {
         }
     }
 
-    // ---- for people
 
-    /** {@link #measureNow} of consumers will be asked. */
+    /** Must precede a series of {@link #measureNow} calls. */
     void prepareMeasures() {
         if (rule != null) {
             findOldest();
         }
     }
 
-    /** How much a consumer has to do at this moment, and how much it has done since the last look; null if nobody looks. */
+    /** Returns a consumer's current lag; null if detection is disabled. */
     Measure measureNow(QueueConsumer consumer) {
         if (consumer.watch == null || rule == null) {
             return null;
@@ -466,7 +456,7 @@ final class SlowConsumers {
                 watch.begun ? watch.doneSince(consumer) * 1e9 / sinceNanos : -1);
     }
 
-    /** How long a consumer has been slow, in milliseconds; negative if it isn't. */
+    /** Returns how long a consumer has been slow; negative if it is not. */
     long slowMillis(QueueConsumer consumer) {
         return consumer.watch == null || !consumer.watch.slow
                 ? -1

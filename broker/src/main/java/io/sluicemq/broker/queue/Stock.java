@@ -4,11 +4,8 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.flow.Account;
 
 /**
- * A queue's ready messages with their sums, and word of each that comes or goes: to the counters, to the groups, to producers that
- * are held while there are many, and to those who wait until there is none. Owned by the queue's loop.
- *
- * <p>Invariant: the sums are those of the ready messages, in memory or not, between two calls; a message that goes from memory to the
- * log or back stays counted.
+ * Adds and removes a queue's ready messages, keeping their totals and notifying the metrics, message groups, producer
+ * throttle and account gate. The totals cover resident and paged messages; paging does not change them.
  */
 @LoopOwned
 final class Stock {
@@ -30,49 +27,43 @@ final class Stock {
         account.gate().drainedWhen(() -> ready.size() == 0);
     }
 
-    /** Bytes of their bodies. */
     long bodyBytes() {
         return bodyBytes;
     }
 
-    /** Whether any of them expires. */
     boolean expires() {
         return expiring > 0;
     }
 
-    /** Those of a level that wait in the log from the start; the counters are told later. */
+    /** Counts recovered messages; the caller updates the metrics. */
     void restored(Backlog backlog, long expiringOnes) {
         bodyBytes += backlog.bodyBytes();
         expiring += expiringOnes;
     }
 
-    /** Adds a new one in memory. */
     void append(QueueEntry entry) {
         ready.append(entry);
         groups.ready(entry);
         came(entry);
     }
 
-    /** Puts one back to its place in memory. */
     void restore(QueueEntry entry) {
         ready.restore(entry);
         groups.ready(entry);
         came(entry);
     }
 
-    /** Takes one out that is in memory. */
     void remove(QueueEntry entry) {
         ready.remove(entry);
         groups.left(entry);
         left(entry);
     }
 
-    /** One is ready, wherever it is. */
     void came(QueueEntry entry) {
         came(entry.message.body().length, entry.expiresAtMillis);
     }
 
-    /** One is ready, wherever it is. */
+    /** Counts a resident or paged message that became ready. */
     void came(int itsBodyBytes, long expiresAtMillis) {
         bodyBytes += itsBodyBytes;
         if (expiresAtMillis != QueueEntry.NEVER) {
@@ -81,7 +72,6 @@ final class Stock {
         effects.changed(0, 1, 0);
     }
 
-    /** One is ready no more. */
     void left(QueueEntry entry) {
         left(entry.message.body().length, entry.expiresAtMillis);
         if (pace.isHolding()) {
@@ -89,7 +79,7 @@ final class Stock {
         }
     }
 
-    /** One is ready no more that no consumer has taken. */
+    /** Updates the totals without notifying the throttle. */
     void left(int itsBodyBytes, long expiresAtMillis) {
         bodyBytes -= itsBodyBytes;
         if (expiresAtMillis != QueueEntry.NEVER) {
@@ -97,12 +87,11 @@ final class Stock {
         }
         effects.changed(0, -1, 0);
         if (ready.size() == 0 && account.isWaited()) {
-            // Who waits goes on when there is nothing left that consumers could take.
+            // Blocked producers resume when consumers have nothing left to take.
             account.gate().plan();
         }
     }
 
-    /** There are none any more. */
     void cleared() {
         bodyBytes = 0;
         expiring = 0;

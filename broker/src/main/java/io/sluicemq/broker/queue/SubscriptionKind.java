@@ -1,11 +1,11 @@
 package io.sluicemq.broker.queue;
 
-/** Whether a queue is a subscription, and for how long. */
+/** Whether a queue is a topic subscription, and its lifetime. */
 public enum SubscriptionKind {
-    /** It is a queue like any other. */
+    /** An ordinary queue. */
     NONE,
-    /** A subscription that ends with its client, its last consumer, or when it is not used for a while. */
+    /** Deleted with its connection or last consumer, or after a period without use. */
     TRANSIENT,
-    /** A subscription that goes on when nobody is attached. */
+    /** Kept while no consumer is attached. */
     DURABLE
 }

@@ -7,24 +7,22 @@ import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 
-/** Which thresholds of a rule a measure exceeds, in words with both numbers. Immutable. */
+/** Compares a consumer's lag with the configured thresholds and describes those exceeded. */
 record Thresholds(ConsumerRule rule) {
 
-    /** Who would be within its threshold after so many periods more, going on as in the last, catches up. */
+    /** A consumer is catching up if its current rate brings it below the threshold within this many periods. */
     private static final int CATCHES_UP_PERIODS = 10;
 
-    /** Of a subscription that nobody is attached to: its size and age, at this moment. */
+    /** Checks the current size and age of an offline subscription. */
     List<String> exceeded(Measure measure) {
         return exceeded(measure, Long.MAX_VALUE, Long.MAX_VALUE, 0);
     }
 
     /**
-     * Of a consumer, over a period: only what it was beyond at all times, and won't have made up for before long.
+     * Returns the thresholds that a consumer exceeded for a whole period and will not meet soon.
      *
-     * @param lowMessages the least that waited for it or was held by it in that period
-     * @param lowBytes bytes, likewise
-     * @param pace by how many messages that would become fewer in such a period, if it and all who share the queue with it went
-     *     on as it did; negative if it would become more
+     * @param lowMessages its minimum backlog in the period
+     * @param pace messages by which the backlog shrinks per period if all consumers match its rate; may be negative
      */
     List<String> exceeded(Measure measure, long lowMessages, long lowBytes, long pace) {
         List<String> exceeded = new ArrayList<>();
@@ -43,7 +41,6 @@ record Thresholds(ConsumerRule rule) {
         return exceeded;
     }
 
-    /** Whether a consumer that has dealt with so many messages in a period was too slow by the rate. */
     boolean isBelowRate(long done, long periodNanos) {
         return rule.minPerSecond() != ConsumerRule.NONE
                 && done < rule.minPerSecond() * TimeUnit.NANOSECONDS.toMicros(periodNanos)
@@ -51,7 +48,7 @@ record Thresholds(ConsumerRule rule) {
     }
 
     String belowRate(Measure measure) {
-        return String.format(Locale.ROOT, "rate %.1f < %d a second", measure.perSecond(), rule.minPerSecond());
+        return String.format(Locale.ROOT, "rate %.1f < %d per second", measure.perSecond(), rule.minPerSecond());
     }
 
     private static boolean isBeyond(long threshold, long measured, long lowest) {
@@ -62,7 +59,6 @@ record Thresholds(ConsumerRule rule) {
         return pace > 0 && messages <= CATCHES_UP_PERIODS * pace;
     }
 
-    /** About how many messages so many bytes are. */
     private static long messagesIn(Measure measure, long bytes) {
         return (long) Math.ceil((double) measure.messages() * bytes / Math.max(1, measure.bytes()));
     }

@@ -4,16 +4,11 @@ import io.sluicemq.api.operate.Rates;
 import io.sluicemq.base.LoopOwned;
 import java.util.concurrent.TimeUnit;
 
-/**
- * What passes through something: three sums that only grow, and what they were when somebody looked at them before, from which rates
- * follow. Owned by a loop, which counts without knowing the time.
- *
- * <p>Invariant: {@link #earlierNanos} is before {@link #laterNanos}, or nobody has looked twice.
- */
+/** Counts messages in, out and acknowledged. Rates come from earlier samples, so counting needs no clock. */
 @LoopOwned
 public final class Traffic {
 
-    /** A rate is taken over so long at least, where that is known. */
+    /** Minimum averaging window, once enough samples exist. */
     private static final long LEAST_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     private long in;
@@ -29,7 +24,7 @@ public final class Traffic {
     private long laterOut;
     private long laterAcknowledged;
 
-    /** @param nowNanos by the loop's clock */
+    /** @param nowNanos the loop's current time */
     public Traffic(long nowNanos) {
         earlierNanos = nowNanos;
         laterNanos = nowNanos;
@@ -47,14 +42,14 @@ public final class Traffic {
         acknowledged++;
     }
 
-    /** Sets the sums, where others count. */
+    /** Sets totals that are counted elsewhere. */
     public void sums(long inSum, long outSum, long acknowledgedSum) {
         in = inSum;
         out = outSum;
         acknowledged = acknowledgedSum;
     }
 
-    /** Looks at it: what passes, and how fast. */
+    /** Returns the totals and their rates per second. */
     public Rates look(long nowNanos) {
         if (nowNanos - laterNanos >= LEAST_NANOS) {
             earlierNanos = laterNanos;

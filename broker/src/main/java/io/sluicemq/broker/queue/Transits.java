@@ -4,10 +4,8 @@ import io.sluicemq.api.Message;
 import io.sluicemq.base.LoopOwned;
 
 /**
- * Ready messages that go from memory to the log and come back: what else is known of one (its failed deliveries, who refuses it,
- * its group, when it expires) goes along. Owned by the queue's loop.
- *
- * <p>Invariant: an entry that has come back tells what the one that had gone did, whatever its record's place was meanwhile.
+ * Converts between queue entries and paged index entries. Paging an entry out and in preserves its delivery count,
+ * undeliverable-here marks, group and expiry. A pinned message's location is its {@link Backlog#heldKey}.
  */
 @LoopOwned
 final class Transits {
@@ -32,12 +30,8 @@ final class Transits {
         this.expirations = expirations;
     }
 
-    // ---- from the log
 
-    /**
-     * A message was read back from its {@linkplain Backlog#PAGED place}, or {@linkplain Backlog#heldKey what stands for it}: it is
-     * ready in memory now.
-     */
+    /** Makes a paged-in message resident. */
     void loaded(Message message, long sequence, long place, int share, long expiresAtMillis) {
         QueueEntry entry = entryOf(message, sequence, place, share, expiresAtMillis);
         ready.append(entry);
@@ -47,7 +41,7 @@ final class Transits {
         }
     }
 
-    /** A message is no longer among those that wait in the log, at this place or {@linkplain Backlog#heldKey held}. */
+    /** Creates the entry for a message that leaves the paged index. */
     QueueEntry entryOf(Message message, long sequence, long place, int share, long expiresAtMillis) {
         QueueEntry entry = new QueueEntry(queue, message, sequence, expiresAtMillis);
         if (place >= 0 && !Backlog.isPaged(place)) {
@@ -60,7 +54,7 @@ final class Transits {
         return entry;
     }
 
-    /** What {@link #entryOf} would be, of a message that stays where it is. */
+    /** Like {@link #entryOf}, for a message that stays paged. */
     QueueEntry probe(Message message, long sequence, long place, long expiresAtMillis) {
         QueueEntry entry = new QueueEntry(queue, message, sequence, expiresAtMillis);
         entry.waited = true;
@@ -69,15 +63,13 @@ final class Transits {
         return entry;
     }
 
-    // ---- to the log
 
-    /** A ready message was let go of in memory. */
     void pagedOut(QueueEntry entry, long place) {
         groups.left(entry);
         keptInLog(entry, place);
     }
 
-    /** A message is among those that wait in the log, at a place or {@linkplain Backlog#heldKey held}. */
+    /** Saves the state of an entry that was added to the paged index. */
     void keptInLog(QueueEntry entry, long place) {
         logged.pagedOut(entry, place);
         refusals.pagedOut(entry, place);
@@ -85,13 +77,12 @@ final class Transits {
         expirations.left(entry);
     }
 
-    /** A message that is held in memory, known by {@code heldKey}, was written to a place. */
     void heldPaged(long heldKey, long place) {
         logged.heldPaged(heldKey, place);
         refusals.moved(heldKey, Backlog.position(place));
     }
 
-    /** A message has left from among those that wait in the log, at a position or {@linkplain Backlog#heldKey held}. */
+    /** Discards the state of a paged message that was dropped or expired. */
     void left(long position, int bodyBytes, long expiresAtMillis) {
         logged.left(position);
         refusals.left(position);

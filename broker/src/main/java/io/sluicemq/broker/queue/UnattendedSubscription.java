@@ -10,16 +10,12 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Whether a subscription that nobody is attached to is beyond a threshold, for all of a period and without getting shorter: somebody
- * may take its messages one by one, without being a consumer. Owned by the queue's loop.
- *
- * <p>Invariant: what was told of as too slow is told of again when that ends. What a consumer has left behind that was cut was told of
- * with that: it is one fact until somebody has come for it.
+ * Detects a subscription without consumers that exceeds a threshold for a whole period and is not shrinking (a client
+ * may be polling it with gets). Each reported episode is reported again when it ends.
  */
 @LoopOwned
 final class UnattendedSubscription {
 
-    /** {@link #before}: it was not beyond any. */
     private static final long WITHIN = -1;
 
     private final Queue queue;
@@ -29,11 +25,10 @@ final class UnattendedSubscription {
     private final Ages ages;
     private final QueueEffects effects;
     private final Loop loop;
-    /** How many messages it had at the last look, if it was beyond a threshold then. */
+    /** The message count at the last check, if a threshold was exceeded then. */
     private long before = WITHIN;
     private boolean tooSlow;
     private long sinceNanos;
-    /** By which thresholds, in words. */
     private String tooSlowBy;
 
     UnattendedSubscription(
@@ -52,7 +47,7 @@ final class UnattendedSubscription {
         return tooSlow;
     }
 
-    /** Somebody is attached, or it is not to be looked at any more. */
+    /** Ends the current episode, if any. */
     void ends(ConsumerRule rule, End end) {
         before = WITHIN;
         if (tooSlow) {
@@ -61,11 +56,10 @@ final class UnattendedSubscription {
         }
     }
 
-    /** What it has to deal with. */
     private Measure measure(ConsumerRule rule) {
         long oldest = Long.MAX_VALUE;
         if (rule.maxAgeMillis() != ConsumerRule.NONE) {
-            QueueEntry held = unsettled.oldest(); // by who has gone
+            QueueEntry held = unsettled.oldest(); // delivered to a consumer that has ended
             oldest = Math.min(
                     ages.oldestReadyMillis(), held == null ? Long.MAX_VALUE : Ages.sinceMillis(held.message));
         }
@@ -74,11 +68,7 @@ final class UnattendedSubscription {
                 ages.ageMillis(oldest), -1);
     }
 
-    /**
-     * Looks at it; returns whether it is found too slow by this look. Then {@link #found} is to follow.
-     *
-     * @param periodNanos how long ago it was looked at last
-     */
+    /** Returns whether the subscription has just become slow; if so, {@link #found} must follow. */
     boolean look(ConsumerRule rule, long periodNanos) {
         Measure measure = measure(rule);
         if (new Thresholds(rule).exceeded(measure).isEmpty()) {
@@ -95,7 +85,6 @@ final class UnattendedSubscription {
         return true;
     }
 
-    /** Tells what is done about it. */
     void found(ConsumerRule rule, Action action) {
         Measure measure = measure(rule);
         List<String> exceeded = new Thresholds(rule).exceeded(measure);
@@ -103,11 +92,7 @@ final class UnattendedSubscription {
         effects.slow(event(rule, measure, exceeded), action);
     }
 
-    /**
-     * Its last consumer was cut, and this is what it has left behind: told of since then, unless nothing is left to tell of.
-     *
-     * @param slowSinceNanos since when the consumer was too slow
-     */
+    /** Continues the episode of a disconnected last consumer; returns false if no threshold is exceeded. */
     boolean takesOver(ConsumerRule rule, long slowSinceNanos) {
         Measure measure = measure(rule);
         List<String> exceeded = new Thresholds(rule).exceeded(measure);
@@ -121,10 +106,10 @@ final class UnattendedSubscription {
         return true;
     }
 
-    /** What producers wait for while they are held, as a noun. */
+    /** Returns a noun phrase for the cause of blocking. */
     String inWords() {
-        return "a consumer of the subscription, to which nobody is attached, and which is too long since "
-                + Ages.timeOf(sinceNanos, loop) + " by " + tooSlowBy + " (policy flow)";
+        return "a consumer to attach to the offline subscription, backlogged since "
+                + Ages.timeOf(sinceNanos, loop) + " with " + tooSlowBy + " (policy flow)";
     }
 
     private SlowConsumer event(ConsumerRule rule, Measure measure, List<String> exceeded) {

@@ -3,10 +3,8 @@ package io.sluicemq.broker.queue;
 import io.sluicemq.base.LoopOwned;
 
 /**
- * The messages of a queue that consumers hold, in the order in which they were delivered: linked through the entries themselves, so
- * that nothing is allocated for it. Owned by the queue's loop.
- *
- * <p>Invariant: an entry is in it from its delivery until it is settled, also when its consumer has ended.
+ * A queue's unsettled deliveries in delivery order, including those of ended consumers. The list is intrusive, so it
+ * does not allocate.
  */
 @LoopOwned
 final class Unsettled {
@@ -14,7 +12,7 @@ final class Unsettled {
     private QueueEntry oldest;
     private QueueEntry latest;
 
-    /** The one that was delivered first of them, from which {@link QueueEntry#after} leads to the others; null for none. */
+    /** Returns the head of the list, or null; iterate with {@link QueueEntry#after}. */
     QueueEntry oldest() {
         return oldest;
     }

@@ -10,13 +10,10 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The arguments of a binding or an exchange: kept as they were given, compared by what they mean.
+ * The arguments of a binding or exchange, stored as given and compared by value. Values must not be modified.
  *
- * <p>Two are equal if they have the same keys with the same values, where a number is its value whatever its width or kind, a
- * string its content whatever its class, and lists, tables and byte arrays are compared element by element. Clients of different
- * languages choose different integer widths for the same number, and would otherwise make two bindings of one.
- *
- * <p>Immutable, as long as nobody changes what was put in.
+ * <p>Equality ignores numeric width and string class, and compares containers element by element. Clients in different
+ * languages encode the same number differently and would otherwise create duplicate bindings.
  */
 public final class Arguments {
 
@@ -32,7 +29,7 @@ public final class Arguments {
         this.hash = comparable.hashCode();
     }
 
-    /** The arguments in {@code given}, which is copied; values may be null. */
+    /** Copies the map, whose values may be null. */
     public static Arguments of(Map<String, Object> given) {
         if (given.isEmpty()) {
             return NONE;
@@ -42,12 +39,11 @@ public final class Arguments {
         return new Arguments(Collections.unmodifiableMap(new LinkedHashMap<>(given)), comparable);
     }
 
-    /** The arguments as they were given, unmodifiable and in their order. */
+    /** Returns the original arguments, ordered and unmodifiable. */
     public Map<String, Object> asMap() {
         return given;
     }
 
-    /** The arguments with each value in the form that {@link #comparable(Object)} gives it. */
     Map<String, Object> comparableMap() {
         return comparable;
     }
@@ -57,9 +53,8 @@ public final class Arguments {
     }
 
     /**
-     * A stand-in for a field value whose {@code equals} and {@code hashCode} go by meaning: integers of any width and floats
-     * without a fraction become {@code Long}, other floats {@code Double}, character sequences {@code String}, byte arrays,
-     * lists and maps their content. What is not known here stands for itself.
+     * Normalizes a field value for comparison: integral numbers become {@code Long}, other floats {@code Double} and
+     * character sequences {@code String}. Containers are normalized recursively; other types are unchanged.
      */
     static Object comparable(Object value) {
         return switch (value) {

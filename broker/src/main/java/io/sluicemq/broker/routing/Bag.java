@@ -4,29 +4,28 @@ import io.vavr.collection.HashMap;
 import java.util.Arrays;
 
 /**
- * Distinct items, each with a count of how often it was put in; it goes when it was taken out as often. Immutable.
+ * An unordered, immutable multiset optimized for iterating over its distinct items.
  *
- * <p>Read far more often than changed, and by plain loops over arrays. A small bag is one array. A large one is an array of
- * chunks, so that a change copies a chunk and the list of chunks and not everything, with a map from item to position beside it.
- * It stays so when it shrinks, until it is empty. The order of the items means nothing.
+ * <p>A small set is one array. A large set is an array of chunks plus a position map, so an update copies only the
+ * affected chunks and the chunk list. A set stays in the large representation until it is empty.
  */
 final class Bag<T> {
 
-    /** Items of a chunk, and the most that a small bag has. */
+    /** The chunk size, and the maximum size of the small representation. */
     static final int CHUNK = 64;
 
     private static final Bag<?> EMPTY = new Bag<>(new Object[0], null, null, null, 0);
 
-    /** A small bag's items, else null. */
+    /** Small representation only. */
     private final Object[] items;
 
-    /** A small bag's counts, or null if all are one. */
+    /** Small representation only; null if all counts are one. */
     private final int[] counts;
 
-    /** A large bag's items: all chunks but the last are full. Else null. */
+    /** Large representation only. All chunks but the last are full. */
     private final Object[][] chunks;
 
-    /** Where a large bag's items are, else null. */
+    /** Large representation only. */
     private final HashMap<T, Place> places;
 
     private final int size;
@@ -45,7 +44,7 @@ final class Bag<T> {
         return new Bag<>(items, counts, null, null, items.length);
     }
 
-    @SuppressWarnings("unchecked") // it holds nothing
+    @SuppressWarnings("unchecked") // the instance is empty
     static <T> Bag<T> empty() {
         return (Bag<T>) EMPTY;
     }
@@ -54,17 +53,16 @@ final class Bag<T> {
         return size == 0;
     }
 
-    /** How many distinct items there are. */
+    /** The number of distinct items. */
     int size() {
         return size;
     }
 
-    /** How many arrays the items are in. */
     int chunkCount() {
         return items != null ? 1 : chunks.length;
     }
 
-    /** The items of one of the arrays, which is full and not to be changed. */
+    /** Returns an array without empty slots, which must not be modified. */
     Object[] chunk(int index) {
         return items != null ? items : chunks[index];
     }
@@ -139,7 +137,7 @@ final class Bag<T> {
         return changed;
     }
 
-    @SuppressWarnings("unchecked") // only a T gets into items
+    @SuppressWarnings("unchecked") // items holds only T
     private Bag<T> enlarged() {
         HashMap<T, Place> positions = HashMap.empty();
         for (int i = 0; i < size; i++) {
@@ -178,7 +176,7 @@ final class Bag<T> {
         HashMap<T, Place> positions = places.remove(item);
         if (place.position < last) {
             // The last item fills the gap.
-            @SuppressWarnings("unchecked") // only a T gets into chunks
+            @SuppressWarnings("unchecked") // chunks holds only T
             T moved = (T) chunks[lastChunk][last % CHUNK];
             int chunk = place.position / CHUNK;
             fewer[chunk] = chunks[chunk].clone();

@@ -3,18 +3,14 @@ package io.sluicemq.broker.routing;
 import java.util.Objects;
 
 /**
- * A rule that leads messages from an exchange to a queue or to another exchange. All of it together is its identity: the same
- * source and destination may be bound by many keys, and by one key with different arguments.
+ * Routes messages from an exchange to a queue or another exchange. All components form its identity.
  *
- * @param source the exchange that messages come from
- * @param kind what {@code destination} names
- * @param destination the queue or exchange that messages go to
- * @param routingKey what it means is up to the exchange's type; never null, often empty
- * @param arguments criteria of a headers exchange, and whatever else a client wants to tell bindings apart by
+ * @param routingKey interpreted by the exchange type; may be empty but not null
+ * @param arguments the criteria of a headers exchange; for other types they only distinguish bindings
  */
 public record Binding(String source, Kind kind, String destination, String routingKey, Arguments arguments) {
 
-    /** What a binding leads to. */
+    /** The type of the destination. */
     public enum Kind {
         QUEUE,
         EXCHANGE

@@ -1,21 +1,14 @@
 package io.sluicemq.broker.routing;
 
-/**
- * The bindings of one exchange in the form that answers fastest which of them a message matches. Immutable: {@code with} and
- * {@code without} share what they can with the index they start from.
- */
+/** An immutable lookup structure for one exchange's bindings. Updates share structure with the original. */
 interface BindingIndex<Q> {
 
-    /**
-     * This index and one binding more, which it does not have yet.
-     *
-     * @param queue what the binding leads to, or null if that is an exchange
-     */
+    /** Adds a binding that must not be present. {@code queue} is null if the destination is an exchange. */
     BindingIndex<Q> with(Binding binding, Q queue);
 
-    /** This index without a binding that it has; {@code queue} as it was when the binding was added. */
+    /** Removes a binding that must be present; pass the same {@code queue} as when it was added. */
     BindingIndex<Q> without(Binding binding, Q queue);
 
-    /** Adds the destinations of all bindings that match to {@code out}; returns whether there was one. */
+    /** Adds the destinations of matching bindings to {@code out}; returns whether any matched. */
     boolean match(String routingKey, HeaderSource headers, RouteSet<Q> out);
 }

@@ -13,7 +13,7 @@ final class DirectIndex<Q> implements BindingIndex<Q> {
         this.byKey = byKey;
     }
 
-    @SuppressWarnings("unchecked") // it holds nothing
+    @SuppressWarnings("unchecked") // the instance is empty
     static <Q> DirectIndex<Q> empty() {
         return (DirectIndex<Q>) EMPTY;
     }

@@ -3,35 +3,32 @@ package io.sluicemq.broker.routing;
 import java.util.Arrays;
 
 /**
- * A list that takes each object once, by identity, and is used over and over without allocating once it has grown to its work.
- * A few objects are told apart by looking at all, more by a hash table that is built when it is first needed.
- *
- * <p>Belongs to one caller.
+ * A reusable list that deduplicates by identity, using a linear search when small and a lazily built hash table
+ * otherwise. Allocates only to grow. Not thread-safe.
  */
 final class DistinctList<T> {
 
-    /** Up to this many objects are compared one by one. */
     private static final int FEW = 8;
 
     private Object[] items = new Object[FEW];
     private int size;
 
-    /** Positions of the items plus one, by hash, 0 for a free slot; only the first {@code mask + 1} slots are in use. */
+    /** Open-addressing table of item index + 1, or 0 if free. Only the first {@code mask + 1} slots are used. */
     private int[] slots = new int[0];
 
-    /** 0 while there are too few items for the table. */
+    /** 0 until the table is built. */
     private int mask;
 
     int size() {
         return size;
     }
 
-    @SuppressWarnings("unchecked") // only a T gets in
+    @SuppressWarnings("unchecked") // items holds only T
     T get(int index) {
         return (T) items[index];
     }
 
-    /** Adds {@code item} unless it is there already; returns whether it was added. */
+    /** Returns false if the item is already present. */
     boolean add(T item) {
         if (size < FEW) {
             for (int i = 0; i < size; i++) {
@@ -57,7 +54,7 @@ final class DistinctList<T> {
         return true;
     }
 
-    /** Adds all of {@code batch}, in which no object is twice. */
+    /** The batch must not contain duplicates. */
     void addAll(Object[] batch) {
         if (size == 0) {
             if (items.length < batch.length) {
@@ -83,7 +80,7 @@ final class DistinctList<T> {
         }
     }
 
-    /** Where {@code item} is, or the free slot where it would be. */
+    /** Returns the item's slot, or the free slot to insert it into. */
     private int slotOf(T item) {
         int hash = System.identityHashCode(item);
         int slot = (hash ^ hash >>> 16) & mask;

@@ -3,16 +3,13 @@ package io.sluicemq.broker.routing;
 import io.vavr.collection.HashSet;
 import java.util.List;
 
-/**
- * An exchange of one {@link RoutingTable} with the bindings from it. Immutable: the next table has another object for the same
- * exchange if bindings from it changed, and the same if not.
- */
+/** An exchange and its outgoing bindings. Immutable; successive routing tables share unchanged instances. */
 public final class Exchange<Q> {
 
     private final ExchangeSpec spec;
     private final HashSet<Binding> bindings;
 
-    /** How many of the bindings lead to exchanges. */
+    /** The number of exchange-to-exchange bindings. */
     private final int exchangeBindings;
 
     private final BindingIndex<Q> index;
@@ -36,27 +33,25 @@ public final class Exchange<Q> {
         return spec.type();
     }
 
-    /** What the exchange was declared to be. */
     public ExchangeSpec spec() {
         return spec;
     }
 
-    /** Whether clients may not publish to it. */
+    /** Clients may not publish directly to an internal exchange. */
     public boolean isInternal() {
         return spec.internal();
     }
 
-    /** Whether this is the exchange that reaches every queue by its name. */
+    /** The default exchange routes to every queue by name. */
     public boolean isDefault() {
         return spec.name().isEmpty();
     }
 
-    /** How many bindings lead away from here. */
     public int bindingCount() {
         return bindings.size();
     }
 
-    /** The bindings that lead away from here, in no order: a copy, whose cost is their number. */
+    /** Returns an unordered copy of the outgoing bindings. */
     public List<Binding> bindings() {
         return bindings.toJavaList();
     }
@@ -81,7 +76,7 @@ public final class Exchange<Q> {
                 spec, bindings.remove(binding), exchangeBindings - fewer, index.without(binding, queue));
     }
 
-    /** Adds what the key, or any of the extra keys, matches to {@code out}; returns whether there was anything. */
+    /** Adds the destinations matching any of the keys to {@code out}; returns whether any matched. */
     boolean match(String routingKey, List<String> extraKeys, HeaderSource headers, RouteSet<Q> out) {
         boolean matched = index.match(routingKey, headers, out);
         for (int i = 0; i < extraKeys.size(); i++) {
@@ -90,10 +85,7 @@ public final class Exchange<Q> {
         return matched;
     }
 
-    /**
-     * What alone decides, with the routing key, where a message goes from here; null if more than that and the key does. Not for
-     * the default exchange.
-     */
+    /** See {@link RoutingTable#routeStamp}. Not valid for the default exchange. */
     Object stamp() {
         return spec.type() == ExchangeType.HEADERS || spec.alternate() != null || exchangeBindings > 0 ? null : index;
     }

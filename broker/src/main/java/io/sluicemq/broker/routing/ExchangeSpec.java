@@ -3,12 +3,12 @@ package io.sluicemq.broker.routing;
 import java.util.Objects;
 
 /**
- * What a client declares an exchange to be.
+ * The declared properties of an exchange.
  *
- * @param alternate the exchange that gets what no binding here matches, or null; it need not exist
- * @param autoDelete whether the exchange goes when the last binding from it is removed
- * @param internal whether clients may not publish to it, only bindings lead there; left to the caller to enforce
- * @param arguments kept to be listed; they take no part in routing
+ * @param alternate the exchange for unroutable messages, or null; it need not exist
+ * @param autoDelete whether removing the last outgoing binding deletes the exchange
+ * @param internal whether direct publishing is forbidden; enforced by the caller
+ * @param arguments stored for display only
  */
 public record ExchangeSpec(
         String name,
@@ -25,14 +25,13 @@ public record ExchangeSpec(
         Objects.requireNonNull(arguments);
     }
 
-    /** A durable exchange with nothing else asked for. */
     public static ExchangeSpec durable(String name, ExchangeType type) {
         return new ExchangeSpec(name, type, true, false, false, null, Arguments.NONE);
     }
 
     /**
-     * Why a declaration of {@code requested} cannot be answered with this exchange, or null if it can. Arguments other than the
-     * alternate exchange are not compared, as clients of RabbitMQ expect.
+     * Returns the first conflict with a redeclaration, or null. As in RabbitMQ, the alternate exchange is the only
+     * argument compared.
      */
     Refusal.Inequivalent differenceTo(ExchangeSpec requested) {
         if (type != requested.type) {

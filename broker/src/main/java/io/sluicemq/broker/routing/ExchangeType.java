@@ -1,29 +1,29 @@
 package io.sluicemq.broker.routing;
 
-/** How an exchange decides which bindings a message matches. */
+/** The matching algorithm of an exchange. */
 public enum ExchangeType {
-    /** The routing key equals the binding's. */
+    /** Matches bindings with an equal routing key. */
     DIRECT("direct") {
         @Override
         <Q> BindingIndex<Q> emptyIndex() {
             return DirectIndex.empty();
         }
     },
-    /** Every binding. */
+    /** Matches every binding. */
     FANOUT("fanout") {
         @Override
         <Q> BindingIndex<Q> emptyIndex() {
             return FanoutIndex.empty();
         }
     },
-    /** The words of the routing key fit the binding's pattern. */
+    /** Matches the routing key against wildcard patterns. */
     TOPIC("topic") {
         @Override
         <Q> BindingIndex<Q> emptyIndex() {
             return TopicIndex.empty();
         }
     },
-    /** The message's headers fit the binding's arguments. */
+    /** Matches message headers against binding arguments. */
     HEADERS("headers") {
         @Override
         <Q> BindingIndex<Q> emptyIndex() {
@@ -47,7 +47,7 @@ public enum ExchangeType {
         return label;
     }
 
-    /** The type that a protocol names so, or null if there is none. */
+    /** Returns the type with this protocol name, or null. */
     public static ExchangeType labelled(String label) {
         for (ExchangeType type : values()) {
             if (type.label.equals(label)) {
@@ -59,7 +59,7 @@ public enum ExchangeType {
 
     abstract <Q> BindingIndex<Q> emptyIndex();
 
-    /** Why a binding can't have these arguments, or null if it can. */
+    /** Returns null if the binding arguments are valid for this type. */
     Refusal refusalOf(Arguments bindingArguments) {
         return null;
     }

@@ -1,6 +1,6 @@
 package io.sluicemq.broker.routing;
 
-/** The bindings of a fanout exchange: only where they lead matters. */
+/** The bindings of a fanout exchange. */
 final class FanoutIndex<Q> implements BindingIndex<Q> {
 
     private static final FanoutIndex<?> EMPTY = new FanoutIndex<>(Targets.none());
@@ -11,7 +11,7 @@ final class FanoutIndex<Q> implements BindingIndex<Q> {
         this.targets = targets;
     }
 
-    @SuppressWarnings("unchecked") // it holds nothing
+    @SuppressWarnings("unchecked") // the instance is empty
     static <Q> FanoutIndex<Q> empty() {
         return (FanoutIndex<Q>) EMPTY;
     }

@@ -4,13 +4,11 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * What a binding of a headers exchange asks of a message: that all of some headers be there with certain values, or any of them.
- * Immutable.
+ * The immutable match criteria of a headers exchange binding (0-9-1 §3.1.3.4, with RabbitMQ's extensions).
  *
- * <p>Which arguments are criteria is said by {@code x-match}: {@code all} (also without it) and {@code any} leave out those
- * whose names start with {@code x-}; {@code all-with-x} and {@code any-with-x} count them, but for {@code x-match} itself. A
- * criterion without a value asks only that the header be there. Without any criteria, {@code all} matches every message and
- * {@code any} none (0-9-1 §3.1.3.4, and what RabbitMQ makes of it).
+ * <p>The {@code x-match} modes {@code all} (default) and {@code any} ignore arguments starting with {@code x-};
+ * {@code all-with-x} and {@code any-with-x} ignore only {@code x-match}. A criterion without a value tests for
+ * presence. With no criteria, {@code all} matches every message and {@code any} matches none.
  */
 final class HeaderCriteria {
 
@@ -21,7 +19,6 @@ final class HeaderCriteria {
     private final boolean all;
     private final String[] names;
 
-    /** In the form of {@link Arguments#comparable(Object)}; null where presence is enough. */
     private final Object[] values;
 
     private HeaderCriteria(boolean all, String[] names, Object[] values) {
@@ -30,7 +27,7 @@ final class HeaderCriteria {
         this.values = values;
     }
 
-    /** Why arguments can't be criteria, or null if they can. */
+    /** Returns null if the arguments are valid. */
     static Refusal refusalOf(Arguments arguments) {
         Map<String, Object> map = arguments.comparableMap();
         if (!map.containsKey(MATCH)) {
@@ -42,7 +39,7 @@ final class HeaderCriteria {
                         MATCH, arguments.asMap().get(MATCH), "all, any, all-with-x or any-with-x");
     }
 
-    /** The criteria in arguments that can be. */
+    /** The arguments must have been validated. */
     static HeaderCriteria of(Arguments arguments) {
         Map<String, Object> map = arguments.comparableMap();
         Object match = map.getOrDefault(MATCH, "all");
@@ -58,12 +55,11 @@ final class HeaderCriteria {
         return new HeaderCriteria(match.equals("all") || match.equals("all-with-x"), names, values);
     }
 
-    /** Whether a message must meet every criterion, and not only one. */
+    /** Whether every criterion must match, rather than any. */
     boolean all() {
         return all;
     }
 
-    /** How many criteria there are. */
     int size() {
         return names.length;
     }
@@ -72,12 +68,11 @@ final class HeaderCriteria {
         return names[index];
     }
 
-    /** The value that the header must have, comparable; null if any will do. */
+    /** The required value, normalized; null if presence is enough. */
     Object value(int index) {
         return values[index];
     }
 
-    /** Whether a message with these headers meets every criterion. */
     boolean allMetBy(Map<String, Object> headers) {
         for (int i = 0; i < names.length; i++) {
             if (values[i] == null) {

@@ -4,23 +4,22 @@ import io.vavr.collection.HashMap;
 import java.util.Map;
 
 /**
- * The bindings of a headers exchange, found from the headers of a message and not by asking each binding: one that wants any of
- * its criteria met is filed under each of them, one that wants all under the one of them that fewest others are filed under.
+ * The bindings of a headers exchange, indexed by header name and value. An {@code any} binding is indexed under each
+ * criterion, an {@code all} binding only under the criterion with the fewest entries.
  */
 final class HeadersIndex<Q> implements BindingIndex<Q> {
 
     private static final HeadersIndex<?> EMPTY = new HeadersIndex<>(Targets.none(), HashMap.empty());
 
-    /** Of bindings that match every message. */
+    /** Targets of the bindings that match every message. */
     private final Targets<Q> always;
 
-    /** The others, by the name of a header. */
+    /** All other bindings, by header name. */
     private final HashMap<String, Shelf<Q>> shelves;
 
-    /** A binding with what it asks for and where it leads. */
     private record Entry<Q>(HeaderCriteria criteria, Binding binding, Q queue) {}
 
-    /** Bindings that are candidates if one header is there, and if it has a certain value (comparable). */
+    /** The candidate bindings for one header, by presence and by normalized value. */
     private record Shelf<Q>(
             HashMap<Binding, Entry<Q>> present, HashMap<Object, HashMap<Binding, Entry<Q>>> byValue) {
 
@@ -28,7 +27,7 @@ final class HeadersIndex<Q> implements BindingIndex<Q> {
             return new Shelf<>(HashMap.empty(), HashMap.empty());
         }
 
-        /** The bindings under a value, or under mere presence if it is null. */
+        /** A null value selects the presence-only bindings. */
         HashMap<Binding, Entry<Q>> filed(Object value) {
             return value == null ? present : byValue.getOrElse(value, HashMap.empty());
         }
@@ -50,7 +49,7 @@ final class HeadersIndex<Q> implements BindingIndex<Q> {
         this.shelves = shelves;
     }
 
-    @SuppressWarnings("unchecked") // it holds nothing
+    @SuppressWarnings("unchecked") // the instance is empty
     static <Q> HeadersIndex<Q> empty() {
         return (HeadersIndex<Q>) EMPTY;
     }

@@ -2,15 +2,14 @@ package io.sluicemq.broker.routing;
 
 import java.util.List;
 
-/** What came of a change to a {@link RoutingTable}. */
+/** The result of a change to a {@link RoutingTable}. */
 public sealed interface Outcome<Q> {
 
     /**
-     * There is a new table.
+     * The change produced a new table.
      *
-     * @param deletedExchanges the exchanges that went with the change, in the order of their going: the one that was to be
-     *     deleted, and auto-delete exchanges that lost their last binding
-     * @param removedBindings all bindings that went, those from and to deleted exchanges and queues included
+     * @param deletedExchanges in deletion order, including auto-delete exchanges that lost their last binding
+     * @param removedBindings including those of deleted exchanges and queues
      */
     record Applied<Q>(RoutingTable<Q> table, List<Exchange<Q>> deletedExchanges, List<Binding> removedBindings)
             implements Outcome<Q> {
@@ -20,7 +19,7 @@ public sealed interface Outcome<Q> {
         }
     }
 
-    /** All was so already: the thing to add is there, the thing to remove is not. */
+    /** The table was already in the requested state. */
     record Unchanged<Q>(RoutingTable<Q> table) implements Outcome<Q> {}
 
     /** The change is not allowed. */

@@ -8,10 +8,8 @@ import java.util.Deque;
 import java.util.List;
 
 /**
- * One removal from a {@link RoutingTable} and all that follows from it: bindings go with what they join, and auto-delete exchanges
- * with their last binding, which may take further bindings along.
- *
- * <p>Used once, by the writer, between one table and the next.
+ * Removes an existing binding, queue or exchange from a {@link RoutingTable}, cascading to dependent bindings and to
+ * auto-delete exchanges that lose their last binding. Single-use.
  */
 final class Removal<Q> {
 
@@ -20,7 +18,7 @@ final class Removal<Q> {
     private HashMap<String, HashSet<Binding>> toQueues;
     private HashMap<String, HashSet<Binding>> toExchanges;
 
-    /** Names of exchanges that are to go; a list and no recursion, since chains of exchanges may be long. */
+    /** A work list instead of recursion, because exchange chains may be long. */
     private final Deque<String> doomed = new ArrayDeque<>();
 
     private final List<Exchange<Q>> deletedExchanges = new ArrayList<>();
@@ -37,14 +35,12 @@ final class Removal<Q> {
         this.toExchanges = toExchanges;
     }
 
-    /** Removes a binding that is there. */
     void binding(Binding binding) {
         removeTo(binding);
         removeFrom(binding);
         deleteDoomed();
     }
 
-    /** Removes a queue that is there. */
     void queue(String name) {
         HashSet<Binding> bindings = toQueues.getOrElse(name, HashSet.empty());
         toQueues = toQueues.remove(name);
@@ -55,7 +51,6 @@ final class Removal<Q> {
         deleteDoomed();
     }
 
-    /** Removes an exchange that is there. */
     void exchange(String name) {
         doomed.add(name);
         deleteDoomed();
@@ -91,7 +86,7 @@ final class Removal<Q> {
         }
     }
 
-    /** Removes a binding at its destination. */
+    /** Removes a binding from its destination's index. */
     private void removeTo(Binding binding) {
         switch (binding.kind()) {
             case QUEUE -> toQueues = withoutTo(toQueues, binding);
@@ -105,7 +100,7 @@ final class Removal<Q> {
         return rest.isEmpty() ? to.remove(binding.destination()) : to.put(binding.destination(), rest);
     }
 
-    /** Removes a binding at its source, which is there. */
+    /** Removes a binding from its source exchange, which must exist. */
     private void removeFrom(Binding binding) {
         Exchange<Q> source = exchanges.get(binding.source()).get();
         Q queue =

@@ -3,22 +3,19 @@ package io.sluicemq.broker.routing;
 import java.util.Arrays;
 
 /**
- * The queues that a message goes to, each once. It belongs to one caller on one loop, who {@linkplain #clear() clears} it and
- * uses it for the next message; once grown to the work, nothing is allocated for a route.
- *
- * <p>Routes add up: several calls of {@link RoutingTable#route} between two clears give the union, still with each queue once.
- * Queues are told apart by identity.
+ * The target queues of a message, deduplicated by identity. Calls to {@link RoutingTable#route} accumulate until
+ * {@link #clear()}. Reused by one caller so that routing does not allocate.
  */
 public final class RouteSet<Q> {
 
     private final DistinctList<Q> queues = new DistinctList<>();
 
-    // What follows is the work space of a route, empty between two.
+    // Scratch state, empty between routing calls.
 
-    /** The exchanges that the message passes, in the order in which they were reached. */
+    /** Exchanges in the order visited. */
     private final DistinctList<Exchange<Q>> visited = new DistinctList<>();
 
-    /** Names of exchanges that bindings led to and that are still to be looked up. */
+    /** Names of destination exchanges still to be resolved. */
     private String[] reached = new String[8];
 
     private int reachedCount;
@@ -33,17 +30,17 @@ public final class RouteSet<Q> {
         return queues.size() == 0;
     }
 
-    /** The queue at {@code index}, from 0 to {@link #size()} excluded; the order means nothing. */
+    /** The order of the queues is unspecified. */
     public Q get(int index) {
         return queues.get(index);
     }
 
-    /** Adds a queue that was found in another way than by a route; returns whether it is new here. */
+    /** Returns false if the queue is already present. */
     public boolean add(Q queue) {
         return queues.add(queue);
     }
 
-    /** Empties the set and lets go of the queues; also after a route that ended in an exception of the header source. */
+    /** Also resets scratch state left behind if the header source threw an exception. */
     public void clear() {
         queues.clear();
         visited.clear();
@@ -71,7 +68,7 @@ public final class RouteSet<Q> {
         reached[reachedCount++] = exchange;
     }
 
-    /** One of the exchanges that were reached and not yet taken, or null if there are no more. */
+    /** Removes and returns an unresolved exchange name, or null. */
     String takeReached() {
         if (reachedCount == 0) {
             return null;

@@ -6,18 +6,13 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * The exchanges, queues and bindings of a virtual host at one moment, and the way of a message through them.
+ * An immutable snapshot of a virtual host's exchanges, queues and bindings. A single writer derives each table from the
+ * previous one by structural sharing, and any event loop may route with any table. Invalid client requests return an
+ * {@link Outcome} instead of throwing.
  *
- * <p>Immutable. One writer makes each table from the one before it, at a cost that does not grow with what else is in the table;
- * any loop may route on any table it holds. A change returns an {@link Outcome}; nothing here throws for what a client may ask.
+ * <p>Cached routes are valid for the same table instance; across tables, compare the {@link #routeStamp}.
  *
- * <p>Every table has the default exchange, whose name is empty and which reaches each queue by its name, and to which no binding
- * can be added.
- *
- * <p><b>Caching routes.</b> As long as {@code current == remembered} for tables, everything found in the one holds in the other.
- * Across tables, {@link #routeStamp} says whether the routes by key from one exchange can have changed.
- *
- * @param <Q> what stands for a queue. Its {@code equals} must not change over its life and must tell queues apart; identity does.
+ * @param <Q> the queue handle, whose {@code equals} must be stable and distinguish queues
  */
 public final class RoutingTable<Q> {
 
@@ -37,10 +32,10 @@ public final class RoutingTable<Q> {
     private final HashMap<String, Exchange<Q>> exchanges;
     private final HashMap<String, Q> queues;
 
-    /** The bindings to each queue that has some. */
+    /** Incoming bindings by queue name. */
     private final HashMap<String, HashSet<Binding>> toQueues;
 
-    /** The bindings to each exchange that has some. */
+    /** Incoming bindings by exchange name. */
     private final HashMap<String, HashSet<Binding>> toExchanges;
 
     RoutingTable(
@@ -54,10 +49,7 @@ public final class RoutingTable<Q> {
         this.toExchanges = toExchanges;
     }
 
-    /**
-     * A table with the exchanges that every virtual host has: the default exchange, {@code amq.direct}, {@code amq.fanout},
-     * {@code amq.topic}, {@code amq.headers} and {@code amq.match} (0-9-1 §3.1.3).
-     */
+    /** Returns a table with the default exchange and the predeclared {@code amq.*} exchanges (0-9-1 §3.1.3). */
     public static <Q> RoutingTable<Q> withDefaults() {
         HashMap<String, Exchange<Q>> exchanges = HashMap.empty();
         for (ExchangeSpec spec : PREDECLARED) {
@@ -66,22 +58,22 @@ public final class RoutingTable<Q> {
         return new RoutingTable<>(exchanges, HashMap.empty(), HashMap.empty(), HashMap.empty());
     }
 
-    /** The exchange of that name, or null. */
+    /** Returns the named exchange, or null. */
     public Exchange<Q> exchange(String name) {
         return exchanges.getOrElse(name, null);
     }
 
-    /** The queue of that name, or null. */
+    /** Returns the named queue, or null. */
     public Q queue(String name) {
         return queues.getOrElse(name, null);
     }
 
-    /** All exchanges, in no order: a copy. */
+    /** Returns an unordered copy. */
     public List<Exchange<Q>> exchanges() {
         return exchanges.values().toJavaList();
     }
 
-    /** All queues, in no order: a copy. */
+    /** Returns an unordered copy. */
     public List<Q> queues() {
         return queues.values().toJavaList();
     }
@@ -94,12 +86,12 @@ public final class RoutingTable<Q> {
         return queues.size();
     }
 
-    /** The bindings that lead to a queue, in no order, without the one from the default exchange: a copy. */
+    /** Returns an unordered copy, excluding the implicit binding from the default exchange. */
     public List<Binding> bindingsToQueue(String name) {
         return toQueues.getOrElse(name, HashSet.empty()).toJavaList();
     }
 
-    /** The bindings that lead to an exchange, in no order: a copy. */
+    /** Returns an unordered copy. */
     public List<Binding> bindingsToExchange(String name) {
         return toExchanges.getOrElse(name, HashSet.empty()).toJavaList();
     }
@@ -133,19 +125,16 @@ public final class RoutingTable<Q> {
         return queues.containsKey(queue) && (routingKey == null || routingKey.equals(queue));
     }
 
-    /** As {@link #route(Exchange, String, List, HeaderSource, RouteSet)} without extra keys. */
     public void route(Exchange<Q> exchange, String routingKey, HeaderSource headers, RouteSet<Q> out) {
         route(exchange, routingKey, List.of(), headers, out);
     }
 
     /**
-     * Adds to {@code out} the queues that a message published to {@code exchange} goes to. Each exchange on the way is passed
-     * once, so bindings may lead in circles. An exchange at which no binding matches passes the message on to its alternate
-     * exchange, if it has one and that exists.
+     * Adds a message's target queues to {@code out}. Each exchange is visited once, so binding cycles are safe. An
+     * exchange with no matching binding forwards to its alternate exchange, if that exists.
      *
-     * @param exchange one of this table
-     * @param extraKeys keys that the message is routed by besides {@code routingKey}, at every exchange on the way
-     *     (the CC and BCC of RabbitMQ); accessed by index
+     * @param exchange an exchange of this table
+     * @param extraKeys additional routing keys (RabbitMQ's CC and BCC), applied at every exchange; random access
      */
     public void route(
             Exchange<Q> exchange, String routingKey, List<String> extraKeys, HeaderSource headers, RouteSet<Q> out) {
@@ -158,7 +147,7 @@ public final class RoutingTable<Q> {
         for (int i = 0; i < visited.size(); i++) {
             Exchange<Q> at = visited.get(i);
             if (at.isDefault()) {
-                // Only as an alternate exchange: nothing can be bound to it.
+                // Reachable only as an alternate exchange.
                 routeByName(routingKey, extraKeys, out);
             } else if (!at.match(routingKey, extraKeys, headers, out) && at.spec().alternate() != null) {
                 out.reach(at.spec().alternate());
@@ -187,24 +176,17 @@ public final class RoutingTable<Q> {
     }
 
     /**
-     * An object that stands for all routes by key from an exchange. If it is the same object ({@code ==}) for an exchange of this
-     * table and for the exchange of the same name in another, both lead every message with the same routing key (and the same extra
-     * keys) to the same queues: so a caller may remember the queues of a key together with the stamp. The stamp says nothing about
-     * whether the exchange still exists, nor of its flags.
+     * Returns a cache validator for the routes of an exchange of this table. If two tables return the same instance,
+     * equal keys route to the same queues. The stamp does not cover the exchange's existence or flags.
      *
-     * <p>Null if the key is not enough to tell where a message goes, or exchanges besides this one have a say: it is a headers
-     * exchange, has an alternate exchange, or leads to other exchanges. Such routes are not to be remembered.
-     *
-     * @param exchange one of this table
+     * @return null if routes must not be cached: the exchange matches headers, has an alternate exchange or is bound to
+     *     other exchanges
      */
     public Object routeStamp(Exchange<Q> exchange) {
         return exchange.isDefault() ? queues : exchange.stamp();
     }
 
-    /**
-     * Declares an exchange. Unchanged if it is there and as asked for; refused if it is there and differs
-     * ({@link Refusal.Inequivalent}), or if it is the default exchange.
-     */
+    /** Declares an exchange. Idempotent; rejects the default exchange and conflicting redeclarations. */
     public Outcome<Q> declareExchange(ExchangeSpec spec) {
         if (spec.name().equals(DEFAULT)) {
             return new Outcome.Refused<>(new Refusal.DefaultExchange());
@@ -219,10 +201,9 @@ public final class RoutingTable<Q> {
     }
 
     /**
-     * Deletes an exchange, with all bindings from it and to it. Auto-delete exchanges that thereby lose their last binding go too.
-     * Unchanged if it is not there.
+     * Deletes an exchange and its bindings, cascading to auto-delete exchanges. Idempotent.
      *
-     * @param ifUnused whether to refuse if there are bindings from it
+     * @param ifUnused whether to reject the request if the exchange has outgoing bindings
      */
     public Outcome<Q> deleteExchange(String name, boolean ifUnused) {
         if (name.equals(DEFAULT)) {
@@ -243,7 +224,7 @@ public final class RoutingTable<Q> {
         return removal.applied();
     }
 
-    /** Adds a queue, which the default exchange reaches at once. Unchanged if it is there; refused if another has its name. */
+    /** Adds a queue. Idempotent; rejected if a different queue has the name. */
     public Outcome<Q> addQueue(String name, Q queue) {
         Q existing = queue(name);
         if (existing != null) {
@@ -255,10 +236,7 @@ public final class RoutingTable<Q> {
                 new RoutingTable<>(exchanges, queues.put(name, queue), toQueues, toExchanges));
     }
 
-    /**
-     * Removes a queue with all bindings to it, at a cost that goes by their number alone. Auto-delete exchanges that thereby lose
-     * their last binding go too. Unchanged if it is not there.
-     */
+    /** Removes a queue in time proportional to its bindings, cascading to auto-delete exchanges. Idempotent. */
     public Outcome<Q> removeQueue(String name) {
         if (!queues.containsKey(name)) {
             return new Outcome.Unchanged<>(this);
@@ -268,10 +246,7 @@ public final class RoutingTable<Q> {
         return removal.applied();
     }
 
-    /**
-     * Adds a binding. Unchanged if there is an equal one; refused if its source or destination is not there or the default
-     * exchange, or if the source's type can't work with its arguments.
-     */
+    /** Adds a binding. Idempotent; rejects a missing endpoint, the default exchange and invalid arguments. */
     public Outcome<Q> bind(Binding binding) {
         if (touchesDefault(binding)) {
             return new Outcome.Refused<>(new Refusal.DefaultExchange());
@@ -324,10 +299,7 @@ public final class RoutingTable<Q> {
         return to.put(binding.destination(), bindings.add(binding));
     }
 
-    /**
-     * Removes a binding; its source goes too if it is auto-delete and this was the last binding from it. Unchanged if there is no
-     * such binding, be it that its source or destination is not there; refused if one of them is the default exchange.
-     */
+    /** Removes a binding, cascading to an auto-delete source. Idempotent; rejects the default exchange. */
     public Outcome<Q> unbind(Binding binding) {
         if (touchesDefault(binding)) {
             return new Outcome.Refused<>(new Refusal.DefaultExchange());

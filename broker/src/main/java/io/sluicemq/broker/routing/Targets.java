@@ -1,9 +1,6 @@
 package io.sluicemq.broker.routing;
 
-/**
- * Where a set of bindings with the same condition leads: each queue and each exchange once, however many of the bindings name it.
- * Immutable.
- */
+/** The distinct destination queues and exchanges of bindings that share a match condition. Immutable. */
 final class Targets<Q> {
 
     private static final Targets<?> NONE = new Targets<>(Bag.empty(), Bag.empty());
@@ -16,7 +13,7 @@ final class Targets<Q> {
         this.exchanges = exchanges;
     }
 
-    @SuppressWarnings("unchecked") // it holds nothing
+    @SuppressWarnings("unchecked") // the instance is empty
     static <Q> Targets<Q> none() {
         return (Targets<Q>) NONE;
     }

@@ -4,11 +4,10 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The bindings of a topic exchange, in a trie of the words of their patterns.
+ * The bindings of a topic exchange, stored in a trie of dot-separated words.
  *
- * <p>Words are what dots separate, and may be empty: {@code a..b} has three. The empty key has no word at all, so that
- * {@code #} matches it and {@code *} does not. In a pattern {@code *} stands for one word and {@code #} for any number of words,
- * none included (0-9-1 §3.1.3.3).
+ * <p>{@code *} matches one word and {@code #} zero or more (0-9-1 §3.1.3.3). Words may be empty: {@code a..b} has
+ * three. The empty key has none, so it matches {@code #} but not {@code *}.
  */
 final class TopicIndex<Q> implements BindingIndex<Q> {
 
@@ -20,7 +19,7 @@ final class TopicIndex<Q> implements BindingIndex<Q> {
         this.root = root;
     }
 
-    @SuppressWarnings("unchecked") // it holds nothing
+    @SuppressWarnings("unchecked") // the instance is empty
     static <Q> TopicIndex<Q> empty() {
         return (TopicIndex<Q>) EMPTY;
     }
@@ -46,7 +45,7 @@ final class TopicIndex<Q> implements BindingIndex<Q> {
         return out.topicWalk().match(root, routingKey, out);
     }
 
-    /** The nodes from the root along the pattern, one more than it has words; empty ones where it leaves the trie. */
+    /** Returns the root and one node per word, substituting empty nodes for missing ones. */
     private List<TopicNode<Q>> path(List<String> pattern) {
         List<TopicNode<Q>> path = new ArrayList<>(pattern.size() + 1);
         path.add(root);
@@ -56,7 +55,7 @@ final class TopicIndex<Q> implements BindingIndex<Q> {
         return path;
     }
 
-    /** The root after the last node of the path became {@code end}. */
+    /** Copies the path with its last node replaced by {@code end}, and returns the new root. */
     private static <Q> TopicNode<Q> rebuilt(List<String> pattern, List<TopicNode<Q>> path, TopicNode<Q> end) {
         TopicNode<Q> child = end;
         for (int i = pattern.size() - 1; i >= 0; i--) {
@@ -65,7 +64,7 @@ final class TopicIndex<Q> implements BindingIndex<Q> {
         return child;
     }
 
-    /** The words of a pattern, with each run of {@code #} made one, which means the same. */
+    /** Splits a pattern into words, collapsing consecutive {@code #}. */
     private static List<String> patternOf(String key) {
         List<String> words = new ArrayList<>();
         if (key.isEmpty()) {

@@ -3,37 +3,30 @@ package io.sluicemq.broker.routing;
 import io.vavr.collection.HashMap;
 import java.util.Arrays;
 
-/**
- * A node of the trie of topic patterns: the edge to a child is a word, {@code *} or {@code #}. Immutable; a change copies the
- * nodes from the root to the one it is about.
- *
- * <p>A child by {@code #} has no child by {@code #} itself, since patterns are stored with runs of it made one.
- */
+/** An immutable trie node with literal, {@code *} and {@code #} edges. Two {@code #} edges are never consecutive. */
 final class TopicNode<Q> {
 
-    /** Children by words up to this number are in an array and looked at one by one. */
+    /** Up to this many literal children are stored in arrays; more are stored in a map. */
     static final int FEW = 8;
 
     private static final Word[] NO_WORDS = {};
 
-    /** The root of a trie without patterns, and what a new child starts from. */
     private static final TopicNode<?> EMPTY = new TopicNode<>(Targets.none(), NO_WORDS, null, null, null, null);
 
-    /** Where the patterns that end here lead. */
+    /** Destinations of the patterns that end here. */
     final Targets<Q> targets;
 
-    /** The child by {@code *}, or null. */
+    /** The {@code *} child, or null. */
     final TopicNode<Q> star;
 
-    /** The child by {@code #}, or null. */
+    /** The {@code #} child, or null. */
     final TopicNode<Q> hash;
 
-    /** The words to the few children, in the order of {@link #nodes}; null if there are many. */
+    /** Parallel to {@link #nodes}; null if {@link #map} is used. */
     private final Word[] words;
 
     private final TopicNode<Q>[] nodes;
 
-    /** The many children by words, null if there are few. */
     private final HashMap<Word, TopicNode<Q>> map;
 
     private TopicNode(
@@ -51,12 +44,12 @@ final class TopicNode<Q> {
         this.hash = hash;
     }
 
-    @SuppressWarnings("unchecked") // it holds nothing
+    @SuppressWarnings("unchecked") // the instance is empty
     static <Q> TopicNode<Q> empty() {
         return (TopicNode<Q>) EMPTY;
     }
 
-    /** The child by a word that is neither {@code *} nor {@code #}, or null. */
+    /** Returns the child for a literal word, or null. */
     TopicNode<Q> child(Word word) {
         if (words == null) {
             return map.getOrElse(word, null);
@@ -69,12 +62,11 @@ final class TopicNode<Q> {
         return null;
     }
 
-    /** Whether no pattern ends here and none goes on from here. */
     private boolean isUseless() {
         return targets.isEmpty() && words != null && words.length == 0 && star == null && hash == null;
     }
 
-    /** The child that a word of a pattern leads to; an empty one if there is none. */
+    /** Returns the child for a literal or wildcard, or an empty node. */
     TopicNode<Q> step(String word) {
         TopicNode<Q> next = switch (word) {
             case "*" -> star;
@@ -88,7 +80,7 @@ final class TopicNode<Q> {
         return new TopicNode<>(changed, words, nodes, map, star, hash);
     }
 
-    /** This node with {@code child} as what a word of a pattern leads to; a useless one is left out. */
+    /** Returns a copy with the child replaced, pruning it if it is empty. */
     TopicNode<Q> withStep(String word, TopicNode<Q> child) {
         TopicNode<Q> kept = child.isUseless() ? null : child;
         return switch (word) {
@@ -128,7 +120,7 @@ final class TopicNode<Q> {
             if (rest.size() > FEW / 2) {
                 return many(rest);
             }
-            // Not at the size at which the map was made, lest one child coming and going rebuild it each time.
+            // Convert back only at half the threshold, to avoid switching on every update.
             Word[] restWords = new Word[rest.size()];
             TopicNode<Q>[] restNodes = array(rest.size());
             int i = 0;
@@ -172,7 +164,7 @@ final class TopicNode<Q> {
         return new TopicNode<>(targets, null, null, changed, star, hash);
     }
 
-    @SuppressWarnings({"unchecked", "rawtypes"}) // generic array; only TopicNode<Q> gets in
+    @SuppressWarnings({"unchecked", "rawtypes"}) // generic array creation
     private static <Q> TopicNode<Q>[] array(int length) {
         return new TopicNode[length];
     }

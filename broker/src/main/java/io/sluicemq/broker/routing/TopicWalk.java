@@ -3,43 +3,38 @@ package io.sluicemq.broker.routing;
 import java.util.Arrays;
 
 /**
- * The work space for matching a key against a trie of patterns: which nodes the words so far lead to, word by word.
+ * Matches a routing key against the topic trie breadth-first, without backtracking. Reused by one {@link RouteSet}.
  *
- * <p>A node other than one by {@code #} is reached from its parent by one word, so at most once a level. One by {@code #} stays
- * reached for all further words, so it is enough to note it once. Hence the work is bounded by words times nodes that match,
- * whatever the patterns, and there is no way back to try another.
- *
- * <p>Belongs to one {@link RouteSet}; empty between two matches.
+ * <p>A literal or {@code *} node is reached at most once per word, and a {@code #} node stays active once reached. The
+ * work is therefore bounded by the number of words times the number of matching nodes.
  */
 final class TopicWalk<Q> {
 
-    /** The words of the key. Grown as needed, reused. */
     private Word[] words = {};
 
     private int wordCount;
 
-    /** Nodes that the words so far lead to, those by {@code #} not counted. */
+    /** The active literal and {@code *} nodes. */
     private TopicNode<Q>[] level = array(8);
 
     private int levelSize;
 
-    /** The same, after the next word. */
     private TopicNode<Q>[] nextLevel = array(8);
 
     private int nextLevelSize;
 
-    /** Nodes by {@code #} reached so far. */
+    /** The active {@code #} nodes. */
     private final DistinctList<TopicNode<Q>> open = new DistinctList<>();
 
     private boolean matched;
     private long steps;
 
-    /** How many nodes were looked at and queues added since this was made: the work done, for tests of its bounds. */
+    /** The total of nodes visited and queues added, for complexity tests. */
     long steps() {
         return steps;
     }
 
-    /** Adds the targets of all patterns below {@code root} that match {@code key}; returns whether there was one. */
+    /** Adds the targets of the patterns matching {@code key}; returns whether any matched. */
     boolean match(TopicNode<Q> root, String key, RouteSet<Q> out) {
         split(key);
         matched = false;
@@ -50,7 +45,7 @@ final class TopicWalk<Q> {
                 break;
             }
             Word word = words[i];
-            // Nodes that become open at this word are for the words after it.
+            // Nodes activated by this word apply only to later words.
             int openBefore = open.size();
             for (int n = 0; n < levelSize; n++) {
                 step(level[n], word, out);
@@ -88,7 +83,7 @@ final class TopicWalk<Q> {
         }
     }
 
-    /** What a {@code #} leads to matches whatever follows. */
+    /** A pattern ending in {@code #} matches regardless of the remaining words. */
     private void open(TopicNode<Q> node, RouteSet<Q> out) {
         steps++;
         if (open.add(node)) {
@@ -145,7 +140,7 @@ final class TopicWalk<Q> {
         }
     }
 
-    @SuppressWarnings({"unchecked", "rawtypes"}) // generic array; only TopicNode<Q> gets in
+    @SuppressWarnings({"unchecked", "rawtypes"}) // generic array creation
     private static <Q> TopicNode<Q>[] array(int length) {
         return new TopicNode[length];
     }

@@ -1,9 +1,6 @@
 package io.sluicemq.broker.routing;
 
-/**
- * A word of a topic: a part of a string, compared by its content. The words of a trie are made once and kept; those of a
- * published key are set anew on every route, so that looking them up takes no substring.
- */
+/** A reusable view of one word of a routing key, compared by content, so lookups allocate no substrings. */
 final class Word {
 
     private String text = "";
@@ -11,14 +8,12 @@ final class Word {
     private int length;
     private int hash;
 
-    /** A word to keep. */
     static Word of(String text) {
         Word word = new Word();
         word.set(text, 0, text.length());
         return word;
     }
 
-    /** Makes this the word of {@code text} from {@code start} to {@code end} excluded. */
     void set(String text, int start, int end) {
         int h = 0;
         for (int i = start; i < end; i++) {
@@ -30,7 +25,6 @@ final class Word {
         this.hash = h;
     }
 
-    /** Lets go of the string. */
     void clear() {
         set("", 0, 0);
     }

@@ -1,12 +1,8 @@
 /**
- * How a message finds its queues: exchanges, bindings and the tables they make.
+ * Exchanges, bindings and message routing, independent of threads, protocols and the queue implementation. Start at
+ * {@link io.sluicemq.broker.routing.RoutingTable}.
  *
- * <p>Everything here is pure data. A {@link io.sluicemq.broker.routing.RoutingTable} is an immutable snapshot: one writer derives
- * the next from the last, and any loop routes on the one it has read, for as long as it likes. The package knows neither queues
- * (they are a type parameter) nor threads, protocols or sockets. The only mutable class is
- * {@link io.sluicemq.broker.routing.RouteSet}, the reusable result of one caller.
- *
- * <p>A new exchange type is one class that implements {@code BindingIndex} and one constant of
- * {@link io.sluicemq.broker.routing.ExchangeType}.
+ * <p>To add an exchange type, implement {@code BindingIndex} and add an {@link io.sluicemq.broker.routing.ExchangeType}
+ * constant.
  */
 package io.sluicemq.broker.routing;

@@ -28,7 +28,7 @@ import java.util.function.LongSupplier;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** What users may do, as RabbitMQ's access control has it; what differs says so. */
+/** Permission checks. They follow RabbitMQ's access control unless noted. */
 class AccessTest {
 
     private final TestBroker broker = new TestBroker(2);
@@ -36,7 +36,7 @@ class AccessTest {
     private TestClient admin;
     private TestClient client;
 
-    /** Whole names, by permission. */
+    /** Exact names allowed for each permission. */
     private record Names(Set<String> configure, Set<String> write, Set<String> read) implements Permissions {
         @Override
         public boolean allow(Permission permission, String name) {
@@ -110,7 +110,7 @@ class AccessTest {
     }
 
     @Test
-    void shouldNeedNothingToLookWhetherSomethingIsThere() {
+    void shouldNeedNoPermissionForLookups() {
         client.<QueueStatus>asks(reply -> client.client.findQueue("q", reply)).result();
         client.<Void>asks(reply -> client.client.findExchange("amq.topic", reply)).result();
     }
@@ -126,7 +126,7 @@ class AccessTest {
         declare("new", dead).result();
     }
 
-    /** By the default exchange a dead letter goes to the address of its key; without one, anywhere. */
+    /** The default exchange dead-letters to the routing key's address, or to any address if no key is set. */
     @Test
     void shouldNeedWriteOnTheAddressOfDeadLetters() {
         Map<String, Object> keyed = Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", "q");
@@ -165,7 +165,7 @@ class AccessTest {
                 new BindingSpec("amq.fanout", "q", false, "", Map.of()), reply)), Permission.READ, "amq.fanout");
     }
 
-    /** What amq.topic carries has addresses: its keys. */
+    /** The routing keys of amq.topic are addresses. */
     @Test
     void shouldAllowTopicsByTheirNames() {
         may(Set.of(), Set.of("q", "stocks"), Set.of("stocks"));
@@ -208,7 +208,7 @@ class AccessTest {
     }
 
     @Test
-    void shouldAskForEachKeyOfAMessage() {
+    void shouldCheckEveryRoutingKey() {
         may(Set.of(), Set.of("q"), Set.of());
         Message copied = new Message(
                 TestBroker.TestFormat.INSTANCE, "", "q", List.of("other"), new byte[0], new byte[0], false, 0,
@@ -221,7 +221,7 @@ class AccessTest {
     }
 
     @Test
-    void shouldAskInTransactionsAsWell() {
+    void shouldCheckTransactionalPublishes() {
         int[] reached = new int[1];
         client.does(() -> {
             Client.Transaction transaction = client.client.begin();
@@ -247,7 +247,7 @@ class AccessTest {
         client.consumes("q", 1);
     }
 
-    /** Others than RabbitMQ: a queue that the broker names for one connection is that one's. */
+    /** Unlike in RabbitMQ, a connection has full access to its exclusive server-named queue. */
     @Test
     void shouldLetAConnectionUseTheQueueThatWasNamedForIt() {
         Answer<QueueStatus> answer = client.asks(reply -> client.client.declareQueue(
@@ -277,7 +277,7 @@ class AccessTest {
     // ---- changes
 
     @Test
-    void shouldEndWhatIsNotAllowedAnyMore() {
+    void shouldRevokeAccessWhenPermissionsChange() {
         may(Set.of(), Set.of(), Set.of("q", "other"));
         TestConsumer ending = client.consumes("q", 1);
         TestConsumer staying = client.consumes("other", 1);
@@ -292,7 +292,7 @@ class AccessTest {
     }
 
     @Test
-    void shouldCloseWhoMayNotBeThereAnyMore() {
+    void shouldCloseSessionsThatLoseVirtualHostAccess() {
         client.mayBeClosed = true;
         access.publish(Access.NONE);
         assertThat(publish("", "q")).isEqualTo(Client.NO_ACCESS);
@@ -304,7 +304,7 @@ class AccessTest {
                 .isInstanceOf(BrokerError.AccessRefused.class);
     }
 
-    /** What goes on in one turn of both loops after the other, until all have been told; the most that {@code count} grows by in one of them. */
+    /** Runs both loops until the future completes; returns the largest increase of {@code count} per iteration. */
     private long mostInOneTurn(CompletableFuture<Void> told, LongSupplier count) {
         long most = 0;
         for (int turns = 0; !told.isDone(); turns++) {
@@ -317,9 +317,9 @@ class AccessTest {
         return most;
     }
 
-    /** Also where one of them fails; that is the loop's to tell. */
+    /** A failing check is reported to the loop and does not stop the others. */
     @Test
-    void shouldLookAtAFewClientsInATurnAndAtAllInTheEnd() {
+    void shouldRecheckAllSessionsInBatches() {
         client.mayBeClosed = true;
         List<TestClient> clients = new ArrayList<>();
         for (int i = 0; i < 100; i++) {
@@ -337,7 +337,7 @@ class AccessTest {
     }
 
     @Test
-    void shouldLookAtAFewConsumersInATurnAndAtAllInTheEnd() {
+    void shouldRecheckAllConsumersInBatches() {
         may(Set.of(), Set.of(), Set.of("q", "other"));
         List<TestConsumer> ending = new ArrayList<>();
         List<TestConsumer> staying = new ArrayList<>();
@@ -354,9 +354,9 @@ class AccessTest {
         assertThat(staying).allMatch(each -> each.cancelledFor == null);
     }
 
-    /** Its identity is asked for on another loop, and meanwhile what its user may do changes. */
+    /** Permissions change while the client ID is being acquired on another loop. */
     @Test
-    void shouldCloseWhoWasLetInWhileTheirAccessWasTaken() {
+    void shouldCloseASessionThatLostAccessWhileOpening() {
         access.publish(Access.ALL);
         var late = new TestClient(broker, broker.loops.get(1));
         late.mayBeClosed = true;

@@ -14,7 +14,7 @@ import java.util.Arrays;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-/** How answers that are owed to publishers are counted, and how long they take. */
+/** Counts and latency of publisher confirms. */
 class AnswersTest {
 
     private static final long MILLI = TimeUnit.MILLISECONDS.toNanos(1);
@@ -46,7 +46,7 @@ class AnswersTest {
     }
 
     @Test
-    void shouldCountWhatIsOutstandingAndWhatWasRefused() {
+    void shouldCountOutstandingAndRejectedConfirms() {
         owe(5);
         answer(2);
         loop.run(() -> {
@@ -62,7 +62,7 @@ class AnswersTest {
     }
 
     @Test
-    void shouldMeasureOneInSoMany() {
+    void shouldSampleLatencyAtAFixedRatio() {
         for (int i = 0; i < 25_600; i++) {
             owe(1);
             loops.advance(2 * MILLI);
@@ -84,7 +84,7 @@ class AnswersTest {
     }
 
     @Test
-    void shouldAllocateNothingForAnAnswer() {
+    void shouldNotAllocatePerConfirm() {
         ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
         loop.run(() -> {
             Completion[] completions = new Completion[20_000];
@@ -92,7 +92,7 @@ class AnswersTest {
                 @Override
                 protected void complete(BrokerError refusal) {}
             });
-            count(completions, 0, 10_000); // links what it calls
+            count(completions, 0, 10_000); // warm-up
             long before = threads.getCurrentThreadAllocatedBytes();
             count(completions, 10_000, 20_000);
 
@@ -110,10 +110,10 @@ class AnswersTest {
     }
 
     @Test
-    void shouldNotWaitForEverForTheOneThatItMeasures() {
+    void shouldReplaceASampleThatNeverCompletes() {
         owe(1);
         loops.advance(TimeUnit.SECONDS.toNanos(61));
-        owe(256); // among which is the next to be measured, in place of the first
+        owe(256); // includes the next sample, which replaces the first
         loops.advance(5 * MILLI);
         answer(257);
 

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What happens while the log has no room for a moment, while its disk is full, and when it has failed. */
+/** Behaviour when the journal's buffers are full, the disk is full, or the disk has failed. */
 class BusyLogTest {
 
     private static final StoredTestBroker.Setup TIGHT = new StoredTestBroker.Setup(
@@ -39,10 +39,10 @@ class BusyLogTest {
         return texts;
     }
 
-    // ---- no room for a moment
+    // ---- full buffers
 
     @Test
-    void shouldHaveMessagesWaitInTheirOrderAndGoOnWhenThereIsRoom() {
+    void shouldParkPublishesInOrderAndResume() {
         producer.declaresDurable("q", Map.of());
         broker.holdDisk();
         List<Answer<Void>> answers = new ArrayList<>();
@@ -50,7 +50,7 @@ class BusyLogTest {
             for (String text : numbered("m", 100)) {
                 Answer<Void> answer = new Answer<>();
                 answers.add(answer);
-                // Every third is transient and needs no room, but must not overtake.
+                // Every third message is transient and is not journaled, but must not overtake.
                 producer.publish(answers.size() % 3 == 0 ? message("", "q", text) : persistent("q", text), answer);
             }
         });
@@ -69,9 +69,9 @@ class BusyLogTest {
         assertThat(producer.lowCalls).isZero();
     }
 
-    /** A queue in memory gets its copy of a message that waits for the log before what was published later to it alone. */
+    /** A transient queue receives a parked fanout message before later messages published only to it. */
     @Test
-    void shouldKeepTheOrderOfAQueueInMemoryThatSharesAMessageWithOneInTheLog() {
+    void shouldKeepOrderInATransientQueueThatSharesAParkedMessage() {
         producer.declaresDurable("q", Map.of());
         producer.declares("t", Map.of());
         producer.declares("alone", Map.of());
@@ -94,7 +94,7 @@ class BusyLogTest {
     }
 
     @Test
-    void shouldNotHoldUpQueuesInMemoryWhileOthersWaitForTheLog() {
+    void shouldNotDelayTransientQueuesWhileOthersWaitForTheJournal() {
         producer.declaresDurable("q", Map.of());
         producer.declares("t", Map.of());
         broker.holdDisk();
@@ -139,9 +139,9 @@ class BusyLogTest {
         assertThat(taker.consumes("t", 0).texts()).isEqualTo(inT);
     }
 
-    /** What leads to less waits for room, too, and is answered when it is durable. */
+    /** Removals also wait for capacity and complete once durable. */
     @Test
-    void shouldWriteSettlementsAndChangesOfTheTopologyWhenThereIsRoom() {
+    void shouldWriteSettlementsAndTopologyChangesWhenCapacityReturns() {
         producer.declaresDurable("q", Map.of());
         for (String text : numbered("m", 5)) {
             producer.publishes(persistent("q", text));
@@ -168,7 +168,7 @@ class BusyLogTest {
     // ---- a full disk
 
     @Test
-    void shouldTellPublishersOfAFullDiskLetConsumersGoOnAndResumeByItself() {
+    void shouldBlockOnlyProducersOnAFullDiskAndResume() {
         producer.declaresDurable("q", Map.of());
         broker.disk.setCapacityBytes(broker.disk.usedBytes() + (20 << 10));
         List<Answer<Void>> answers = new ArrayList<>();
@@ -177,14 +177,14 @@ class BusyLogTest {
             String text = "m" + sent++ + PADDING;
             answers.add(producer.asks(reply -> producer.publish(persistent("q", text), reply)));
         }
-        assertThat(producer.lowReason).contains("room on the disk");
+        assertThat(producer.lowReason).contains("not enough disk space");
         assertThat(taker.lowReason).isEqualTo(producer.lowReason);
         assertThat(broker.states.getLast().kind()).isEqualTo(LogState.Kind.FULL);
         TestClient late = broker.connect(1);
         assertThat(late.lowReason).isEqualTo(producer.lowReason);
         Answer<Void> waiting = producer.publishesConfirmed(persistent("q", "waits"));
         assertThat(waiting.done).isFalse();
-        // Whoever is told to wait by the reason is not told by the other way, too.
+        // A producer blocked by the alarm is not also reported as congested.
         boolean[] congested = new boolean[1];
         producer.does(() -> congested[0] = producer.client.congested(() -> {}));
         assertThat(congested[0]).isFalse();
@@ -212,9 +212,9 @@ class BusyLogTest {
         assertThat(after.consumes("q", 0).texts().getLast()).isEqualTo("waits");
     }
 
-    /** Below the floor there is room for checkpoints still, and with them the segments go whose messages have left. */
+    /** Checkpoints are still written below the disk free limit, so empty segments can be deleted. */
     @Test
-    void shouldResumeWhenConsumersHaveMadeRoom() {
+    void shouldResumeWhenConsumersFreeDiskSpace() {
         StoredTestBroker small = StoredTestBroker.open(new StoredTestBroker.Setup(
                 2, TIGHT.options().withFreeSpaceFloorBytes(8 << 10)));
         TestClient client = small.connect(0);
@@ -230,7 +230,7 @@ class BusyLogTest {
         for (int i = 0; i < consumer.deliveries.size(); i++) {
             consumer.settles(i, Outcome.ACCEPTED);
         }
-        // The two last checkpoints are kept: what the older one needs stays.
+        // The last two checkpoints are kept, with the segments that the older one needs.
         small.checkpoint();
         client.<Client.QueueStatus>asks(reply -> client.declareDurable("other", Map.of(), reply)).result();
         small.checkpoint();
@@ -243,7 +243,7 @@ class BusyLogTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void shouldNeverConfirmWhatAFailedDiskMayNotHave(boolean sync) {
+    void shouldNeverConfirmAfterADiskFailure(boolean sync) {
         producer.declaresDurable("q", Map.of());
         producer.publishesConfirmed(persistent("q", "kept")).result();
         if (sync) {
@@ -266,7 +266,7 @@ class BusyLogTest {
         assertThat(later.done).isFalse();
         assertThat(declared.error()).isInstanceOf(BrokerError.Unavailable.class);
         assertThat(producer.recoveredCalls).isZero();
-        // What needs no disk goes on.
+        // Transient traffic continues.
         producer.declares("t", Map.of());
         assertThat(producer.publishesConfirmed(message("", "t", "m")).done).isTrue();
         assertThat(taker.consumes("t", 0).texts()).containsExactly("m");

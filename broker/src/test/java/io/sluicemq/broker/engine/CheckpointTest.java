@@ -15,7 +15,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** What a checkpoint keeps of messages that are between two places, and what becomes of records that are copied. */
+/** Checkpoints with messages in flight between queues, and with records moved by compaction. */
 class CheckpointTest {
 
     private static final StoredTestBroker.Setup TIGHT = new StoredTestBroker.Setup(
@@ -26,9 +26,9 @@ class CheckpointTest {
             Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", "dead");
     private static final String PADDING = "x".repeat(200);
 
-    /** The power goes after a checkpoint, while dead letters wait for room: they are where they were. */
+    /** Power fails after a checkpoint while dead-lettering is blocked; the messages recover in the source queue. */
     @Test
-    void shouldKeepWhatBecomesADeadLetterUntilThatHasRoom() {
+    void shouldKeepTheSourceMessageWhileDeadLetteringIsBlocked() {
         StoredTestBroker broker = StoredTestBroker.open(TIGHT);
         TestClient client = broker.connect(0);
         client.declaresDurable("dead", Map.of());
@@ -42,12 +42,12 @@ class CheckpointTest {
         client.settlesAll(held, Outcome.REJECTED);
         broker.engine.rest();
         broker.settle();
-        // The checkpoint is written, and of the log only what was there when it began.
+        // Write the checkpoint, and the journal only up to the checkpoint's start.
         long blocked = 30 - client.depth("dead");
         assertThat(blocked).isPositive();
         for (int i = 0; i < 40; i++) {
-            broker.workers.step("log-checkpoints");
-            broker.workers.step("log-writer");
+            broker.workers.step("journal-checkpoints");
+            broker.workers.step("journal-writer");
         }
         StoredTestBroker after = broker.crashesAndReopens();
         TestClient again = after.connect(0);
@@ -56,7 +56,7 @@ class CheckpointTest {
     }
 
     @Test
-    void shouldKeepWhatHasExpiredUntilItHasBeenReadAndIsADeadLetter() {
+    void shouldKeepExpiredMessagesUntilDeadLettered() {
         StoredTestBroker broker = StoredTestBroker.open(new StoredTestBroker.Setup(2).withMemory(128 << 10));
         TestClient client = broker.connect(0);
         client.declaresDurable("dead", Map.of());
@@ -82,7 +82,7 @@ class CheckpointTest {
         return broker.log().segmentUse();
     }
 
-    /** Leaves every tenth of 200 messages unsettled, and lets the log empty its segments. */
+    /** Leaves every tenth of 200 messages unacknowledged and runs compaction. */
     private static List<Delivery> moved(StoredTestBroker broker, TestClient client) {
         client.declaresDurable("q", Map.of("x-delivery-limit", 10));
         for (int i = 0; i < 200; i++) {
@@ -111,7 +111,7 @@ class CheckpointTest {
     }
 
     @Test
-    void shouldSettleUnderTheirNewPositionsWhatWasMovedWhileConsumersHeldIt() {
+    void shouldSettleCompactedUnackedMessagesAtTheirNewPositions() {
         StoredTestBroker broker = StoredTestBroker.open(MOVING);
         TestClient client = broker.connect(0);
         List<Delivery> left = moved(broker, client);
@@ -138,9 +138,8 @@ class CheckpointTest {
         }
     }
 
-    /** What waits in the log, and is moved there, is known by its new position: with its count of deliveries. */
     @Test
-    void shouldRememberDeliveriesOfWhatWasMovedWhileItWaitedInTheLog() {
+    void shouldKeepDeliveryCountsOfCompactedPagedMessages() {
         StoredTestBroker broker = StoredTestBroker.open(MOVING);
         TestClient client = broker.connect(0);
         client.declaresDurable("q", Map.of("x-delivery-limit", 10));
@@ -152,7 +151,7 @@ class CheckpointTest {
         for (int i = 0; i < 200; i++) {
             consumer.settles(i, i % 10 == 0 ? Outcome.REQUEUED : Outcome.ACCEPTED);
         }
-        // A restart leaves all of it in the log.
+        // After a restart all messages are paged out.
         broker = broker.crashesAndReopens();
         TestClient again = broker.connect(0);
         long first = use(broker).getFirst().start();

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** When commands are answered, with the log's answers held back and let go by hand. */
+/** Timing of confirms and responses, with journal I/O driven manually. */
 class CompletionTest {
 
     private static final Map<String, Object> NO_ARGUMENTS = Map.of();
@@ -36,7 +36,7 @@ class CompletionTest {
         }
     }
 
-    // ---- no loop waits
+    // ---- loops never block
 
     @Test
     void shouldGoOnWithOtherWorkWhileTheDiskIsBusy() {
@@ -72,7 +72,7 @@ class CompletionTest {
 
     // ---- a message to several queues
 
-    /** The sync is over before the first queue has the message: the initial hold keeps the answer. */
+    /** The sync completes before the first enqueue; the initial obligation delays the confirm. */
     @Test
     void shouldNotConfirmBeforeAllQueuesHaveTheMessageHoweverFastTheDiskIs() {
         declare("a", "b", "c");
@@ -117,13 +117,13 @@ class CompletionTest {
             }
         }
         broker.settle();
-        // An answer that comes twice throws.
+        // A duplicate confirm throws.
         assertThat(answers).allMatch(answer -> answer.done && answer.error == null);
         List.of("a", "b", "c", "t").forEach(queue -> assertThat(producer.depth(queue)).isEqualTo(200));
     }
 
     @Test
-    void shouldRefuseOnceAndKeepTheMessageWhereItWasTaken() {
+    void shouldRejectOnceAndKeepTheMessageInAcceptingQueues() {
         producer.declaresDurable("full", Map.of("x-max-length", 1, "x-overflow", "reject-publish"));
         declare("other");
         List.of("full", "other").forEach(queue -> producer.binds("amq.fanout", queue));
@@ -181,7 +181,6 @@ class CompletionTest {
         assertThat(client.depth("dead")).isEqualTo(deadLetters ? 1 : 0);
     }
 
-    /** What is accepted after its queue was deleted is gone for good only when the deletion is. */
     @Test
     void shouldCompleteAnAcceptOfADeletedQueueWhenTheDeletionIsDurable() {
         declare("q");
@@ -198,7 +197,7 @@ class CompletionTest {
     }
 
     @Test
-    void shouldCompleteEachAcceptByItselfAndNotWithTheLastOfAll() {
+    void shouldCompleteEachAcceptIndependently() {
         declare("q", "copy");
         List.of("q", "copy").forEach(queue -> producer.binds("amq.fanout", queue));
         for (int i = 0; i < 2; i++) {
@@ -257,7 +256,7 @@ class CompletionTest {
     // ---- topology
 
     @Test
-    void shouldAnswerChangesOfTheTopologyWhenTheyAreDurable() {
+    void shouldRespondToTopologyChangesOnceDurable() {
         declare("q", "bound");
         producer.publishes(persistent("q", "m"));
         broker.holdDisk();
@@ -267,7 +266,7 @@ class CompletionTest {
                 new Client.ExchangeSpec("e", "topic", true, false, false, NO_ARGUMENTS), reply)));
         Client.BindingSpec binding = new Client.BindingSpec("e", "bound", false, "k", NO_ARGUMENTS);
         answers.add(producer.<Void>asks(reply -> producer.client.bind(binding, reply)));
-        // Who finds it there may count on it, too.
+        // A redeclaration also relies on durability.
         answers.add(taker.<Client.QueueStatus>asks(reply -> taker.declareDurable("new", NO_ARGUMENTS, reply)));
         answers.add(producer.<Long>asks(reply -> producer.client.purgeQueue("q", reply)));
         answers.add(producer.<Long>asks(reply -> producer.client.deleteQueue("q", false, false, reply)));
@@ -298,13 +297,13 @@ class CompletionTest {
                 producer.publish(persistent("q", "m" + i), answer);
             }
         });
-        broker.workers.step("log-writer");
+        broker.workers.step("journal-writer");
         long syncs = broker.disk.syncs();
         long[] wakeUps = new long[3];
         for (int i = 0; i < 3; i++) {
             wakeUps[i] = broker.loops.get(i).executeCalls();
         }
-        broker.workers.step("log-writer");
+        broker.workers.step("journal-writer");
         assertThat(broker.disk.syncs()).isEqualTo(syncs + 1);
         for (int i = 0; i < 3; i++) {
             int expected = i == producer.loop.index() ? 1 : 0;

@@ -24,14 +24,14 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
 
-/** Whatever is declared, bound, deleted and configured: the rule of each queue is what a look at all its bindings finds. */
+/** After any topology and settings changes, each queue's settings equal a full scan of its bindings. */
 class ConsumerRulesProperties {
 
     private static final List<String> EXCHANGES = List.of("amq.topic", "topics", "passing", "amq.direct");
     private static final List<String> QUEUES = List.of("q0", "q1", "own");
     private static final List<String> KEYS = List.of("a.b", "a.*", "a.#", "b", "#");
 
-    /** Numbers, so that a history that fails is made shorter; what each means depends on those before it. */
+    /** Steps are integers so that failures shrink; a step's meaning depends on the earlier ones. */
     @Provide
     Arbitrary<List<Integer>> steps() {
         return Arbitraries.integers().between(0, 999).list().ofMinSize(1).ofMaxSize(60);
@@ -46,7 +46,7 @@ class ConsumerRulesProperties {
     }
 
     @Property(tries = 150, edgeCases = EdgeCasesMode.NONE)
-    void shouldBeWhatAllBindingsSay(@ForAll("steps") List<Integer> steps) {
+    void shouldMatchAFullScanOfBindings(@ForAll("steps") List<Integer> steps) {
         History history = new History();
         for (int step : steps) {
             history.does(step % 10, step / 10);
@@ -54,7 +54,7 @@ class ConsumerRulesProperties {
         }
     }
 
-    /** One broker, and what it should have. */
+    /** A broker and its expected state. */
     private static final class History {
 
         private final TestBroker broker = new TestBroker(2);
@@ -122,7 +122,7 @@ class ConsumerRulesProperties {
             return new Client.BindingSpec(bound.exchange, bound.queue, false, bound.key, Map.of());
         }
 
-        /** Which rules there are by the bits of a number. */
+        /** Each bit enables one rule. */
         private void settings(int bits) {
             List<TopicRule> topics = new ArrayList<>();
             for (int i = 0; i < KEYS.size(); i++) {

@@ -26,13 +26,13 @@ import org.junit.jupiter.api.Timeout;
 import org.slf4j.LoggerFactory;
 import org.slf4j.Marker;
 
-/** Which rule about slow consumers holds for a queue at a time, and that what follows of it is told of once. */
+/** Resolution of a queue's slow consumer settings, and logging once per episode. */
 class ConsumerRulesTest {
 
     private final RuledBroker at = new RuledBroker();
 
     @Test
-    void shouldTellOfOneEpisodeOnceAndOfItsEnd() {
+    void shouldLogTheStartAndEndOfAnEpisodeOnce() {
         TestConsumer consumer = at.consumerUnder(count(ConsumerPolicy.NOTIFY, 10), 5);
         at.publish("q", 20);
         at.periods(6);
@@ -53,7 +53,7 @@ class ConsumerRulesTest {
     }
 
     @Test
-    void shouldApplyANewRuleToWhatIsThere() {
+    void shouldApplyNewSettingsToExistingQueues() {
         at.client.declares("q", Map.of());
         TestConsumer consumer = at.obedient(at.client, "q", 5);
         at.publish("q", 20);
@@ -65,7 +65,7 @@ class ConsumerRulesTest {
     }
 
     @Test
-    void shouldLookAtNothingWhereNothingIsSaid() {
+    void shouldScheduleNoChecksWithoutSettings() {
         at.queueRule("other", count(ConsumerPolicy.DELETE, 10));
         at.client.declares("q", Map.of());
         at.obedient(at.client, "q", 5);
@@ -99,10 +99,10 @@ class ConsumerRulesTest {
         assertThat(consumer.tooSlow).isNotNull();
     }
 
-    /** If each looked at all of them again, this would take many minutes. */
+    /** Rescanning all bindings on each bind would take minutes. */
     @Test
     @Timeout(60)
-    void shouldTakeManyBindingsOfAQueue() {
+    void shouldScaleToManyBindingsPerQueue() {
         at.topicRule("stocks.#", count(ConsumerPolicy.DELETE, 10));
         String queue = at.subscription(at.client, "stocks.us");
         for (int i = 0; i < 100_000; i++) {
@@ -118,7 +118,7 @@ class ConsumerRulesTest {
         assertThat(consumer.tooSlow).isNotNull();
     }
 
-    /** None of those in between holds at any time, and what was seen counts on. */
+    /** Intermediate settings never apply, and measurements continue. */
     @Test
     void shouldChangeToTheLastRuleAtOnceWhenManyBindingsGo() {
         at.rules(new AddressSettings(List.of(), new TopicRules(List.of(
@@ -138,9 +138,9 @@ class ConsumerRulesTest {
         assertThat(at.state(queue).queues().getFirst().consumerRule()).isEqualTo(count(ConsumerPolicy.NOTIFY, 20));
     }
 
-    /** What makes it fail is a log that refuses the line about one queue. */
+    /** The failure comes from a logger that throws for one queue. */
     @Test
-    void shouldGoOnLookingAtAllQueuesWhenALookFails() {
+    void shouldKeepCheckingAllQueuesWhenACheckFails() {
         LoggerContext logging = (LoggerContext) LoggerFactory.getILoggerFactory();
         TurboFilter failing = new TurboFilter() {
             @Override
@@ -164,7 +164,7 @@ class ConsumerRulesTest {
             logging.addTurboFilter(failing);
             at.periods(2);
             assertThat(log.messages(Level.ERROR)).singleElement().asString()
-                    .contains("a check of queue 'bad' in vhost '/' failed");
+                    .contains("Periodic check of queue 'bad' in vhost '/' failed");
             assertThat(log.messages(Level.WARN)).as("with those about the others").hasSize(3);
         } finally {
             logging.getTurboFilterList().remove(failing);

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** Credit out of the accounts of addresses: what is reserved, what for, and who has to give it back. */
+/** Reserving, spending and revoking producer credit. */
 class CreditTest {
 
     private static final long IDLE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
@@ -81,10 +81,10 @@ class CreditTest {
         }
     }
 
-    // ---- what is granted
+    // ---- granting
 
     @Test
-    void shouldGiveCreditAsAskedWhereNothingHasALimitAndReserveNothing() {
+    void shouldGrantWithoutReservingWhenUnlimited() {
         first.declares("q", Map.of());
         TestCredit link = new TestCredit(second, "", "q");
         assertThat(link.asks(1000, 1 << 20)).isEqualTo(1000);
@@ -98,7 +98,7 @@ class CreditTest {
     }
 
     @Test
-    void shouldTellWhetherAnythingHasALimitNow() {
+    void shouldReportWhetherTheRouteIsLimited() {
         first.declares("q", Map.of());
         TestCredit link = new TestCredit(second, "", "q");
         assertThat(second.loop.call(link.line::isLimited)).isFalse();
@@ -127,7 +127,7 @@ class CreditTest {
     }
 
     @Test
-    void shouldGrantAFairPartOfWhatIsFreeAndOneMessageAtLeast() {
+    void shouldGrantAFairShareAndAtLeastOneMessage() {
         first.declares("q", Map.of());
         messagesLimit(10);
         TestCredit a = new TestCredit(first, "", "q");
@@ -142,7 +142,7 @@ class CreditTest {
     }
 
     @Test
-    void shouldWaitForRoomInTurnAndBeGrantedByItsRelease() {
+    void shouldGrantInOrderWhenCapacityIsReleased() {
         first.declares("q", Map.of());
         messagesLimit(2);
         first.publishes(sized("q"));
@@ -167,7 +167,7 @@ class CreditTest {
 
     @ParameterizedTest
     @EnumSource(value = FullPolicy.class, names = {"FAIL", "DROP", "RING"})
-    void shouldGiveCreditAsAskedWhereWhatIsTooMuchIsRefusedOrDropped(FullPolicy policy) {
+    void shouldGrantInFullUnderNonBlockingPolicies(FullPolicy policy) {
         first.declares("q", Map.of());
         limit(rule("q", policy, null, 2L, null));
         TestCredit link = new TestCredit(second, "", "q");
@@ -183,7 +183,7 @@ class CreditTest {
     }
 
     @Test
-    void shouldReserveWhateverALinkOfSeveralQueuesAndAnExchangeNeedOrNothing() {
+    void shouldReserveInAllAccountsOrNone() {
         first.declares("q", Map.of());
         first.declares("r", Map.of());
         first.binds("amq.fanout", "q");
@@ -212,7 +212,7 @@ class CreditTest {
     // ---- sizes
 
     @Test
-    void shouldReserveWhatALargerMessageLacksAndGiveBackWhatSmallOnesLeave() {
+    void shouldAdjustTheReservationToActualMessageSizes() {
         first.declares("q", Map.of());
         bytesLimit(10_000);
         TestCredit link = new TestCredit(second, "", "q");
@@ -232,7 +232,7 @@ class CreditTest {
     }
 
     @Test
-    void shouldGiveAllBackWhenALargerMessageHasToWait() {
+    void shouldReleaseAllCreditWhenALargerMessageBlocks() {
         first.declares("q", Map.of());
         bytesLimit(5000);
         first.publishes(message("", "q", "x".repeat(2000)));
@@ -248,7 +248,7 @@ class CreditTest {
     }
 
     @Test
-    void shouldRefuseInTheWordsOfTheAddressWhatIsLargerThanItsLimit() {
+    void shouldRejectAnOversizedMessageWithTheAddressError() {
         first.declares("q", Map.of());
         bytesLimit(1000);
         TestCredit link = new TestCredit(second, "", "q");
@@ -260,7 +260,7 @@ class CreditTest {
     }
 
     @Test
-    void shouldTakeWhatComesWithoutCreditAsIfThereWereNoLine() {
+    void shouldAdmitPublishesWithoutCreditNormally() {
         first.declares("q", Map.of());
         messagesLimit(1);
         TestCredit link = new TestCredit(second, "", "q");
@@ -272,16 +272,16 @@ class CreditTest {
         assertThat(parked.done).isTrue();
     }
 
-    // ---- who must give back
+    // ---- revoking
 
     @Test
-    void shouldTakeBackWhatAnIdleLineHoldsWhenSomebodyWaits() {
+    void shouldRevokeIdleCreditWhenAProducerBlocks() {
         first.declares("q", Map.of());
         messagesLimit(10);
         TestCredit idle = new TestCredit(second, "", "q");
         assertThat(idle.asks(10, SIZE)).isEqualTo(10);
         passes(IDLE_NANOS);
-        assertThat(idle.revoked).isZero(); // as nobody wants it
+        assertThat(idle.revoked).isZero(); // no contention
         Answer<Void> publish = first.publishesConfirmed(sized("q"));
         assertThat(publish.done).isTrue();
         assertThat(idle.revoked).isEqualTo(10);
@@ -290,7 +290,7 @@ class CreditTest {
     }
 
     @Test
-    void shouldLeaveABusyLineItsFairPart() {
+    void shouldLeaveAnActiveProducerItsFairShare() {
         first.declares("q", Map.of());
         messagesLimit(10);
         TestCredit busy = new TestCredit(second, "", "q");
@@ -304,7 +304,7 @@ class CreditTest {
     }
 
     @Test
-    void shouldTakeBackTheLastMessageOfALineThatDoesNotUseItWhileSomebodyWaits() {
+    void shouldRevokeTheLastUnusedCreditUnderContention() {
         first.declares("q", Map.of());
         messagesLimit(1);
         TestCredit holder = new TestCredit(second, "", "q");
@@ -318,9 +318,9 @@ class CreditTest {
         assertThat(holder.revoked).isEqualTo(1);
     }
 
-    /** More links than the address has room for, each of which asks again whenever it has no credit. */
+    /** More links than capacity; each requests again whenever it has no credit. */
     @Test
-    void shouldLetASmallAddressGoRoundAmongManyIdleLinks() {
+    void shouldRotateScarceCapacityAmongIdleLinks() {
         first.declares("q", Map.of());
         messagesLimit(10);
         List<TestCredit> links = new ArrayList<>();
@@ -338,7 +338,7 @@ class CreditTest {
             passes(IDLE_NANOS);
             assertThat(++turns).isLessThanOrEqualTo(10);
         }
-        // Whoever of them has something to send gets it in.
+        // Every link with a message can send it.
         TestCredit sender = links.get(17);
         for (int i = 0; i < 20; i++) {
             for (int round = 0; sender.credit == 0; round++) {
@@ -388,10 +388,10 @@ class CreditTest {
         }
     }
 
-    // ---- how long it may wait
+    // ---- block timeout
 
     @Test
-    void shouldGrantOneMessageAfterTheHoldLimitWhichIsRefusedAtOnce() {
+    void shouldGrantOneCreditAfterTheBlockTimeoutAndRejectItsMessage() {
         first.declares("q", Map.of());
         limit(rule("q", FullPolicy.BLOCK, null, 1L, 500L));
         first.publishes(sized("q"));
@@ -404,7 +404,7 @@ class CreditTest {
         assertThat(link.line.messages()).isEqualTo(1);
         assertThat(account("q").usedMessages()).isEqualTo(1);
         assertThat(broker.counters().refusedByPolicy()).isZero();
-        // What it asks for meanwhile gives it no more of these.
+        // Further requests do not grant more such credit.
         link.asks(9, SIZE);
         passes(TimeUnit.SECONDS.toNanos(2));
         assertThat(link.granted).isEqualTo(1);
@@ -417,7 +417,7 @@ class CreditTest {
         assertThat(link.sends(sized("q")).result()).isNull();
     }
 
-    // ---- where it goes
+    // ---- route changes
 
     @Test
     void shouldFollowItsRoute() {
@@ -467,7 +467,7 @@ class CreditTest {
         assertThat(account("q").usedMessages()).isZero();
         assertThat(link.line.messages()).isEqualTo(5);
         messagesLimit(3);
-        assertThat(link.asks(1, SIZE)).isZero(); // the five it has need all of that
+        assertThat(link.asks(1, SIZE)).isZero(); // its five credits use all the capacity
         assertThat(account("q").usedMessages()).isEqualTo(3);
         assertThat(link.credit).isEqualTo(link.line.messages()).isEqualTo(3);
         limit();
@@ -477,14 +477,14 @@ class CreditTest {
     }
 
     @Test
-    void shouldTryAgainWhenHalfIsSpentAndStandInLineWhenAllIs() {
+    void shouldRetryAtHalfCreditAndBlockAtZero() {
         first.declares("q", Map.of());
         messagesLimit(10);
         TestCredit link = new TestCredit(second, "", "q");
         link.asks(10, SIZE);
         assertThat(link.asks(10, SIZE)).isZero();
         passes(10 * IDLE_NANOS);
-        assertThat(link.revoked).isZero(); // nobody else wants it
+        assertThat(link.revoked).isZero(); // no contention
         for (int i = 0; i < 5; i++) {
             link.sends(sized("q"));
         }
@@ -504,9 +504,9 @@ class CreditTest {
         assertThat(link.granted - granted).isEqualTo(2);
     }
 
-    /** They come back with little, so that the others have the rest. */
+    /** Restarting with little credit leaves the rest for other producers. */
     @Test
-    void shouldHaveAnIdleLineStartSmallAndGrowAsItIsUsed() {
+    void shouldRestartAnIdleProducerWithLittleCreditAndGrow() {
         first.declares("q", Map.of());
         messagesLimit(100);
         TestCredit idle = new TestCredit(second, "", "q");
@@ -530,7 +530,7 @@ class CreditTest {
     }
 
     @Test
-    void shouldWaitWhileMemoryIsShort() {
+    void shouldWaitDuringAMemoryAlarm() {
         TestBroker small = new TestBroker(2, 1 << 20);
         TestClient client = small.connect(1);
         client.declares("q", Map.of());
@@ -541,7 +541,7 @@ class CreditTest {
         assertThat(link.granted).isEqualTo(5);
     }
 
-    // ---- for people
+    // ---- diagnostics
 
     private AddressState state() {
         CompletableFuture<List<AddressState>> states = broker.engine.addressStates("/", "q", false);
@@ -551,7 +551,7 @@ class CreditTest {
     }
 
     @Test
-    void shouldTellWhoWaitsForCreditAndHowMuchIsReserved() {
+    void shouldReportBlockedProducersAndReservedCredit() {
         first.declares("q", Map.of());
         messagesLimit(4);
         TestCredit holder = new TestCredit(first, "", "q");
@@ -578,10 +578,10 @@ class CreditTest {
         assertThat(ahead.done).isFalse();
     }
 
-    // ---- its end
+    // ---- closing
 
     @Test
-    void shouldGiveBackAllExactlyOnceWhenItOrItsClientEnds() {
+    void shouldReleaseExactlyOnceOnClose() {
         first.declares("q", Map.of());
         messagesLimit(10);
         TestCredit a = new TestCredit(second, "", "q");
@@ -605,7 +605,7 @@ class CreditTest {
     }
 
     @Test
-    void shouldGiveBackWhatItsProducerWillNotUse() {
+    void shouldReleaseUnusedCredit() {
         first.declares("q", Map.of());
         messagesLimit(10);
         TestCredit link = new TestCredit(second, "", "q");
@@ -622,7 +622,7 @@ class CreditTest {
     }
 
     @Test
-    void shouldGiveBackWhatATransactionPublishes() {
+    void shouldReleaseCreditSpentInATransaction() {
         first.declares("q", Map.of());
         messagesLimit(10);
         TestCredit link = new TestCredit(second, "", "q");

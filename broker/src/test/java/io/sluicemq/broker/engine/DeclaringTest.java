@@ -14,7 +14,7 @@ import io.sluicemq.broker.engine.TestBroker.TestClient;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** Declaring a queue together with its binding, and what was declared. */
+/** Declaring queues with an initial binding, queue quotas and redeclaration. */
 class DeclaringTest {
 
     private static final QueueSpec QUEUE = new QueueSpec("q", true, false, false, Map.of("x-topic", "t"));
@@ -34,7 +34,7 @@ class DeclaringTest {
     void shouldBindAQueueInTheChangeThatDeclaresIt() {
         assertThat(declare(QUEUE, "amq.topic", "a.#").result()).isEqualTo(new QueueStatus("q", 0, 0));
         assertThat(bound("a.#")).isEqualTo(Bound.YES);
-        // One that is there is bound, too; what it is bound to already stays.
+        // An existing queue is bound too and keeps its other bindings.
         assertThat(declare(QUEUE, "amq.topic", "b").result()).isEqualTo(new QueueStatus("q", 0, 0));
         assertThat(declare(QUEUE, "amq.topic", "b").result()).isEqualTo(new QueueStatus("q", 0, 0));
         assertThat(bound("a.#")).isEqualTo(Bound.YES);
@@ -64,7 +64,7 @@ class DeclaringTest {
         assertThat(bound("b")).isEqualTo(Bound.QUEUE_NOT_BOUND_WITH_KEY);
     }
 
-    // ---- how many queues users may have
+    // ---- user quotas
 
     private static Principal user(String name, long mostQueues) {
         Principal user = Principal.named(name, Access.ALL);
@@ -77,9 +77,9 @@ class DeclaringTest {
         return by.asks(reply -> by.client.declareQueue(spec, reply));
     }
 
-    /** Whoever declares a queue again that is there makes none. */
+    /** Redeclaring a queue does not count. */
     @Test
-    void shouldCountTheQueuesThatAUserHasMadeAlsoOverRestarts() {
+    void shouldCountAUsersQueuesAcrossRestarts() {
         TestClient anns = broker.connect(1, user("ann", 2));
         declare(anns, "a").result();
         declare(anns, "b").result();
@@ -127,9 +127,9 @@ class DeclaringTest {
                 reply -> client.client.declareQueue(new QueueSpec("q", durable, false, false, arguments), reply));
     }
 
-    /** What a protocol gave it that had to make it says nothing about what anybody wants. */
+    /** No client chose the arguments of an auto-created queue. */
     @Test
-    void shouldFindAQueueThatWasMadeByUseWhateverItWasMadeLike() {
+    void shouldIgnoreExtraArgumentsOfAnAutoCreatedQueue() {
         declares(true, Map.of("x-max-priority", 9, QueueSpec.MADE_BY_USE, true)).result();
         declares(true, Map.of()).result();
         declares(true, Map.of("x-max-priority", 9L)).result();
@@ -139,7 +139,7 @@ class DeclaringTest {
     }
 
     @Test
-    void shouldUseAQueueThatWasDeclaredBeforeItCouldBeMadeByUse() {
+    void shouldUseADeclaredQueueInsteadOfAutoCreating() {
         declares(true, Map.of("x-message-ttl", 5000)).result();
         declares(true, Map.of("x-max-priority", 9, QueueSpec.MADE_BY_USE, true)).result();
         assertThat(declares(true, Map.of()).error()).isInstanceOf(BrokerError.Inequivalent.class);

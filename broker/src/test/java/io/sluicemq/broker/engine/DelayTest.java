@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Messages that are not to be delivered before a time. */
+/** Messages scheduled for later delivery. */
 class DelayTest {
 
     private StoredTestBroker broker = StoredTestBroker.fresh(2);
@@ -63,7 +63,7 @@ class DelayTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void shouldDeliverWhenDueBehindWhatIsReadyThen(boolean durable) {
+    void shouldDeliverWhenDueAfterReadyMessages(boolean durable) {
         client.declaresDurable("q", Map.of());
         publishes("late", durable, 300);
         publishes("soon", durable, 100);
@@ -117,7 +117,7 @@ class DelayTest {
     }
 
     @Test
-    void shouldNeedNoLog() {
+    void shouldWorkWithoutAJournal() {
         TestBroker memory = new TestBroker(1);
         TestClient there = memory.connect(0);
         there.declares("q", Map.of());
@@ -132,7 +132,7 @@ class DelayTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void shouldBeThereAfterARestart(boolean checkpoint) {
+    void shouldSurviveARestart(boolean checkpoint) {
         client.declaresDurable("q", Map.of("x-max-priority", 2));
         publishes("late", true, 5_000);
         publishes("soon", true, 1_000);
@@ -154,7 +154,7 @@ class DelayTest {
     }
 
     @Test
-    void shouldBeThereAfterARestartOfATransaction() {
+    void shouldSurviveARestartWhenPublishedInATransaction() {
         client.declaresDurable("q", Map.of());
         client.<Void>asks(reply -> {
             Client.Transaction transaction = client.client.begin();
@@ -207,7 +207,7 @@ class DelayTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void shouldLeaveWithAPurge(boolean durable) {
+    void shouldBeRemovedByAPurge(boolean durable) {
         client.declaresDurable("q", Map.of());
         client.declaresDurable("r", Map.of());
         client.binds("amq.fanout", "q");
@@ -226,7 +226,7 @@ class DelayTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void shouldLeaveWithItsQueue(boolean durable) {
+    void shouldBeDeletedWithItsQueue(boolean durable) {
         client.declaresDurable("q", Map.of());
         publishes("m", durable, 100);
         BrokerError error = client.<Long>asks(reply -> client.client.deleteQueue("q", false, true, reply)).error();
@@ -237,7 +237,7 @@ class DelayTest {
     }
 
     @Test
-    void shouldTakeLittleMemoryForWhatIsInTheLog() {
+    void shouldUseLittleMemoryForJournaledMessages() {
         client.declaresDurable("q", Map.of());
         String large = "x".repeat(1_000);
         for (int i = 0; i < 500; i++) {
@@ -259,7 +259,7 @@ class DelayTest {
     }
 
     @Test
-    void shouldLeaveMemoryThoughItIsTransientWhenMuchIsInIt() {
+    void shouldPageOutTransientMessagesUnderMemoryPressure() {
         reopened(StoredTestBroker.open(new StoredTestBroker.Setup(1).withMemory(100_000)));
         client.declares("q", Map.of());
         String large = "x".repeat(1_000);

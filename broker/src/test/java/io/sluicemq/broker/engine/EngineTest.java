@@ -39,9 +39,9 @@ class EngineTest {
         assertThat(counters.messageBytes()).isZero();
     }
 
-    /** Who publishes and is answered something else may tell another, who asks on the queue's own loop before that has read its mail. */
+    /** A producer may notify another client, which inspects the queue before the queue's loop has run the enqueue. */
     @Test
-    void shouldCountWhatWasSentToAQueueBeforeItIsLookedAt() {
+    void shouldCountInFlightPublishesInAQueueLookup() {
         TestBroker two = new TestBroker(2);
         TestClient[] clients = {two.connect(0), two.connect(1)};
         clients[0].declares("q", Map.of());
@@ -88,7 +88,7 @@ class EngineTest {
     }
 
     @Test
-    void shouldTellWhatAClientHasGivenBackFromWhatHasReachedNone() {
+    void shouldDistinguishRequeuedFromUndeliveredMessages() {
         producer.declares("q", Map.of());
         publish("q", 1, 3);
         TestConsumer consumer = taker.consumes("q", 3);
@@ -117,7 +117,7 @@ class EngineTest {
     }
 
     @Test
-    void shouldBoundWhatIsOnItsWayToASocket() {
+    void shouldBoundBytesInFlightToASocket() {
         producer.declares("q", Map.of());
         TestConsumer consumer = taker.consumes("q", 0);
         String large = "x".repeat(100_000);
@@ -130,7 +130,7 @@ class EngineTest {
     }
 
     @Test
-    void shouldExpireMessagesWhereverTheyStand() {
+    void shouldExpireMessagesAtAnyPosition() {
         producer.declares("q", Map.of());
         producer.publishes(message("", "q", "stays"));
         producer.publishes(message("", "q", "goes", 0, 1000));
@@ -144,7 +144,7 @@ class EngineTest {
     }
 
     @Test
-    void shouldGiveAMessageWithNoTimeToAWaitingConsumerOnly() {
+    void shouldDeliverAZeroTtlMessageOnlyToAWaitingConsumer() {
         producer.declares("q", Map.of());
         producer.publishes(message("", "q", "nobody waits", 0, 0));
         assertThat(producer.depth("q")).isZero();
@@ -213,7 +213,7 @@ class EngineTest {
     }
 
     @Test
-    void shouldDeadLetterInOrderWithHistoryAndCutAutomaticCycles() {
+    void shouldDeadLetterInOrderWithHistoryAndBreakCycles() {
         producer.declares("dead", Map.of());
         producer.declares(
                 "q", Map.of("x-max-length", 1, "x-dead-letter-exchange", "", "x-dead-letter-routing-key", "dead"));
@@ -232,7 +232,7 @@ class EngineTest {
     }
 
     @Test
-    void shouldSendWhatHasExpiredElsewhereThanOtherDeadLetters() {
+    void shouldSendExpiredMessagesToTheExpiryAddress() {
         producer.declares("dead", Map.of());
         producer.declares("expired", Map.of());
         producer.declares("q", Map.of(
@@ -269,7 +269,7 @@ class EngineTest {
     }
 
     @Test
-    void shouldShareCreditAndTakeBackWhatIsNotUsed() {
+    void shouldShareCreditAndReturnUnusedCredit() {
         producer.declares("q", Map.of());
         TestConsumer consumer = taker.consumes(new ConsumerSpec("q", "tag", false, false, false, 0, true, 0, Map.of()));
         assertThat(consumer.creditWanted).isZero();
@@ -299,7 +299,7 @@ class EngineTest {
     }
 
     @Test
-    void shouldTellConsumersOfADeletedQueueAndDropWhatTheyHold() {
+    void shouldCancelConsumersOfADeletedQueueAndDropUnackedMessages() {
         producer.declares("q", Map.of());
         publish("q", 1, 2);
         TestConsumer consumer = taker.consumes("q", 1);
@@ -314,7 +314,7 @@ class EngineTest {
     }
 
     @Test
-    void shouldHoldBackPublishersWhileAnotherLoopIsBehind() {
+    void shouldPauseProducersWhileAnotherLoopIsBehind() {
         List<String> names = List.of("q0", "q1", "q2");
         names.forEach(name -> producer.declares(name, Map.of()));
         String large = "x".repeat(1 << 20);
@@ -333,7 +333,7 @@ class EngineTest {
     }
 
     @Test
-    void shouldTellClientsOfTheMemoryBudget() {
+    void shouldNotifySessionsOfTheMemoryAlarm() {
         TestBroker small = new TestBroker(2, 1 << 20);
         TestClient client = small.connect(1);
         client.declares("q", Map.of());

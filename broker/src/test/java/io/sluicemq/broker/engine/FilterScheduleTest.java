@@ -21,10 +21,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Consumers that filter, browse or take all, on a queue that is paged to the log, with returns, purges, checkpoints and restarts,
- * on loops and workers whose turns come in random order. When all is at rest no consumer with credit has a message that it could
- * have, wherever that is; none is lost or delivered twice; and a browser that drains has seen all there was. A failure names its
- * seed.
+ * Filtering, browsing and plain consumers on a paged queue, with requeues, purges, checkpoints and restarts under
+ * random schedules. At quiescence no consumer with credit has a matching message left, no message is lost or
+ * duplicated, and a drained browser has seen every message. A failure reports its seed.
  */
 @org.junit.jupiter.api.Timeout(300)
 class FilterScheduleTest {
@@ -34,7 +33,7 @@ class FilterScheduleTest {
 
     @ParameterizedTest
     @ValueSource(longs = {1, 2, 3, 4, 5, 6})
-    void shouldNeverLeaveAMessageToNobodyWhomSomebodyWants(long seed) {
+    void shouldDispatchEveryMessageThatMatchesAConsumer(long seed) {
         for (long part = 0; part < 5; part++) {
             new Run(seed * 1000 + part).go();
         }
@@ -67,7 +66,7 @@ class FilterScheduleTest {
         TestClient producer;
         TestClient taker;
         final List<Taking> consumers = new ArrayList<>();
-        /** Numbers that are ready, or may be. */
+        /** Messages that may be ready. */
         final Set<Integer> ready = new TreeSet<>();
         final Set<Integer> gone = new HashSet<>();
         int published;
@@ -228,7 +227,7 @@ class FilterScheduleTest {
             taking.consumer.client.loop.execute(() -> delivery.settle(outcome));
         }
 
-        /** What a browser sees that drains is what is ready, in the order of priorities and numbers. */
+        /** A drained browser has seen the ready messages in priority and sequence order. */
         void browse() {
             broker.settle();
             Taking taking = subscribe(random.nextBoolean() ? null : new Every(DIVISOR, random.nextInt(DIVISOR)), true);
@@ -256,7 +255,7 @@ class FilterScheduleTest {
             broker.schedule = null;
             broker = broker.stopsAndReopens();
             connect();
-            // What was not persistent is gone.
+            // Transient messages are lost.
             Taking browser = subscribe(null, true);
             limit(browser, Long.MAX_VALUE);
             browser.consumer.client.<Void>asks(reply -> browser.consumer.port.drain(reply)).result();

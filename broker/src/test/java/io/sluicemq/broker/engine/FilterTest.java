@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Consumers that want some messages of a queue, or only look at them, where little of it is in memory. */
+/** Filtering and browsing consumers on a mostly paged-out queue. */
 @org.junit.jupiter.api.Timeout(60)
 class FilterTest {
 
@@ -31,7 +31,7 @@ class FilterTest {
     private TestClient producer = broker.connect(0);
     private TestClient taker = broker.connect(1);
 
-    /** Takes numbers that leave a rest; counts what it has looked at. */
+    /** Matches numbers with a given remainder and counts evaluations. */
     static final class Every implements MessageFilter {
         final int divisor;
         final int rest;
@@ -59,7 +59,7 @@ class FilterTest {
         return new ConsumerSpec(queue, "tag", false, false, false, 0, Credit.LIMIT, 0, browses, filter, Map.of());
     }
 
-    /** One that is given no limit yet. */
+    /** Creates a consumer without credit. */
     private static TestConsumer consumer(TestClient client, ConsumerSpec spec, boolean accepts) {
         TestConsumer consumer = new TestConsumer(client);
         consumer.onDelivery = (to, delivery) -> {
@@ -109,7 +109,7 @@ class FilterTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void shouldFindWhatIsWantedBehindAMemoryFullOfWhatIsNot(boolean durable) {
+    void shouldFindPagedMatchesBehindNonMatchingMessages(boolean durable) {
         producer.declaresDurable("q", Map.of());
         publish(0, 10_000, durable);
         assertThat(broker.queue("q").residentMessages()).isLessThan(durable ? 1000 : 6000);
@@ -132,7 +132,7 @@ class FilterTest {
     }
 
     @Test
-    void shouldStopAtNobodyWhoWantsNothing() {
+    void shouldNotStallOnAConsumerThatMatchesNothing() {
         producer.declaresDurable("q", Map.of());
         publish(0, 5000, true);
         Every nothing = new Every(7, 8);
@@ -145,9 +145,9 @@ class FilterTest {
         assertNothingIsLeft();
     }
 
-    /** Its limit rises by one each time, as that of a client that asks for one message after the other. */
+    /** Credit is granted one message at a time. */
     @Test
-    void shouldGoOnWhereItStoppedWithLittleCredit() {
+    void shouldResumeScanningWithLittleCredit() {
         producer.declaresDurable("q", Map.of());
         publish(0, 6000, true);
         Every filter = new Every(20, 3);
@@ -161,7 +161,7 @@ class FilterTest {
     }
 
     @Test
-    void shouldShareReadsAmongThoseWhoGoTogether() {
+    void shouldShareReadsAmongConsumersAtTheSamePosition() {
         producer.declaresDurable("q", Map.of());
         publish(0, 6000, true);
         List<TestConsumer> consumers = new ArrayList<>();
@@ -179,7 +179,7 @@ class FilterTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void shouldReturnToTheirPlaceInTheLogWhatIsRequeued(boolean durable) {
+    void shouldRequeuePagedMessagesAtTheirOriginalPosition(boolean durable) {
         producer.declaresDurable("q", Map.of());
         publish(0, 8000, durable);
         TestConsumer consumer = consumer(taker, spec("q", new Every(100, 50), false), false);
@@ -212,7 +212,7 @@ class FilterTest {
     }
 
     @Test
-    void shouldGiveUrgentOnesFirstWhereverTheyWait() {
+    void shouldDeliverHigherPrioritiesFirstEvenIfPaged() {
         producer.declaresDurable("q", Map.of("x-max-priority", 3));
         publish(0, 3000, true, 1, Message.NO_TTL);
         publish(3000, 6000, true, 3, Message.NO_TTL);
@@ -226,7 +226,7 @@ class FilterTest {
     }
 
     @Test
-    void shouldDrainAfterEverythingWasLookedAt() {
+    void shouldDrainAfterScanningAllMessages() {
         producer.declaresDurable("q", Map.of());
         publish(0, 5000, true);
         TestConsumer consumer = consumer(taker, spec("q", new Every(5000, 4999), false), true);
@@ -244,7 +244,7 @@ class FilterTest {
     }
 
     @Test
-    void shouldSurviveCheckpointsAndRestartsWithGapsInTheLog() {
+    void shouldSurviveCheckpointsAndRestartsWithGapsInTheJournal() {
         producer.declaresDurable("q", Map.of());
         publish(0, 5000, true);
         TestConsumer consumer = consumer(taker, spec("q", new Every(10, 7), false), false);
@@ -264,7 +264,7 @@ class FilterTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void shouldShareWhatComesAmongThoseWhoWantTheSame(boolean behindOthers) {
+    void shouldBalanceConsumersWithTheSameFilter(boolean behindOthers) {
         producer.declaresDurable("q", Map.of());
         publish(1, behindOthers ? 2 : 1, true);
         List<TestConsumer> consumers = new ArrayList<>();
@@ -297,9 +297,9 @@ class FilterTest {
         assertThat(first.texts()).containsExactly("m8", "m10");
     }
 
-    /** Each grants credit as often as it is asked, and gets it back. */
+    /** Each consumer grants credit on every request and has it returned. */
     @Test
-    void shouldNotAskThoseForCreditInTurnWithoutEndForWhomThereIsNothing() {
+    void shouldStopRequestingCreditFromConsumersWithoutMatches() {
         producer.declaresDurable("q", Map.of());
         publish(1, 4, true);
         List<TestConsumer> consumers = new ArrayList<>();
@@ -322,9 +322,8 @@ class FilterTest {
         assertThat(consumers.stream().mapToInt(consumer -> consumer.deliveries.size()).sum()).isEqualTo(2);
     }
 
-    /** Where nothing is paged, a long queue isn't looked through in one go. */
     @Test
-    void shouldLookAtManyMessagesInMemoryInTurns() {
+    void shouldScanALongInMemoryQueueOverSeveralIterations() {
         TestBroker inMemory = new TestBroker(1);
         TestClient client = inMemory.connect(0);
         client.declares("q", Map.of());
@@ -352,7 +351,7 @@ class FilterTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void shouldShowAllThatIsReadyAndWhatComesAndLeaveIt(boolean durable) {
+    void shouldBrowseReadyAndNewMessagesWithoutRemovingThem(boolean durable) {
         producer.declaresDurable("q", Map.of());
         publish(0, 5000, durable);
         TestConsumer browser = consumer(taker, spec("q", null, true), false);
@@ -373,7 +372,7 @@ class FilterTest {
     }
 
     @Test
-    void shouldShowOnlyWhatIsWantedAndNotWhatOthersHold() {
+    void shouldBrowseOnlyMatchingReadyMessages() {
         producer.declaresDurable("q", Map.of());
         publish(0, 4000, true);
         TestConsumer holder = consumer(producer, spec("q", null, false), false);
@@ -418,7 +417,7 @@ class FilterTest {
     }
 
     @Test
-    void shouldNotShowWhatHasExpired() {
+    void shouldNotBrowseExpiredMessages() {
         producer.declaresDurable("q", Map.of());
         publish(0, 3000, true, 0, 1000);
         publish(3000, 3010, true);

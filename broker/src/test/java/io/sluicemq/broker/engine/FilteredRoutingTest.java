@@ -17,7 +17,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** Queues to which only some messages are routed, by their content or their publisher. */
+/** Queues with a selector or no-local filter. */
 class FilteredRoutingTest {
 
     private static final StoredTestBroker.Setup SETUP = new StoredTestBroker.Setup(2).withFilters(Beginning::of);
@@ -25,7 +25,7 @@ class FilteredRoutingTest {
     private StoredTestBroker broker = StoredTestBroker.open(SETUP);
     private TestClient client = broker.connect(0);
 
-    /** Takes messages that begin with a text. */
+    /** Matches a body prefix. */
     private record Beginning(String text) implements MessageFilter {
 
         static MessageFilter of(String text) {
@@ -68,7 +68,7 @@ class FilteredRoutingTest {
     }
 
     @Test
-    void shouldNotRouteToAQueueWhatClientsOfItsIdentityPublish() {
+    void shouldApplyNoLocalByClientId() {
         declaresAndBinds("q", Map.of("x-no-local", "me"));
         TestClient me = broker.connect(1, "/", "me");
         TestClient other = broker.connect(0, "/", "other");
@@ -108,7 +108,7 @@ class FilteredRoutingTest {
     }
 
     @Test
-    void shouldRefuseAFilterThatIsNoneAndOneWithoutAReader() {
+    void shouldRejectInvalidAndUnsupportedFilters() {
         assertThat(declares("q", Map.of("x-filter", "!")).error())
                 .isInstanceOf(BrokerError.InvalidArgument.class)
                 .asString().contains("at character 1: an exclamation mark");

@@ -24,8 +24,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Whatever waits, and wherever: the messages of one producer come into each queue in their order, all of them, and what needs
- * room in several queues finds it. A failure names its seed.
+ * Blocked publishes all arrive, in order per producer and queue, even if they need several full queues. A failure
+ * reports its seed.
  */
 class FlowOrderTest {
 
@@ -118,9 +118,9 @@ class FlowOrderTest {
         settled.put(consumer, upTo);
     }
 
-    /** Each waits at the gate of one queue and is served at the same moment, and then needs room in the other's. */
+    /** Two commits are served simultaneously at different gates, and each then needs the other's queue. */
     @Test
-    void shouldNotHaveTwoGoRoundEachOtherForEver() {
+    void shouldNotLivelockTwoCommits() {
         TestBroker broker = new TestBroker(2);
         TestClient first = broker.connect(0);
         TestClient second = broker.connect(1);

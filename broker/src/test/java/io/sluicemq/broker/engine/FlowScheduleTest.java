@@ -37,9 +37,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Random clients and full addresses on loops whose turns come in random order: whatever the order, no account holds more than
- * its limit, nobody waits without a reason, every publish is answered once, and in the end every account is at zero. A failure
- * names its seed, which alone makes the run.
+ * Random clients and full addresses under random schedules: no account exceeds its limit, no producer is blocked
+ * without cause, each publish is confirmed once, and all accounts return to zero. The seed reproduces a failure.
  */
 class FlowScheduleTest {
 
@@ -61,7 +60,7 @@ class FlowScheduleTest {
 
     @ParameterizedTest
     @MethodSource("seeds")
-    void shouldKeepAllLimitsAndReturnToZeroWhateverTheOrderOfTurns(long seed) {
+    void shouldRespectLimitsAndReturnToZeroUnderAnySchedule(long seed) {
         for (long part = 0; part < 4; part++) {
             Run run = new Run(seed * 10 + part);
             try {
@@ -78,7 +77,7 @@ class FlowScheduleTest {
         final ManualLoops loops;
         final TestBroker broker;
         final VirtualHost host;
-        /** Whether limits change in the middle of it; if not, no account may ever hold more than its limit. */
+        /** Whether limits change during the run; if not, no account may ever exceed its limit. */
         final boolean changing;
         final TestClient admin;
         final List<TestClient> clients = new ArrayList<>();
@@ -88,7 +87,7 @@ class FlowScheduleTest {
         final Map<TestClient, TestProducer> producers = new LinkedHashMap<>();
         final List<TestCredit> links = new ArrayList<>();
         final Map<Answer<Void>, TestClient> asked = new LinkedHashMap<>();
-        /** All that there were, also those of queues that were deleted. */
+        /** Includes those of deleted queues. */
         final Set<Account> accounts = new LinkedHashSet<>();
         int step;
 
@@ -247,7 +246,7 @@ class FlowScheduleTest {
             asked.put(answer, client);
         }
 
-        /** Links that send within their credit, or not; that ask when they have none, or for more; that come and go. */
+        /** Links that randomly open, close, request credit, and send with or without it. */
         private void credit(TestClient client) {
             List<TestCredit> own = links.stream().filter(each -> each.client == client).toList();
             if (own.size() < 2) {
@@ -347,7 +346,7 @@ class FlowScheduleTest {
             asked.put(answer, client);
         }
 
-        /** What transactions want to acknowledge that are not committed yet. */
+        /** Deliveries acknowledged in uncommitted transactions. */
         final Map<Answer<Void>, List<Delivery>> inCommits = new LinkedHashMap<>();
 
         private void subscribe(TestClient client, String queue) {
@@ -399,7 +398,7 @@ class FlowScheduleTest {
 
                 @Override
                 public void failed(BrokerError error) {
-                    assertThat(error).isInstanceOf(BrokerError.NotFound.class); // it is being declared anew
+                    assertThat(error).isInstanceOf(BrokerError.NotFound.class); // being redeclared
                 }
             }));
         }
@@ -409,7 +408,7 @@ class FlowScheduleTest {
                 held.add(delivery);
                 holders.put(delivery, client);
             } else {
-                delivery.settle(Outcome.REQUEUED); // as a session does that has ended
+                delivery.settle(Outcome.REQUEUED); // as a closed session does
             }
         }
 
@@ -427,19 +426,19 @@ class FlowScheduleTest {
             holders.remove(delivery).loop.execute(() -> delivery.settle(outcome));
         }
 
-        /** Whether a transaction of it is on its way that acknowledges something: it may happen even if the client goes. */
+        /** Whether a commit with acknowledgements is in flight; it may succeed even if the client disconnects. */
         private boolean isCommitting(TestClient client) {
             return inCommits.entrySet().stream().anyMatch(
                     each -> asked.get(each.getKey()) == client && !each.getKey().done && !each.getValue().isEmpty());
         }
 
-        /** A client goes, and what it holds goes back; another comes. */
+        /** Replaces a client, requeuing its unacknowledged messages. */
         private void replace(int index) {
             TestClient client = clients.get(index);
             for (TestConsumer consumer : List.copyOf(consumers)) {
                 if (consumer.client == client) {
                     if (consumer.port == null) {
-                        return; // it is not told yet that it is one
+                        return; // the subscribe response has not arrived yet
                     }
                     consumers.remove(consumer);
                 }
@@ -461,7 +460,7 @@ class FlowScheduleTest {
             clients.set(index, connect());
         }
 
-        // ---- what must be true
+        // ---- invariants
 
         private List<Queue> queues() {
             List<Queue> all = new ArrayList<>();
@@ -496,9 +495,9 @@ class FlowScheduleTest {
             }
         }
 
-        /** Nothing is on its way: who waits must have a reason to. */
+        /** With nothing in flight, every blocked request must have a cause. */
         private void checkAtRest() {
-            // Who steps aside comes back.
+            // Let requests that are backing off retry.
             loops.advance(TimeUnit.MILLISECONDS.toNanos(10));
             broker.settle();
             check();
@@ -528,11 +527,11 @@ class FlowScheduleTest {
                         account, account.usedMessages(), maxMessages, account.usedBytes(), maxBytes,
                         account.kind() == Account.Kind.QUEUE ? ready(account) : 0).isTrue();
             }
-            // Whatever is parked stands in a line whose first stands at a gate.
+            // Every parked message is in a wait queue whose head is at a gate.
             assertThat(broker.counters().parkedMessages()).isEqualTo(ticketsParked);
         }
 
-        /** Whoever does not use its credit gives it back as long as somebody waits. */
+        /** Idle credit is revoked while a producer is blocked. */
         private void letIdleCreditGoRound() {
             for (int round = 0; round < 2 * links.size() + 2; round++) {
                 loops.advance(TimeUnit.MILLISECONDS.toNanos(110));
@@ -568,7 +567,7 @@ class FlowScheduleTest {
             return ((io.sluicemq.testkit.ManualLoop) account.home()).call(question);
         }
 
-        // ---- the end
+        // ---- shutdown
 
         private void drain() {
             for (TestConsumer consumer : List.copyOf(consumers)) {
@@ -594,7 +593,7 @@ class FlowScheduleTest {
                 }
                 if (!any) {
                     checkAtRest();
-                    // A transaction may need more room than there is while what it acknowledges is counted.
+                    // A commit may not fit while the messages it acknowledges are still charged.
                     for (int i = 0; i < CLIENTS; i++) {
                         replace(i);
                     }

@@ -28,7 +28,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Each cause that makes room, each policy, and each kind of account, one by one; in the end nothing is counted any more. */
+/** Each way of freeing capacity, each policy and each kind of account. All accounts must end at zero. */
 class FullAddressCasesTest {
 
     private static final long MILLI = TimeUnit.MILLISECONDS.toNanos(1);
@@ -68,7 +68,7 @@ class FullAddressCasesTest {
         return ((ConnectedClient) first.client).host();
     }
 
-    /** A queue that is full with one message, and a publish that waits for room in it. */
+    /** Fills a queue with one message and returns a blocked publish to it. */
     private Answer<Void> full(String queue, Map<String, Object> arguments) {
         first.declares(queue, arguments);
         limit(rule(queue, FullPolicy.BLOCK, 1));
@@ -87,7 +87,7 @@ class FullAddressCasesTest {
         return client.publishesConfirmed(message("amq.fanout", "", "to all"));
     }
 
-    /** Takes and accepts what is ready. */
+    /** Gets and accepts all ready messages. */
     private List<String> taken(String queue) {
         TestConsumer consumer = first.consumes(queue, 0);
         first.<Void>asks(consumer.port::cancel);
@@ -124,7 +124,7 @@ class FullAddressCasesTest {
         assertThat(broker.counters().messageBytes()).isZero();
     }
 
-    // ---- what makes room
+    // ---- freeing capacity
 
     @Test
     void shouldWakeWhenAMessageIsAccepted() {
@@ -170,7 +170,7 @@ class FullAddressCasesTest {
     }
 
     @Test
-    void shouldWakeWhenAMessageGoesOnAsADeadLetter() {
+    void shouldWakeWhenAMessageIsDeadLettered() {
         first.declares("a", Map.of());
         Answer<Void> waiting = full(
                 "q", Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", "a"));
@@ -191,7 +191,7 @@ class FullAddressCasesTest {
     }
 
     @Test
-    void shouldDoWithThoseWhoWaitWhatANewPolicySays() {
+    void shouldApplyANewPolicyToBlockedPublishes() {
         Answer<Void> refused = full("q", Map.of());
         limit(rule("q", FullPolicy.FAIL, 1));
         assertThat(refused.error()).isInstanceOf(BrokerError.AddressFull.class);
@@ -215,7 +215,7 @@ class FullAddressCasesTest {
     }
 
     @Test
-    void shouldRefuseWhatHasWaitedForTheHoldLimit() {
+    void shouldRejectAfterTheBlockTimeout() {
         first.declares("q", Map.of());
         limit(new Rule("q", null, 1L, FullPolicy.BLOCK, null, null, 50 * MILLI, null));
         publish(first, "q", "held");
@@ -230,7 +230,7 @@ class FullAddressCasesTest {
     }
 
     @Test
-    void shouldDropWhatIsParkedWhenItsClientGoes() {
+    void shouldDropParkedPublishesWhenTheSessionCloses() {
         Answer<Void> waiting = full("q", Map.of());
         Answer<Void> other = publish(first, "q", "other");
         second.closes();
@@ -242,7 +242,7 @@ class FullAddressCasesTest {
     }
 
     @Test
-    void shouldRefuseWhatIsLargerThanItsLimit() {
+    void shouldRejectAMessageLargerThanTheLimit() {
         first.declares("q", Map.of());
         limit(new Rule("q", 1000L, null, FullPolicy.BLOCK, null, null, null, null));
         assertThat(publish(first, "q", "x".repeat(1000)).error()).isInstanceOf(BrokerError.AddressFull.class);
@@ -253,7 +253,7 @@ class FullAddressCasesTest {
                 .containsExactly("small");
     }
 
-    /** All on one loop, where what is sent to somebody is called at once: nothing of it may nest. */
+    /** On a single loop tasks are called directly, so wake-ups must not recurse. */
     @Test
     void shouldWakeAHundredThousandProducers() {
         QueueSpec own = new QueueSpec("q", false, true, false, Map.of()); // on its client's loop
@@ -274,7 +274,7 @@ class FullAddressCasesTest {
     // ---- several accounts
 
     @Test
-    void shouldWaitForAllQueuesOfAFanoutAndHoldBackNoneMeanwhile() {
+    void shouldWaitForAllQueuesOfAFanoutWithoutReserving() {
         first.declares("a", Map.of());
         first.declares("b", Map.of());
         first.binds("amq.fanout", "a");
@@ -307,7 +307,7 @@ class FullAddressCasesTest {
         assertThat(next.done).isTrue();
     }
 
-    /** Its limit was lowered below what is there: what comes is dropped, and that ends. */
+    /** The limit is lowered below current usage; dropping must terminate. */
     @Test
     void shouldDropAtAnExchangeThatHoldsMoreThanItsLimit() {
         first.declares("a", Map.of());
@@ -323,7 +323,7 @@ class FullAddressCasesTest {
     }
 
     @Test
-    void shouldLetGoOfTheExchangesAccountWhatARingDrops() {
+    void shouldReleaseTheExchangeChargeOfMessagesDroppedByARing() {
         first.declares("a", Map.of());
         first.binds("amq.fanout", "a");
         limit(rule("amq.fanout", FullPolicy.BLOCK, 10), rule("a", FullPolicy.RING, 2));
@@ -353,7 +353,7 @@ class FullAddressCasesTest {
     }
 
     @Test
-    void shouldHoldPublishersOfAllQueuesOfAFullVirtualHost() {
+    void shouldBlockAllProducersOfAFullVirtualHost() {
         withVirtualHostLimit(2);
         first.declares("a", Map.of());
         first.declares("b", Map.of());
@@ -378,7 +378,7 @@ class FullAddressCasesTest {
     }
 
     @Test
-    void shouldCommitAllOrNothingWhenThereIsRoomForAll() {
+    void shouldCommitAtomicallyOnceAllMessagesFit() {
         first.declares("a", Map.of());
         first.declares("b", Map.of());
         limit(rule("a", FullPolicy.BLOCK, 2));
@@ -396,7 +396,7 @@ class FullAddressCasesTest {
     }
 
     @Test
-    void shouldGiveBackTheRoomOfACommitThatAQueueRefuses() {
+    void shouldReleaseTheCapacityOfARejectedCommit() {
         first.declares("a", Map.of());
         first.declares("b", Map.of("x-max-length", 1, "x-overflow", "reject-publish"));
         limit(rule("a", FullPolicy.BLOCK, 1));
@@ -407,7 +407,7 @@ class FullAddressCasesTest {
     }
 
     @Test
-    void shouldDropOfACommitOnlyWhatComesByAnExchangeThatDrops() {
+    void shouldDropOnlyTheFullExchangesMessagesFromACommit() {
         first.declares("a", Map.of());
         first.declares("b", Map.of());
         first.binds("amq.fanout", "a");
@@ -419,7 +419,7 @@ class FullAddressCasesTest {
         assertThat(taken("a")).containsExactly("to all", "kept");
     }
 
-    /** Nothing of a client may happen any more that has closed, though its own end makes the room. */
+    /** A closed session's commit must not apply, even if closing frees the capacity. */
     @Test
     void shouldNotCommitInTheMiddleOfAClose() {
         withVirtualHostLimit(3);
@@ -443,7 +443,7 @@ class FullAddressCasesTest {
         return Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", queue);
     }
 
-    /** Queues that dead-letter to each other in a circle, all full: nobody consumes, and all move on. */
+    /** Full queues that dead-letter to each other make progress without consumers. */
     private void circle(List<String> names, int each) {
         List<Rule> rules = new ArrayList<>();
         for (int i = 0; i < names.size(); i++) {
@@ -477,18 +477,18 @@ class FullAddressCasesTest {
     }
 
     @Test
-    void shouldMoveOnInACircleOfTwoFullQueues() {
+    void shouldNotDeadlockInACycleOfTwoFullQueues() {
         circle(List.of("a", "b"), 3);
     }
 
     @Test
-    void shouldMoveOnInACircleOfThreeFullQueues() {
+    void shouldNotDeadlockInACycleOfThreeFullQueues() {
         circle(List.of("a", "b", "c"), 100);
     }
 
-    /** Of many letters beyond the new limits, none waits for those that are to leave only after it. */
+    /** No message over the new limit may wait for one that leaves after it. */
     @Test
-    void shouldMoveOnInACircleWhoseLimitsWereLowered() {
+    void shouldNotDeadlockInACycleWithLoweredLimits() {
         first.declares("a", lettersTo("b"));
         first.declares("b", lettersTo("a"));
         limit(rule("a", FullPolicy.BLOCK, 200), rule("b", FullPolicy.BLOCK, 200));
@@ -514,9 +514,9 @@ class FullAddressCasesTest {
         assertThat(account("b").usedMessages()).isZero();
     }
 
-    /** The same where letters take what a virtual host has: those that wait for another queue, too. */
+    /** Dead-lettered messages fill the virtual host, including those blocked on another queue. */
     @Test
-    void shouldMoveOnInAVirtualHostWhoseLimitWasLowered() {
+    void shouldNotDeadlockInAVirtualHostWithALoweredLimit() {
         withVirtualHostLimit(400);
         first.declares("a", lettersTo("b"));
         first.declares("b", Map.of());
@@ -539,9 +539,9 @@ class FullAddressCasesTest {
         assertThat(host().account().usedMessages()).isZero();
     }
 
-    /** The one that closes the circle is too large for what small ones leave: the others must hear of it. */
+    /** The message that closes the cycle needs more than the small ones free, so their gates must be rechecked. */
     @Test
-    void shouldMoveOnInACircleOfSmallAndLargeMessages() {
+    void shouldNotDeadlockInACycleOfSmallAndLargeMessages() {
         first.declares("a", lettersTo("b"));
         first.declares("b", lettersTo("a"));
         long limit = 200L * (Message.OVERHEAD_BYTES + 10);
@@ -560,7 +560,7 @@ class FullAddressCasesTest {
     }
 
     @Test
-    void shouldHoldBackOnlyTheLettersThatWait() {
+    void shouldBlockOnlyDeadLetteringToTheFullQueue() {
         first.declares("a", Map.of());
         first.declares("q", lettersTo("a"));
         limit(rule("a", FullPolicy.BLOCK, 1));
@@ -576,9 +576,9 @@ class FullAddressCasesTest {
         assertThat(taken("a")).containsExactly("dies");
     }
 
-    /** What has expired takes the room that its letters need. */
+    /** The expired messages occupy the capacity needed to dead-letter them. */
     @Test
-    void shouldMoveOnInAFullVirtualHost() {
+    void shouldDeadLetterInAFullVirtualHost() {
         withVirtualHostLimit(3);
         first.declares("b", Map.of());
         first.declares("a", Map.of(
@@ -596,7 +596,7 @@ class FullAddressCasesTest {
     }
 
     @Test
-    void shouldMoveOnWithinAFullExchange() {
+    void shouldDeadLetterWithinAFullExchange() {
         first.declares("b", Map.of());
         first.declares("a", Map.of("x-message-ttl", 10, "x-dead-letter-exchange", "amq.direct",
                 "x-dead-letter-routing-key", "b"));
@@ -612,10 +612,10 @@ class FullAddressCasesTest {
         assertThat(host().exchangeAccount("amq.direct").usedMessages()).isEqualTo(2);
     }
 
-    // ---- what is told
+    // ---- diagnostics
 
     @Test
-    void shouldTellWhoWaitsAndWhoCouldMakeRoom() {
+    void shouldReportBlockedProducersAndTheQueuesConsumers() {
         first.declares("q", Map.of());
         limit(rule("q", FullPolicy.BLOCK, 1));
         publish(first, "q", "held");

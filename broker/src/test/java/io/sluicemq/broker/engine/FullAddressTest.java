@@ -20,7 +20,7 @@ import java.util.Map;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
-/** What happens to publishes for which there is no room in their address. */
+/** Publishing to a full address. */
 class FullAddressTest {
 
     private final TestBroker broker = new TestBroker(2);
@@ -46,7 +46,7 @@ class FullAddressTest {
     }
 
     @Test
-    void shouldHoldPublishersOfAFullQueueAndNobodyElse() {
+    void shouldBlockOnlyProducersOfTheFullQueue() {
         first.declares("full", Map.of());
         first.declares("free", Map.of());
         limit("full", FullPolicy.BLOCK, null, 10L);
@@ -80,7 +80,7 @@ class FullAddressTest {
     }
 
     @Test
-    void shouldMakeRoomAtAStartWithALowerRing() {
+    void shouldTrimAtStartUpToALoweredRingLimit() {
         StoredTestBroker before = StoredTestBroker.fresh(2);
         TestClient client = before.connect(0);
         client.declaresDurable("q", Map.of("x-max-priority", 1));
@@ -98,9 +98,8 @@ class FullAddressTest {
         assertThat(without.connect(1).consumes("q", 0).texts()).containsExactly("q0", "q4", "q5");
     }
 
-    /** As fast as it can, but other things have their turns. */
     @Test
-    void shouldMakeMuchRoomInManyTurnsAndTakeWhatComesMeanwhile() {
+    void shouldTrimOverSeveralIterationsWhileAcceptingPublishes() {
         first.declares("q", Map.of());
         second.does(() -> {
             for (int i = 0; i < 20_000; i++) {
@@ -139,7 +138,7 @@ class FullAddressTest {
                 .orElseThrow();
     }
 
-    /** Three that a consumer held are ready again beside the three that a queue may have. */
+    /** Three unacknowledged messages become ready again in addition to the queue's limit of three. */
     private static StoredTestBroker withTooMuchAfterACrash(Map<String, Object> arguments) {
         StoredTestBroker before = StoredTestBroker.fresh(2);
         TestClient client = before.connect(0);
@@ -154,7 +153,7 @@ class FullAddressTest {
     }
 
     @Test
-    void shouldDropAtAStartWhatIsTooLongForAQueue() {
+    void shouldDropOverflowAtStartUp() {
         StoredTestBroker after = withTooMuchAfterACrash(Map.of("x-max-length", 3));
         assertThat(after.counters().droppedByLimit()).isEqualTo(3);
         assertThat(after.connect(0).consumes("q", 0).texts()).containsExactly("q3", "q4", "q5");
@@ -164,7 +163,7 @@ class FullAddressTest {
     }
 
     @Test
-    void shouldDeadLetterAtAStartWhatIsTooLongForAQueue() {
+    void shouldDeadLetterOverflowAtStartUp() {
         StoredTestBroker after = withTooMuchAfterACrash(Map.of(
                 "x-max-length", 3, "x-dead-letter-exchange", "", "x-dead-letter-routing-key", "letters"));
         TestConsumer letters = after.connect(1).consumes("letters", 0);
@@ -175,7 +174,7 @@ class FullAddressTest {
     }
 
     @Test
-    void shouldDropNothingAtAStartOfAQueueThatRefuses() {
+    void shouldKeepOverflowAtStartUpUnderRejectPublish() {
         StoredTestBroker after = withTooMuchAfterACrash(
                 Map.of("x-max-length", 3, "x-overflow", "reject-publish"));
         TestClient client = after.connect(0);

@@ -21,9 +21,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Messages of groups for consumers that come and go, requeue and settle in any order, on loops whose turns come in random order.
- * When a message is delivered, all earlier ones of its group that are not accepted were delivered to the same consumer last; and
- * where all settle, nothing is left over. A failure names its seed.
+ * Message groups with random subscribes, requeues and acknowledgements under random schedules. At each delivery, all
+ * earlier unaccepted messages of the group were last delivered to the same consumer; no message is left at the end. A
+ * failure reports its seed.
  */
 class GroupScheduleTest {
 
@@ -48,7 +48,7 @@ class GroupScheduleTest {
         final List<TestClient> clients = new ArrayList<>();
         final List<TestConsumer> consumers = new ArrayList<>();
         final List<Held> held = new ArrayList<>();
-        /** By group and number, who had each last that was not accepted. */
+        /** The last consumer of each unaccepted message, by group and number. */
         final Map<String, TreeMap<Integer, TestConsumer>> open = new LinkedHashMap<>();
         int published;
         int accepted;

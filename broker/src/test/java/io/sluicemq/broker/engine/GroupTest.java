@@ -59,7 +59,7 @@ class GroupTest {
     }
 
     @Test
-    void shouldShareMessagesWithoutAGroupAmongThoseWhoHaveRoom() {
+    void shouldShareUngroupedMessagesAmongConsumersWithCredit() {
         declares();
         TestConsumer busy = client.consumes("q", 1);
         TestConsumer second = client.consumes("q", 0);
@@ -74,7 +74,7 @@ class GroupTest {
     }
 
     @Test
-    void shouldNotGiveAGroupToWhoOnlyLooks() {
+    void shouldNotAssignAGroupToABrowser() {
         declares();
         TestConsumer browser = client.consumes(
                 new ConsumerSpec(
@@ -87,7 +87,7 @@ class GroupTest {
     }
 
     @Test
-    void shouldGoOnWithOtherGroupsWhenAConsumerHasNoRoom() {
+    void shouldDispatchOtherGroupsWhenAConsumerHasNoCredit() {
         declares();
         TestConsumer first = client.consumes("q", 1);
         TestConsumer second = client.consumes("q", 0);
@@ -100,7 +100,7 @@ class GroupTest {
     }
 
     @Test
-    void shouldGiveAGroupToAnotherWhenAllIsBack() {
+    void shouldReassignAGroupOnceAllItsMessagesAreRequeued() {
         declares();
         TestConsumer first = client.consumes("q", 2);
         TestConsumer second = client.consumes("q", 0);
@@ -114,7 +114,7 @@ class GroupTest {
     }
 
     @Test
-    void shouldGiveAGroupOfWhichNothingIsUnsettledToAnotherAtOnce() {
+    void shouldReassignAGroupWithoutUnackedMessagesImmediately() {
         declares();
         TestConsumer first = client.consumes("q", 1);
         TestConsumer second = client.consumes("q", 0);
@@ -129,7 +129,7 @@ class GroupTest {
     }
 
     @Test
-    void shouldGiveOthersWhatTheConsumerOfTheGroupDoesNotWant() {
+    void shouldDispatchToOthersWhenTheGroupOwnersFilterDoesNotMatch() {
         declares();
         TestConsumer first = client.consumes("q", 1);
         TestConsumer second = client.consumes("q", 0);
@@ -164,7 +164,7 @@ class GroupTest {
     }
 
     @Test
-    void shouldKnowTheGroupOfAMessageThatWasInTheLog() {
+    void shouldKeepTheGroupOfAPagedMessage() {
         StoredTestBroker stored = StoredTestBroker.fresh(1);
         stored.connect(0).declaresDurable("q", Map.of());
         TestClient before = stored.connect(0);

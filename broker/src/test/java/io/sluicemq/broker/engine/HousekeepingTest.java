@@ -7,7 +7,6 @@ import io.sluicemq.testkit.ManualLoops;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-/** What a loop does again and again. */
 class HousekeepingTest {
 
     private static final long SECOND = TimeUnit.SECONDS.toNanos(1);
@@ -24,7 +23,7 @@ class HousekeepingTest {
     }
 
     @Test
-    void shouldDoEachThingOnceAPeriod() {
+    void shouldRunEachTaskOncePerPeriod() {
         does(() -> housekeeping.every(2 * SECOND, "a", () -> done++));
         loops.advance(2 * SECOND - 1);
         assertThat(done).isZero();
@@ -35,7 +34,7 @@ class HousekeepingTest {
     }
 
     @Test
-    void shouldGoOnWithAllWhenOneFails() {
+    void shouldKeepRunningAllTasksWhenOneFails() {
         loops.expectFailures(0);
         int[] failed = new int[1];
         does(() -> {
@@ -52,7 +51,7 @@ class HousekeepingTest {
     }
 
     @Test
-    void shouldNotDoManyThingsInOneTurn() {
+    void shouldBoundTasksPerIteration() {
         int things = 10 * Housekeeping.SLICE;
         int[] most = new int[1];
         int[] inTurn = new int[1];
@@ -75,7 +74,7 @@ class HousekeepingTest {
     }
 
     @Test
-    void shouldStopWithinItsOwnWork() {
+    void shouldLetATaskCancelItself() {
         does(() -> housekeeping.every(SECOND, "a", () -> {
             done++;
             housekeeping.stop("a");
@@ -86,7 +85,7 @@ class HousekeepingTest {
     }
 
     @Test
-    void shouldTakeAnotherPeriod() {
+    void shouldChangeThePeriod() {
         does(() -> housekeeping.every(SECOND, "a", () -> done++));
         does(() -> housekeeping.every(5 * SECOND, "a", () -> done += 100));
         loops.advance(10 * SECOND);
@@ -94,7 +93,7 @@ class HousekeepingTest {
     }
 
     @Test
-    void shouldHaveOneTimerHoweverManyStopWithinTheirWork() {
+    void shouldKeepOneTimerWhenTasksCancelThemselves() {
         does(() -> {
             for (int i = 0; i < 2 * Housekeeping.SLICE; i++) {
                 int subject = i;

@@ -55,7 +55,7 @@ class IdentityTest {
     }
 
     @Test
-    void shouldRefuseWhoWantsAnIdentityForItselfThatAnotherHas() {
+    void shouldRejectExclusiveUseOfAClientIdInUse() {
         Answer<Client> first = connects(1, "/", "app", false);
         assertThat(connects(2, "/", "app", true).error()).isEqualTo(IN_USE);
         Answer<Client> second = connects(0, "/", "app", false);
@@ -67,7 +67,7 @@ class IdentityTest {
     }
 
     @Test
-    void shouldRefuseOthersWhileOneHasAnIdentityForItself() {
+    void shouldRejectAClientIdInExclusiveUse() {
         Answer<Client> sole = connects(1, "/", "app", true);
         assertThat(connects(0, "/", "app", false).error()).isEqualTo(IN_USE);
         assertThat(connects(1, "/", "app", true).error()).isEqualTo(IN_USE);
@@ -79,13 +79,13 @@ class IdentityTest {
     }
 
     @Test
-    void shouldLetAllBeWithoutOne() {
+    void shouldAllowManySessionsWithoutAClientId() {
         connects(0, "/", "", true).result();
         connects(1, "/", "", true).result();
     }
 
     @Test
-    void shouldHaveLetGoOfAnIdentityWhenTheCloseIsAnswered() {
+    void shouldReleaseTheClientIdBeforeCloseCompletes() {
         Client first = connects(2, "/", "app", true).result();
         Answer<Client> second = new Answer<>();
         TestClient next = new TestClient(broker, broker.loops.get(2));
@@ -105,7 +105,7 @@ class IdentityTest {
         second.result();
     }
 
-    /** Connects and closes of several loops, in an order that the schedule makes: never two, and never none for long. */
+    /** Under any schedule of connects and closes, the ID never has two holders and becomes available again. */
     @Property(tries = 200)
     void shouldHaveOneAtATimeWhateverTheOrder(@ForAll long seed) {
         var random = new Random(seed);

@@ -14,7 +14,7 @@ import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Messages that take more of the budget than others may, and whom they hold. */
+/** The effect of large messages on the memory alarm. */
 class LargeMessageMemoryTest {
 
     private static final int MIB = 1 << 20;
@@ -31,7 +31,7 @@ class LargeMessageMemoryTest {
         client.declares("other", Map.of());
     }
 
-    /** Returns how many small messages it takes until publishers wait. */
+    /** Returns the number of small messages published before the alarm. */
     private int smallOnesUntilHeld() {
         int before = client.lowCalls;
         int count = 0;
@@ -53,15 +53,15 @@ class LargeMessageMemoryTest {
     }
 
     @Test
-    void shouldNotHoldOthersForOneLargeMessageThatIsLargerThanAllTheMemory() {
+    void shouldNotBlockForOneMessageLargerThanTheBudget() {
         client.publishes(message("", "large", LARGE));
         assertThat(client.lowCalls).isZero();
-        // 11 MiB, of which half the budget is left out, and 8 times half a MiB and some are more than 10 MiB.
+        // 11 MiB less half the budget, plus 8 messages of just over 0.5 MiB, exceeds 10 MiB.
         assertThat(smallOnesUntilHeld()).isEqualTo(8);
     }
 
     @Test
-    void shouldNotHoldOthersWhileAConsumerHasTheLargeMessage() {
+    void shouldNotBlockWhileALargeMessageIsUnacked() {
         TestConsumer consumer = consumes(false);
         client.publishes(message("", "large", LARGE));
         assertThat(consumer.deliveries).hasSize(1);
@@ -69,7 +69,7 @@ class LargeMessageMemoryTest {
     }
 
     @Test
-    void shouldNotHoldOthersWhileALargeMessageThatIsSettledIsUnderWay() {
+    void shouldNotBlockWhileAPreSettledLargeMessageIsInFlight() {
         TestConsumer consumer = consumes(true);
         client.publishes(message("", "large", LARGE));
         assertThat(smallOnesUntilHeld()).isEqualTo(8);
@@ -78,7 +78,7 @@ class LargeMessageMemoryTest {
     }
 
     @Test
-    void shouldHoldThemForLargeMessagesThatAreTooMany() {
+    void shouldBlockForTooManyLargeMessages() {
         for (int i = 0; i < 5; i++) {
             assertThat(client.lowCalls).isZero();
             client.publishes(message("", "large", "x".repeat(3 * MIB)));
@@ -88,9 +88,9 @@ class LargeMessageMemoryTest {
         assertThat(client.recoveredCalls).isEqualTo(1);
     }
 
-    /** Those are published without being asked about, so nothing but the hold keeps them off. */
+    /** These messages need no reservation, so only the alarm limits them. */
     @Test
-    void shouldLeaveOutNoneWhoseMemoryIsNotReserved() {
+    void shouldNotExemptMessagesBelowTheReservationThreshold() {
         int count = 0;
         while (client.lowCalls == 0) {
             client.publishes(message("", "large", "x".repeat(MIB)));
@@ -100,7 +100,7 @@ class LargeMessageMemoryTest {
     }
 
     @Test
-    void shouldGrantNoMemoryForMoreOfThemMeanwhile() {
+    void shouldGrantNoReservationAboveTheBudget() {
         client.publishes(message("", "large", LARGE));
         List<String> granted = new ArrayList<>();
         client.does(() -> client.client.reserve(2 * MIB, () -> granted.add("next")));
@@ -110,7 +110,7 @@ class LargeMessageMemoryTest {
     }
 
     @Test
-    void shouldCountOneThatHasGoneNoMoreWhicheverWayItWent() {
+    void shouldUnchargeALargeMessageHoweverItIsRemoved() {
         client.publishes(message("", "large", LARGE));
         purge("large");
         assertThat(smallOnesUntilHeld()).as("purged").isEqualTo(20);

@@ -22,23 +22,22 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Consumers with limits that rise, fall and are drained, on loops whose turns come in random order, with messages that wait in the
- * log, that come back, that are of groups or delayed. Whatever the order: none gets more than its limit, nothing comes between the
- * answer to a drain and the next limit, each drain is answered, where all have had time no consumer with room stands beside a
- * ready message that is for it, and in the end all is there once. A failure names its seed.
+ * Consumer credit that rises, falls and drains under random schedules, with paged, requeued, grouped and scheduled
+ * messages. No consumer exceeds its credit or receives a message between a drain response and new credit; every drain
+ * completes; no consumer with credit starves; each message arrives once. A failure reports its seed.
  */
 class LimitScheduleTest {
 
     private static final int STEPS = 300;
 
-    /** What the queue is like beside plain. */
+    /** The queue feature under test. */
     private enum Kind {
         PLAIN, PRIORITIES, SINGLE_ACTIVE
     }
 
     @ParameterizedTest
     @ValueSource(longs = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10})
-    void shouldGiveWhatTheLimitAllowsAndAnswerEachDrain(long seed) {
+    void shouldRespectCreditAndCompleteEveryDrain(long seed) {
         for (long part = 0; part < 12; part++) {
             new Run(seed * 1000 + part, Kind.values()[(int) (part % 3)]).go();
         }
@@ -46,7 +45,7 @@ class LimitScheduleTest {
 
     private record Held(Limited consumer, Delivery delivery) {}
 
-    /** A consumer, and what it has asked for. */
+    /** A consumer and the credit it has granted. */
     private static final class Limited extends TestConsumer {
         long limit;
         long highestLimit;
@@ -260,7 +259,7 @@ class LimitScheduleTest {
             one.consumer.client.loop.execute(() -> one.delivery.settle(outcome));
         }
 
-        /** Everything that is on its way arrives: then nothing must be stuck. */
+        /** Runs to quiescence and checks that nothing is stuck. */
         void rest() {
             long before;
             do {

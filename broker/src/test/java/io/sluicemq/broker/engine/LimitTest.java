@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Consumers that may have had so many deliveries since they began, and their drains. */
+/** Consumers with a cumulative delivery limit, and draining their credit. */
 class LimitTest {
 
     private final TestBroker broker = new TestBroker(2);
@@ -53,7 +53,7 @@ class LimitTest {
         consumer.client.does(() -> consumer.port.limit(deliveries));
     }
 
-    /** Asks for a drain; the answer is how many deliveries had come when it came. */
+    /** Requests a drain; the result is the delivery count when it completed. */
     private static Answer<Integer> drains(TestConsumer consumer) {
         Answer<Integer> answer = new Answer<>();
         consumer.client.<Void>asks(reply -> consumer.port.drain(new io.sluicemq.api.Reply<>() {
@@ -71,7 +71,7 @@ class LimitTest {
     }
 
     @Test
-    void shouldGiveNothingBeforeThereIsALimit() {
+    void shouldDeliverNothingWithoutCredit() {
         TestConsumer consumer = consumes();
         publishes(2);
         assertThat(consumer.deliveries).isEmpty();
@@ -97,7 +97,7 @@ class LimitTest {
     }
 
     @Test
-    void shouldTakeBackWhatIsNotUsed() {
+    void shouldRevokeUnusedCredit() {
         TestConsumer consumer = consumes();
         limits(consumer, 10);
         publishes(1);
@@ -108,7 +108,7 @@ class LimitTest {
     }
 
     @Test
-    void shouldAnswerADrainBehindTheLastDelivery() {
+    void shouldCompleteADrainAfterTheLastDelivery() {
         TestConsumer consumer = consumes();
         publishes(3);
         Answer<Integer> nothingAllowed = drains(consumer);
@@ -122,7 +122,7 @@ class LimitTest {
     }
 
     @Test
-    void shouldDrainInTheSameTurnAsTheLimit() {
+    void shouldDrainInTheSameIterationAsTheLimit() {
         TestConsumer consumer = consumes();
         publishes(3);
         Answer<Void> first = new Answer<>();
@@ -154,7 +154,7 @@ class LimitTest {
 
     @ParameterizedTest
     @ValueSource(ints = {0, 1})
-    void shouldAnswerWhenTheWindowOpensAgain(int loop) {
+    void shouldCompleteADrainWhenTheWindowReopens(int loop) {
         client = broker.connect(loop);
         TestConsumer consumer = consumes();
         String large = "x".repeat(QueueConsumer.WINDOW_BYTES);
@@ -169,7 +169,7 @@ class LimitTest {
     }
 
     @Test
-    void shouldAnswerWithAClosedWindowIfTheOthersHaveTakenTheRest() {
+    void shouldCompleteADrainWithAClosedWindowIfOthersEmptyTheQueue() {
         TestConsumer consumer = consumes();
         publisher.publishes(message("", "q", "x".repeat(QueueConsumer.WINDOW_BYTES)));
         publishes(1);
@@ -182,7 +182,7 @@ class LimitTest {
     }
 
     @Test
-    void shouldAnswerIfItsPrefetchIsUsedUp() {
+    void shouldCompleteADrainWhenPrefetchIsExhausted() {
         TestConsumer consumer = client.consumes(limited("q", false, false, 1, 0));
         publishes(2);
         limits(consumer, 5);
@@ -190,7 +190,7 @@ class LimitTest {
     }
 
     @Test
-    void shouldAnswerIfNothingIsForIt() {
+    void shouldCompleteADrainWhenNoMessageMatches() {
         TestConsumer noLocal = client.consumes(limited("q", false, true, 0, 0));
         client.publishes(new io.sluicemq.api.Message(
                 TestBroker.TestFormat.INSTANCE, "", "q", List.of(), new byte[0], new byte[1], false, 0, -1,
@@ -201,7 +201,7 @@ class LimitTest {
     }
 
     @Test
-    void shouldAnswerIfPaused() {
+    void shouldCompleteADrainWhilePaused() {
         TestConsumer consumer = consumes();
         client.does(() -> consumer.port.pause(Consumer.Pause.WISHED));
         limits(consumer, 5);
@@ -210,7 +210,7 @@ class LimitTest {
     }
 
     @Test
-    void shouldAnswerADrainThatWaitsWhenPaused() {
+    void shouldCompleteAPendingDrainOnPause() {
         TestConsumer consumer = consumes();
         publisher.publishes(message("", "q", "x".repeat(QueueConsumer.WINDOW_BYTES)));
         publishes(1);
@@ -222,7 +222,7 @@ class LimitTest {
     }
 
     @Test
-    void shouldAnswerOneThatIsNotActive() {
+    void shouldCompleteADrainOfAnInactiveConsumer() {
         client.declares("single", Map.of("x-single-active-consumer", true));
         TestConsumer active = client.consumes(limited("single", false, false, 0, 0));
         TestConsumer other = client.consumes(limited("single", false, false, 0, 0));
@@ -233,7 +233,7 @@ class LimitTest {
     }
 
     @Test
-    void shouldServeHigherPrioritiesFirstAndAnswer() {
+    void shouldServeHigherPrioritiesFirstAndCompleteTheDrain() {
         TestConsumer high = client.consumes(limited("q", false, false, 0, 5));
         TestConsumer low = consumes();
         limits(high, 2);
@@ -244,7 +244,7 @@ class LimitTest {
     }
 
     @Test
-    void shouldAnswerWhenTheConsumerOrTheQueueEnds() {
+    void shouldCompleteADrainOnCancelOrQueueDeletion() {
         TestConsumer cancelled = consumes();
         String large = "x".repeat(QueueConsumer.WINDOW_BYTES);
         for (int i = 0; i < 3; i++) {
@@ -267,7 +267,7 @@ class LimitTest {
     }
 
     @Test
-    void shouldAnswerWhenTheQueueIsPurged() {
+    void shouldCompleteADrainOnPurge() {
         TestConsumer consumer = consumes();
         publisher.publishes(message("", "q", "x".repeat(QueueConsumer.WINDOW_BYTES)));
         publishes(1);
@@ -278,11 +278,11 @@ class LimitTest {
         assertThat(answer.result()).isEqualTo(1);
     }
 
-    // ---- what waits in the log
+    // ---- paged messages
 
     private StoredTestBroker stored;
 
-    /** A queue with messages of which one is in memory, and a consumer that has no limit yet. */
+    /** Creates a queue with one message in memory and the rest paged, and a consumer without credit. */
     private TestConsumer consumesWhatWaitsInTheLog(int messages) {
         stored = StoredTestBroker.fresh(2);
         publisher = stored.connect(0);
@@ -296,7 +296,7 @@ class LimitTest {
     }
 
     @Test
-    void shouldDrainWhatWaitsInTheLog() {
+    void shouldDrainPagedMessages() {
         TestConsumer consumer = consumesWhatWaitsInTheLog(20);
         assertThat(stored.queue("q").residentMessages()).isEqualTo(1);
         limits(consumer, 15);
@@ -310,7 +310,7 @@ class LimitTest {
     }
 
     @Test
-    void shouldWaitForWhatIsBeingRead() {
+    void shouldWaitForAPageInInFlight() {
         TestConsumer consumer = consumesWhatWaitsInTheLog(20);
         consumer.onDelivery = (to, delivery) -> delivery.settle(Outcome.ACCEPTED);
         stored.holdDisk();
@@ -322,7 +322,7 @@ class LimitTest {
     }
 
     @Test
-    void shouldAnswerThoughReadsFail() {
+    void shouldCompleteADrainWhenReadsFail() {
         TestConsumer consumer = consumesWhatWaitsInTheLog(20);
         stored.disk.failReads(true);
         limits(consumer, 20);
@@ -330,7 +330,7 @@ class LimitTest {
     }
 
     @Test
-    void shouldAnswerIfAPurgeTakesWhatIsBeingRead() {
+    void shouldCompleteADrainWhenPurgedDuringAPageIn() {
         TestConsumer consumer = consumesWhatWaitsInTheLog(20);
         stored.holdDisk();
         limits(consumer, 20);
@@ -340,9 +340,9 @@ class LimitTest {
         assertThat(answer.done).isTrue();
     }
 
-    /** While others take as much as comes, it is answered when what was there when it began has been read. */
+    /** The drain completes once the messages present at its start have been read. */
     @Test
-    void shouldAnswerThoughMoreComesAllTheTime() {
+    void shouldCompleteADrainUnderContinuousPublishing() {
         TestConsumer none = consumesWhatWaitsInTheLog(20);
         client.<Void>asks(reply -> none.port.cancel(reply)).result();
         TestConsumer drained = client.consumes(limited("q", false, true, 0, 0));
@@ -359,7 +359,7 @@ class LimitTest {
     // ---- dead letters
 
     @Test
-    void shouldAnswerThoughDeadLettersWait() {
+    void shouldCompleteADrainWhileDeadLetteringIsBlocked() {
         client.declares("full", Map.of());
         client.declares("q2", Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", "full"));
         broker.engine.addressSettings(new AddressSettings(

@@ -11,7 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Reads of the log by one loop, of which only so many are under way at a time. */
+/** The limit on one loop's concurrent journal reads. */
 class LogReadsTest {
 
     private final StoredTestBroker broker = StoredTestBroker.open(
@@ -20,7 +20,7 @@ class LogReadsTest {
     private final List<String> done = new ArrayList<>();
 
     @Test
-    void shouldTakeTurnsWhenTheEndOfAReadLeadsToSeveralOthers() {
+    void shouldQueueReadsStartedByACompletingRead() {
         long[] position = new long[1];
         broker.loops.get(0).run(() -> position[0] = journal.append(
                 TestBroker.persistent("", "q", "x"), new long[] {1}));
@@ -42,7 +42,7 @@ class LogReadsTest {
         return new ReadBatch() {
             @Override
             public void record(long position, int type, ByteBuffer payload) {
-                // What it is does not matter here.
+                // The content is irrelevant.
             }
 
             @Override

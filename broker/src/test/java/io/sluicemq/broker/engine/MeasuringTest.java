@@ -15,7 +15,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-/** What is gathered for those who draw curves, on loops driven by hand. */
+/** Metrics collection on manually driven loops. */
 class MeasuringTest {
 
     private static final int SIZE = TestBroker.message("", "q", "x").sizeBytes();
@@ -40,7 +40,7 @@ class MeasuringTest {
     }
 
     @Test
-    void shouldLookAtSoManyQueuesInATurnAndNoMore() {
+    void shouldLimitQueuesSampledPerIteration() {
         broker = new TestBroker(1);
         TestClient client = broker.connect(0);
         int queues = 4 * Slices.QUEUES + 1;
@@ -60,7 +60,7 @@ class MeasuringTest {
     }
 
     @Test
-    void shouldTellWhatAnAddressHoldsAndLendsAndForHowLongSomebodyWaits() {
+    void shouldReportAddressUsageCreditAndBlockedTime() {
         TestClient first = broker.connect(0);
         TestClient second = broker.connect(1);
         first.declares("q", Map.of());
@@ -103,7 +103,7 @@ class MeasuringTest {
     }
 
     @Test
-    void shouldAnswerWhenEveryLoopHas() {
+    void shouldRespondAfterEveryLoopHasResponded() {
         CompletableFuture<Void> answering = broker.engine.operations(publication -> null).answering();
         broker.loops.get(0).runTurn();
         assertThat(answering).isNotDone();

@@ -20,7 +20,7 @@ class MemoryBudgetTest {
     private final TestClient client = broker.connect(1);
 
     @Test
-    void shouldLogWhereTheMemoryWentAndHowLongPublishersWaited() {
+    void shouldLogLargestQueuesAndBlockedTime() {
         client.declares("small", Map.of());
         client.declares("large", Map.of());
         client.publishes(message("", "small", "x"));
@@ -29,14 +29,14 @@ class MemoryBudgetTest {
             broker.loops.advance(TimeUnit.MILLISECONDS.toNanos(250));
             purge();
             assertThat(log.messages(Level.INFO)).containsExactly(
-                    "messages take more memory than the budget of 1 MiB: publishers wait until there is room;"
-                            + " most are ready in queue 'large' in vhost '/' (4 messages, 1 MiB, consumers: 0)",
-                    "messages take 0 MiB of memory: publishers go on, after 250 ms");
+                    "Memory alarm raised; producers are blocked. Message memory exceeds the budget of 1 MiB;"
+                            + " most ready messages: queue 'large' in vhost '/' (4 messages, 1 MiB, consumers: 0)",
+                    "Memory alarm cleared; producers resume. Usage: 0 MiB, blocked for 250 ms");
         }
     }
 
     @Test
-    void shouldLogOnceInTenSecondsHoweverOftenPublishersAreHeld() {
+    void shouldLogAtMostOnceInTenSeconds() {
         client.declares("large", Map.of());
         try (var log = new LogCapture()) {
             for (int i = 0; i < 20; i++) {
@@ -48,12 +48,12 @@ class MemoryBudgetTest {
             fill();
             assertThat(log.messages(Level.WARN)).hasSize(2);
             assertThat(log.messages(Level.WARN).getLast())
-                    .endsWith("(so it was 19 more times since the last such line)");
+                    .endsWith("(19 similar messages suppressed)");
         }
     }
 
     @Test
-    void shouldLogAShortageThatLastsHoweverSoonAfterAnother() {
+    void shouldLogALastingAlarmSoonAfterAnother() {
         client.declares("large", Map.of());
         try (var log = new LogCapture()) {
             fill();
@@ -66,18 +66,18 @@ class MemoryBudgetTest {
             broker.loops.advance(TimeUnit.SECONDS.toNanos(60));
             purge();
             assertThat(log.messages(Level.WARN)).hasSize(2);
-            assertThat(log.messages(Level.INFO).getLast()).endsWith("publishers go on, after 70000 ms");
+            assertThat(log.messages(Level.INFO).getLast()).endsWith("blocked for 70000 ms");
         }
     }
 
     @Test
-    void shouldTellWhoAsksHowLongPublishersHaveWaited() {
+    void shouldReportHowLongPublishersHaveBeenBlocked() {
         client.declares("large", Map.of());
         assertThat(shortage()).isEmpty();
 
         fill();
         broker.loops.advance(TimeUnit.MILLISECONDS.toNanos(250));
-        assertThat(shortage()).contains(new Shortage("messages take more memory than the budget of 1 MiB", 250));
+        assertThat(shortage()).contains(new Shortage("message memory exceeds the budget of 1 MiB", 250));
 
         purge();
         assertThat(shortage()).isEmpty();

@@ -22,7 +22,7 @@ class MemoryReservationTest {
     }
 
     @Test
-    void shouldGrantHalfTheBudgetInTurn() {
+    void shouldGrantHalfTheBudgetInOrder() {
         Reservation first = asks(0, "first", 30);
         asks(1, "second", 20);
         asks(2, "third", 20);
@@ -33,7 +33,7 @@ class MemoryReservationTest {
     }
 
     @Test
-    void shouldGrantOneThatIsLargerThanAllOfIt() {
+    void shouldGrantAReservationLargerThanTheBudget() {
         Reservation large = asks(1, "large", 200);
         asks(2, "next", 1);
         assertThat(granted).containsExactly("large");
@@ -42,7 +42,7 @@ class MemoryReservationTest {
     }
 
     @Test
-    void shouldForgetWhoNoLongerWaits() {
+    void shouldForgetCancelledRequests() {
         Reservation first = asks(1, "first", 50);
         Reservation gone = asks(2, "gone", 50);
         asks(1, "third", 50);
@@ -52,7 +52,7 @@ class MemoryReservationTest {
     }
 
     @Test
-    void shouldGrantNothingWhileMemoryIsShort() {
+    void shouldGrantNothingDuringAMemoryAlarm() {
         TestBroker.TestClient holder = broker.connect(1);
         holder.does(() -> holder.client.holds(BUDGET + 1));
         asks(2, "late", 10);
@@ -62,7 +62,7 @@ class MemoryReservationTest {
     }
 
     @Test
-    void shouldTellAClientAtOnceThatMemoryIsShort() {
+    void shouldNotifyAClientOfAMemoryAlarmImmediately() {
         TestBroker.TestClient holder = broker.connect(1);
         holder.does(() -> holder.client.holds(BUDGET + 1));
         assertThat(broker.connect(1).lowCalls).isEqualTo(1);

@@ -35,7 +35,7 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import org.junit.jupiter.api.Test;
 
-/** What operators see and do, on loops driven by hand. */
+/** Admin queries and actions on manually driven loops. */
 class OperationsTest {
 
     private static final Actor ANN = new Actor(Principal.named("ann", Access.ALL), "10.0.0.1:5");
@@ -65,7 +65,6 @@ class OperationsTest {
         settled(operations.declareQueue(ANN, "/", new QueueSpec(queue, false, false, false, arguments)));
     }
 
-    /** One turn of one loop, if it has something to do. */
     private void turn(int loop) {
         if (broker.loops.get(loop).isReady()) {
             broker.loops.get(loop).runTurn();
@@ -85,7 +84,7 @@ class OperationsTest {
     }
 
     @Test
-    void shouldCountNoConnectionForAnAct() {
+    void shouldNotCountAnAdminActionAsAConnection() {
         declare("q", Map.of());
         assertThat(settled(operations.publish(ANN, "/", to("q", "a")))).isEqualTo(1);
 
@@ -96,7 +95,7 @@ class OperationsTest {
     }
 
     @Test
-    void shouldTellWhyItRefuses() {
+    void shouldReportTheReasonForARejection() {
         CompletableFuture<Long> purge = operations.purge(ANN, "/", "none");
         broker.settle();
         assertThatThrownBy(purge::join).isInstanceOf(CompletionException.class).cause()
@@ -106,7 +105,7 @@ class OperationsTest {
     }
 
     @Test
-    void shouldTakeRatesOverTheTimeSinceTheLastLook() {
+    void shouldComputeRatesSinceTheLastSample() {
         declare("q", Map.of());
         look("q");
         broker.loops.advance(10_000_000_000L);
@@ -138,7 +137,7 @@ class OperationsTest {
     }
 
     @Test
-    void shouldLookAtMoreQueuesThanAreLookedAtInOneTurn() {
+    void shouldListMoreQueuesThanFitInOneBatch() {
         int count = 3 * Slices.QUEUES + 7;
         for (int i = 0; i < count; i++) {
             declare("q" + i, Map.of());
@@ -148,9 +147,9 @@ class OperationsTest {
                 .containsExactlyElementsOf(operations.queues("/").stream().map(each -> each.name()).toList());
     }
 
-    /** However many there are: neither asking them nor putting together what they say takes a turn that grows with them. */
+    /** Neither querying the queues nor merging the results may take an iteration that grows with their number. */
     @Test
-    void shouldLookAtNoMoreQueuesInATurnThanASlice() {
+    void shouldQueryAtMostOneBatchOfQueuesPerIteration() {
         int count = 20_000;
         for (int i = 0; i < count; i++) {
             client.declares("q" + i, Map.of());
@@ -187,7 +186,7 @@ class OperationsTest {
     }
 
     @Test
-    void shouldTellWhereSomebodyIsHeldAndWhatIsFullAndHowManyItLeavesOut() {
+    void shouldReportBlockedFullAndOmittedAddresses() {
         broker.engine.addressSettings(new AddressSettings(List.of(new AddressSettings.Rule(
                 "full.*", null, 2L, FullPolicy.DROP, null, null, null, null),
                 new AddressSettings.Rule("held", null, 1L, FullPolicy.BLOCK, null, null, null, null))));
@@ -215,7 +214,7 @@ class OperationsTest {
     }
 
     @Test
-    void shouldLeaveOutAQueueThatHasGone() {
+    void shouldOmitADeletedQueue() {
         declare("a", Map.of());
         declare("b", Map.of());
         var facts = operations.queues("/");
@@ -224,7 +223,7 @@ class OperationsTest {
     }
 
     @Test
-    void shouldWaitForRoomNoLongerThanItSaysAndTellWhatFor() {
+    void shouldTimeOutWaitingForCapacityWithAReason() {
         declare("from", Map.of());
         declare("held", Map.of());
         broker.engine.addressSettings(new AddressSettings(List.of(
@@ -254,12 +253,12 @@ class OperationsTest {
         assertThatThrownBy(refused::join).cause()
                 .isInstanceOfSatisfying(Refused.class, why -> assertThat(why.error())
                         .isEqualTo(new BrokerError.AddressFull("held", "/",
-                                "queue 'held' holds 1 of 1 messages (max-messages), policy block, and there was no"
-                                        + " room within " + millis + " ms")));
+                                "queue 'held' holds 1 of 1 messages (max-messages), policy block, and no capacity"
+                                        + " was freed within " + millis + " ms")));
     }
 
     @Test
-    void shouldGiveUpWhatWaitsWhenNobodyWantsItAnyMore() {
+    void shouldAbandonABlockedActionWhenCancelled() {
         declare("from", Map.of());
         declare("held", Map.of());
         broker.engine.addressSettings(new AddressSettings(List.of(
@@ -279,7 +278,7 @@ class OperationsTest {
     }
 
     @Test
-    void shouldGiveBackWhatNobodyWaitsForAnyMore() {
+    void shouldRequeueMessagesOfACancelledRequest() {
         declare("q", Map.of());
         for (int i = 0; i < 5; i++) {
             settled(operations.publish(ANN, "/", to("q", "m" + i)));
@@ -296,9 +295,9 @@ class OperationsTest {
         assertThat(broker.counters().connections()).isEqualTo(1);
     }
 
-    /** Whatever the loops' schedule, and whoever takes messages meanwhile: each is somewhere, once. */
+    /** Each message ends up in exactly one place, for any schedule and with concurrent consumers. */
     @Property(tries = 100)
-    void shouldLoseAndDoubleNothingByMoves(@ForAll long seed, @ForAll boolean cancels) {
+    void shouldNeitherLoseNorDuplicateMovedMessages(@ForAll long seed, @ForAll boolean cancels) {
         Random random = new Random(seed);
         OperationsTest test = new OperationsTest();
         test.declare("from", Map.of());

@@ -64,7 +64,7 @@ class PaceTest {
     }
 
     @Test
-    void shouldHoldAProducerUntilConsumersHaveCaughtUp() {
+    void shouldThrottleAProducerUntilConsumersCatchUp() {
         publisher.declares("q", Map.of());
         TestConsumer consumer = taker.consumes("q", 100);
         publish("", "q", 2100);
@@ -82,7 +82,7 @@ class PaceTest {
     }
 
     @Test
-    void shouldGiveUpAtAGlanceWhereConsumersAreFarSlower() {
+    void shouldBackOffAtTheFirstCheckIfConsumersAreSlow() {
         publisher.declares("q", Map.of());
         TestConsumer consumer = taker.consumes("q", 10);
         publish("", "q", 3000);
@@ -105,7 +105,7 @@ class PaceTest {
     }
 
     @Test
-    void shouldGiveUpWhenConsumersFallBehind() {
+    void shouldBackOffWhenConsumersFallBehind() {
         publisher.declares("q", Map.of());
         TestConsumer consumer = taker.consumes("q", 100);
         publish("", "q", 3000);
@@ -117,7 +117,7 @@ class PaceTest {
     }
 
     @Test
-    void shouldNeverHoldForAQueueWithoutConsumersAndReleaseWhenTheLastGoes() {
+    void shouldThrottleOnlyWhileTheQueueHasConsumers() {
         publisher.declares("q", Map.of());
         publish("", "q", 3000);
         assertThat(calls).isEmpty();
@@ -143,7 +143,7 @@ class PaceTest {
     }
 
     @Test
-    void shouldNotHoldForOneSlowSubscriberOfSeveral() {
+    void shouldNotThrottleForOneSlowSubscriberOfSeveral() {
         for (String queue : List.of("a", "b", "c")) {
             publisher.declares(queue, Map.of());
             publisher.<Void>asks(reply -> publisher.client.bind(

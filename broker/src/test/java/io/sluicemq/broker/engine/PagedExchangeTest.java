@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What messages count for in the account of their exchange, wherever their bodies are. */
+/** Exchange accounting of resident and paged messages. */
 class PagedExchangeTest {
 
     private static final int MESSAGES = 100;
@@ -81,7 +81,7 @@ class PagedExchangeTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void shouldCountUntilTheLastQueueHasLetGo(boolean durable) {
+    void shouldCountUntilTheLastQueueReleasesAMessage(boolean durable) {
         declare(Map.of());
         publish(durable);
         long all = exchange().usedBytes();
@@ -94,7 +94,7 @@ class PagedExchangeTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void shouldCountNoMoreWhatIsPurgedOrDeleted(boolean durable) {
+    void shouldReleasePurgedAndDeletedMessages(boolean durable) {
         declare(Map.of());
         publish(durable);
         client.<Long>asks(reply -> client.client.purgeQueue("one", reply)).result();
@@ -104,7 +104,7 @@ class PagedExchangeTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void shouldCountNoMoreWhatHasExpired(boolean deadLetters) {
+    void shouldReleaseExpiredMessages(boolean deadLetters) {
         client.declares("dead", Map.of());
         declare(deadLetters
                 ? Map.of("x-message-ttl", 30_000, "x-dead-letter-exchange", "", "x-dead-letter-routing-key", "dead")
@@ -119,7 +119,7 @@ class PagedExchangeTest {
     }
 
     @Test
-    void shouldCountNoMoreWhatIsDroppedByLength() {
+    void shouldReleaseMessagesDroppedByTheLengthLimit() {
         declare(Map.of("x-max-length", 20));
         for (int i = 0; i < MESSAGES; i++) {
             client.publishes(message(EXCHANGE, "", "m" + i, true, 0, Message.NO_TTL));

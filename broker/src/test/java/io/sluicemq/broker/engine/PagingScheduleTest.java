@@ -20,9 +20,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * One queue with little memory against a plain model of it, on random schedules: memory is short and is not, messages are in the
- * log or are not, are returned, purged, and there again after the power was gone. What a get brings is what the model says, and
- * in the end nothing is left. A failure names its seed, which alone makes the run.
+ * Compares a queue with little memory against a simple model under random paging, requeues, purges and power failures.
+ * Every get must match the model and nothing may leak. A failure is reproducible from its seed.
  */
 class PagingScheduleTest {
 
@@ -52,7 +51,6 @@ class PagingScheduleTest {
         new Run(seed, Map.of("x-delivery-limit", 1000, "x-max-priority", 9), false).go();
     }
 
-    /** A message, as the model has it. */
     private static final class Entry {
         final int number;
         final int priority;
@@ -145,7 +143,7 @@ class PagingScheduleTest {
             assertThat(broker.counters().unsettledMessages()).isEqualTo(held.size());
         }
 
-        /** What it may have in memory changes. */
+        /** Changes the queue's memory limit. */
         void limit() {
             long bytes = random.nextBoolean() ? -1 : random.nextInt(20_000);
             long messages = random.nextBoolean() ? -1 : random.nextInt(60);

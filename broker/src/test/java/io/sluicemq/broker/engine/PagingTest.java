@@ -21,11 +21,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A queue of which little is in memory and most waits in the log. */
+/** Queues whose messages are mostly paged. */
 @org.junit.jupiter.api.Timeout(20)
 class PagingTest {
 
-    /** So little that a queue keeps some hundred messages in memory. */
+    /** Lets a queue keep a few hundred messages resident. */
     private static final StoredTestBroker.Setup SMALL_MEMORY = new StoredTestBroker.Setup(2).withMemory(1 << 20);
     private static final StoredTestBroker.Setup TINY_MEMORY = new StoredTestBroker.Setup(2).withMemory(128 << 10);
 
@@ -61,12 +61,12 @@ class PagingTest {
         assertThat(broker.retainedRecords()).isZero();
     }
 
-    /** Keeps what comes. */
+    /** Subscribes a consumer that never acknowledges. */
     private static TestConsumer holds(TestClient client, String queue, int prefetch) {
         return consumes(client, queue, prefetch, delivery -> {});
     }
 
-    /** Accepts what comes at once. */
+    /** Subscribes a consumer that acknowledges immediately. */
     private static TestConsumer drains(TestClient client, String queue, int prefetch) {
         return consumes(client, queue, prefetch, delivery -> delivery.settle(Outcome.ACCEPTED));
     }
@@ -95,7 +95,7 @@ class PagingTest {
     }
 
     @Test
-    void shouldPutBackWhatWasReturnedInFrontOfWhatWaits() {
+    void shouldRequeueAheadOfPagedMessages() {
         producer.declaresDurable("q", Map.of());
         publish("q", 0, 3000);
         List<Delivery> held = new ArrayList<>();
@@ -112,9 +112,8 @@ class PagingTest {
         assertThat(consumer.deliveries.subList(0, 4)).allMatch(Delivery::redelivered);
     }
 
-    /** What a client has given back is not taken for new when it has been in the log meanwhile. */
     @Test
-    void shouldKnowOfWhatWasGivenBackAndWaitedInTheLogThatItWasHadBefore() {
+    void shouldKeepTheAcquiredFlagAcrossPaging() {
         broker = StoredTestBroker.open(TINY_MEMORY);
         producer = broker.connect(0);
         taker = broker.connect(1);
@@ -143,7 +142,7 @@ class PagingTest {
                         i % 4 != 0, 0, Message.NO_TTL), null);
             }
         });
-        // 500 with 400 bytes each are in memory, wherever they stand.
+        // 500 messages of 400 bytes are in memory, resident or pinned.
         assertThat(broker.messageBytes()).isGreaterThan(500 * 560L).isLessThan(500 * 560L + (400 << 10));
         assertThat(broker.retainedRecords()).isEqualTo(1500);
         List<String> expected = IntStream.range(0, 2000).mapToObj(i -> i % 4 == 0 ? "t" + i + large : "m" + i).toList();
@@ -154,7 +153,7 @@ class PagingTest {
     // ---- priorities
 
     @Test
-    void shouldDeliverWhatIsUrgentBeforeWhatWaitsInMemory() {
+    void shouldDeliverPagedHighPriorityBeforeResidentLowPriority() {
         producer.declaresDurable("q", Map.of("x-max-priority", 5));
         publish("q", 0, 2000, 0, Message.NO_TTL);
         publish("q", 2000, 2010, 5, Message.NO_TTL);
@@ -164,12 +163,12 @@ class PagingTest {
         assertThat(drains(taker, "q", 1).texts()).isEqualTo(expected);
         assertThat(broker.counters().readyMessages()).isZero();
         assertThat(broker.retainedRecords()).isZero();
-        // The last piece of the index of each priority stays, to be used again.
+        // Each priority keeps its last index chunk for reuse.
         assertThat(broker.messageBytes()).isLessThan(1024);
     }
 
     @Test
-    void shouldGetWhatIsUrgentBeforeWhatWaitsInMemory() {
+    void shouldGetPagedHighPriorityBeforeResidentLowPriority() {
         producer.declaresDurable("q", Map.of("x-max-priority", 5));
         publish("q", 0, 2000, 0, Message.NO_TTL);
         publish("q", 2000, 2001, 5, Message.NO_TTL);
@@ -181,7 +180,7 @@ class PagingTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void shouldExpireWhatWaitsInTheLog(boolean deadLetters) {
+    void shouldExpirePagedMessages(boolean deadLetters) {
         producer.declaresDurable("dead", Map.of());
         producer.declaresDurable("q", deadLetters
                 ? Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", "dead")
@@ -203,9 +202,9 @@ class PagingTest {
         assertNothingIsLeft();
     }
 
-    /** The time comes while messages are being read: they are in memory after it, and nobody else looks at them. */
+    /** The timer fires during the read, and no consumer examines the messages afterwards. */
     @Test
-    void shouldExpireWhatWasBeingReadWhenItsTimeCame() {
+    void shouldExpireMessagesDuringAPageIn() {
         producer.declaresDurable("q", Map.of());
         publish("q", 0, 3000, 0, 1000);
         TestConsumer consumer = holds(taker, "q", 1);
@@ -223,7 +222,7 @@ class PagingTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void shouldDropTheOldestOfWhatWaitsInTheLog(boolean deadLetters) {
+    void shouldDropTheOldestPagedMessage(boolean deadLetters) {
         producer.declaresDurable("dead", Map.of());
         producer.declaresDurable("q", deadLetters
                 ? Map.of("x-max-length", 2000, "x-dead-letter-exchange", "", "x-dead-letter-routing-key", "dead")
@@ -241,10 +240,10 @@ class PagingTest {
         assertNothingIsLeft();
     }
 
-    // ---- the end of many
+    // ---- purge and delete
 
     @Test
-    void shouldPurgeADeepQueueAndAnswerWhenAllOfItIsGoneForGood() {
+    void shouldRespondToADeepPurgeOnceItIsDurable() {
         producer.declaresDurable("q", Map.of());
         publish("q", 0, 70_000);
         broker.holdDisk();
@@ -262,7 +261,7 @@ class PagingTest {
     }
 
     @Test
-    void shouldAnswerAPurgeWhenTheFirstPartIsDurableOnlyAfterTheRest() {
+    void shouldNotRespondToAPurgeWhenOnlyTheFirstBatchIsDurable() {
         producer.declaresDurable("q", Map.of());
         publish("q", 0, 70_000);
         Answer<Long> purged = producer.asksLater(reply -> producer.client.purgeQueue("q", reply));
@@ -306,7 +305,7 @@ class PagingTest {
         Answer<Long> purged = producer.asks(reply -> producer.client.purgeQueue("q", reply));
         publish("q", 5000, 5010);
         broker.letDiskGo();
-        // All but what was accepted and what is held.
+        // All except the accepted and unacknowledged messages.
         int before = 3000 - (int) (long) purged.result();
         assertThat(producer.depth("q") + consumer.deliveries.size()).isEqualTo(before + 10);
         for (int i = before - 1; i < before + 10; i++) {
@@ -319,7 +318,7 @@ class PagingTest {
     // ---- gets
 
     @Test
-    void shouldGetWhatHasToBeReadFirst() {
+    void shouldGetAPagedMessage() {
         producer.declaresDurable("q", Map.of());
         publish("q", 0, 2000);
         for (int i = 0; i < 2000; i++) {
@@ -332,7 +331,6 @@ class PagingTest {
         assertNothingIsLeft();
     }
 
-    /** Who holds much when memory is short gets the next when some of that is settled. */
     @Test
     void shouldServeAGetThatHadToWaitForMemory() {
         broker = StoredTestBroker.open(TINY_MEMORY);
@@ -356,7 +354,7 @@ class PagingTest {
     // ---- consumers
 
     @Test
-    void shouldGiveNoMoreThanALimitedNumberToWhoAsksForAllWhenMemoryIsShort() {
+    void shouldCapAnUnlimitedPrefetchWhenMemoryIsLow() {
         broker = StoredTestBroker.open(TINY_MEMORY);
         producer = broker.connect(0);
         taker = broker.connect(1);
@@ -378,7 +376,7 @@ class PagingTest {
     }
 
     @Test
-    void shouldGoOnWithTheNextSingleActiveConsumer() {
+    void shouldFailOverToTheNextSingleActiveConsumer() {
         producer.declaresDurable("q", Map.of("x-single-active-consumer", true));
         publish("q", 0, 3000);
         TestConsumer first = holds(taker, "q", 400);
@@ -394,7 +392,7 @@ class PagingTest {
         assertNothingIsLeft();
     }
 
-    // ---- what is known of deliveries
+    // ---- delivery state
 
     @Test
     void shouldCountDeliveriesOverPagingAndRestarts() {
@@ -407,7 +405,7 @@ class PagingTest {
             held.add(taker.gets("q"));
         }
         taker.settlesAll(held, Outcome.REQUEUED);
-        // Twice out of memory and back.
+        // Page out and in twice.
         for (int i = 0; i < 2; i++) {
             producer.does(() -> producer.client.holds(4 << 20));
             producer.does(() -> producer.client.holds(-(4 << 20)));
@@ -438,10 +436,9 @@ class PagingTest {
         assertThat(producer.depth("q")).isEqualTo(498);
     }
 
-    /** Those with deliveries behind them go out of memory and come back as what they were, in the log or not. */
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void shouldRememberDeliveriesOfWhatLeftMemory(boolean durable) {
+    void shouldKeepDeliveryCountsAcrossPaging(boolean durable) {
         producer.declaresDurable("q", Map.of("x-delivery-limit", 9));
         TestConsumer consumer = holds(taker, "q", 1000);
         producer.does(() -> {
@@ -449,7 +446,7 @@ class PagingTest {
                 producer.client.publish(message("", "q", "m" + i, durable, 0, Message.NO_TTL), null);
             }
         });
-        // All come back before anything else does, and stand where they stood.
+        // All are redelivered first, in their original order.
         taker.<Void>asks(reply -> consumer.port.cancel(reply)).result();
         taker.settlesAll(List.copyOf(consumer.deliveries), Outcome.REQUEUED);
         publish("q", 100, 300);
@@ -466,7 +463,7 @@ class PagingTest {
     }
 
     @Test
-    void shouldSayAfterARestartWhatMayHaveBeenDelivered() {
+    void shouldFlagPossibleRedeliveriesAfterARestart() {
         producer.declaresDurable("q", Map.of());
         publish("q", 0, 100);
         taker.consumes("q", 10);
@@ -480,14 +477,14 @@ class PagingTest {
         assertThat(deliveries.subList(10, 110)).noneMatch(Delivery::redelivered);
     }
 
-    // ---- what is known of sizes
+    // ---- sizes
 
     private static Message withHeader(String queue, int headerBytes, int bodyBytes) {
         return new Message(TestBroker.TestFormat.INSTANCE, "", queue, List.of("further"), new byte[headerBytes],
                 new byte[bodyBytes], true, 0, Message.NO_TTL, null);
     }
 
-    /** Those in memory, those that wait in the log, those of a transaction; from the log and from a checkpoint. */
+    /** Covers resident, paged and transactional messages, recovered from the journal and from a checkpoint. */
     @Test
     void shouldKnowTheSizesOfMessagesAfterARestart() {
         producer.declaresDurable("q", Map.of());
@@ -524,10 +521,10 @@ class PagingTest {
         assertNothingIsLeft();
     }
 
-    // ---- reads that fail
+    // ---- read failures
 
     @Test
-    void shouldTryAgainWhatCouldNotBeRead() {
+    void shouldRetryAFailedRead() {
         producer.declaresDurable("q", Map.of());
         publish("q", 0, 3000);
         try (LogCapture log = new LogCapture()) {
@@ -537,7 +534,7 @@ class PagingTest {
             assertThat(before).isLessThan(3000);
             broker.passMillis(11_000);
             assertThat(consumer.deliveries).hasSize(before);
-            assertThat(log.messages(Level.ERROR)).singleElement().asString().contains("could not be read");
+            assertThat(log.messages(Level.ERROR)).singleElement().asString().contains("Failed to read paged messages");
             publish("q", 3000, 3010);
             broker.disk.failReads(false);
             broker.passMillis(6000);
@@ -546,9 +543,8 @@ class PagingTest {
         assertNothingIsLeft();
     }
 
-    /** A read that is wanted for a limit, too, waits for its next try, rather than keep the loop busy. */
     @Test
-    void shouldRestAfterAFailedReadOfWhatIsOverTheLimit() {
+    void shouldBackOffAfterAFailedReadOfOverflowingMessages() {
         producer.declaresDurable("dead", Map.of());
         producer.declaresDurable("q", Map.of(
                 "x-max-length", 1000, "x-dead-letter-exchange", "", "x-dead-letter-routing-key", "dead"));
@@ -567,7 +563,7 @@ class PagingTest {
     }
 
     @Test
-    void shouldTryAgainToReadWhatHasExpiredAndBecomesADeadLetter() {
+    void shouldRetryAFailedReadOfExpiredDeadLetters() {
         producer.declaresDurable("dead", Map.of());
         producer.declaresDurable("q", Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", "dead"));
         publish("q", 0, 1000, 0, 1000);

@@ -23,9 +23,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Random clients on loops whose turns come in random order, not waiting for one another: whatever the order, each publish is
- * completed once, each message is accepted as often as queues took it, a queue's messages come in order where nothing was
- * returned, and in the end nothing is left over. A failure names its seed, which alone makes the run.
+ * Runs random clients on randomly scheduled loops. Each publish must complete once, each message must be accepted once
+ * per queue, order must hold without requeues, and nothing may leak. A failure is reproducible from its seed.
  */
 class RandomScheduleTest {
 
@@ -34,7 +33,7 @@ class RandomScheduleTest {
 
     @ParameterizedTest
     @ValueSource(longs = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20})
-    void shouldLoseAndRepeatNothingWhateverTheOrderOfTurns(long seed) {
+    void shouldNeitherLoseNorDuplicateUnderAnySchedule(long seed) {
         for (long part = 0; part < 10; part++) {
             new Run(seed * 1000 + part).go();
         }

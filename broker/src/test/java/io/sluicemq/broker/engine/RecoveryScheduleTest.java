@@ -25,9 +25,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Random clients on a broker with a store, with checkpoints at any moment, segments emptied by copying, and the power gone in
- * between: whatever the schedule, a confirmed message is there afterwards once, in its producer's order, and one whose accept was
- * completed is not; and none is delivered before its time. A failure names its seed, which alone makes the run.
+ * Runs random clients with random checkpoints, compaction and power failures. A confirmed message must be recovered
+ * once and in order, a durably accepted one must not, and none may be delivered early. A failure is reproducible from
+ * its seed.
  */
 class RecoveryScheduleTest {
 
@@ -51,17 +51,16 @@ class RecoveryScheduleTest {
 
     @ParameterizedTest
     @ValueSource(longs = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10})
-    void shouldBeAfterARestartWhatItWasBefore(long seed) {
+    void shouldRecoverTheSameState(long seed) {
         new Run(seed, PLAIN).go();
     }
 
     @ParameterizedTest
     @ValueSource(longs = {11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25})
-    void shouldBeAfterARestartWhatItWasBeforeThoughRecordsHaveMoved(long seed) {
+    void shouldRecoverTheSameStateAfterCompaction(long seed) {
         new Run(seed, MOVING).go();
     }
 
-    /** A message in a queue. */
     private static final class Copy {
         final String host;
         final String queue;
@@ -216,7 +215,7 @@ class RecoveryScheduleTest {
             }
         }
 
-        /** Takes all there is, compares it, and leaves it where it was. */
+        /** Consumes all messages, compares them with the model and requeues them. */
         void check(boolean settled) {
             broker.passMillis(MOST_DELAY_MILLIS);
             assertThat(broker.counters().delayedMessages()).isZero();

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** Messages that a consumer is not to have again (AMQP 1.0 §3.4.5, undeliverable-here). */
+/** The undeliverable-here outcome (AMQP 1.0 §3.4.5). */
 class RefusalTest {
 
     private final TestBroker broker = new TestBroker(2);
@@ -26,7 +26,7 @@ class RefusalTest {
 
     @ParameterizedTest
     @EnumSource(names = {"REQUEUED_ELSEWHERE", "RELEASED_ELSEWHERE"})
-    void shouldGiveItToAnother(Outcome outcome) {
+    void shouldDeliverToAnotherConsumer(Outcome outcome) {
         client.declares("q", Map.of());
         TestConsumer first = client.consumes("q", 1);
         publishes("a", "b");
@@ -44,7 +44,7 @@ class RefusalTest {
     }
 
     @Test
-    void shouldGoOnWithAllElse() {
+    void shouldKeepDeliveringOtherMessages() {
         client.declares("q", Map.of());
         TestConsumer only = client.consumes("q", 1);
         for (int i = 0; i < 10; i++) {
@@ -77,9 +77,9 @@ class RefusalTest {
         assertThat(client.consumes("q", 0).texts()).containsExactly("a");
     }
 
-    /** Its delivery has come from a consumer before, whose place this one has taken. */
+    /** The delivery was made to this consumer's predecessor. */
     @Test
-    void shouldNotGiveToTheConsumerWhatItSaysOfAnothersDelivery() {
+    void shouldHonourARefusalOfAnotherConsumersDelivery() {
         client.declares("q", Map.of());
         TestConsumer before = client.consumes("q", 0);
         publishes("a", "b");
@@ -95,7 +95,7 @@ class RefusalTest {
     }
 
     @Test
-    void shouldNotMindWhatIsSaidOfAnotherQueuesDelivery() {
+    void shouldIgnoreARefusalOfAnotherQueuesDelivery() {
         client.declares("q", Map.of());
         client.declares("other", Map.of());
         TestConsumer other = client.consumes("other", 0);
@@ -109,7 +109,7 @@ class RefusalTest {
     }
 
     @Test
-    void shouldGiveAllToAConsumerOfWhichNothingIsRefusedAnyMore() {
+    void shouldStopFilteringWhenNoRefusedMessageRemains() {
         client.declares("q", Map.of());
         TestConsumer first = client.consumes("q", 1);
         publishes("a");
@@ -121,7 +121,7 @@ class RefusalTest {
     }
 
     @Test
-    void shouldRememberWhileItWaitsInTheLog() {
+    void shouldKeepTheMarkWhilePaged() {
         StoredTestBroker stored = StoredTestBroker.fresh(1);
         TestClient stays = stored.connect(0);
         stays.declares("q", Map.of());
@@ -141,7 +141,7 @@ class RefusalTest {
         assertThat(stored.queue("q").residentMessages()).isEqualTo(1);
         stays.does(() -> stored.queue("q").pageLimits(-1, -1));
         stays.publishes(message("", "q", "more"));
-        // Nobody takes what was refused, so it is not read back.
+        // No consumer wants the refused message, so it is not paged in.
         assertThat(stored.queue("q").residentMessages()).isEqualTo(1);
         assertThat(first.deliveries).hasSize(7);
         first.settles(6, Outcome.ACCEPTED);

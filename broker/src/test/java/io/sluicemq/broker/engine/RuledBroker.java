@@ -19,10 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
-/**
- * A broker with rules about slow consumers, and what their tests do with it: a rule, a consumer under it that does nothing by itself,
- * messages, and periods that pass. Two loops by hand: the queue's client on one, the publisher on the other.
- */
+/** Fixture for slow-consumer tests, with two manual loops: one for the consumer, one for the publisher. */
 final class RuledBroker {
 
     static final long NONE = ConsumerRule.NONE;
@@ -32,7 +29,7 @@ final class RuledBroker {
     final TestClient client = broker.connect(0);
     final TestClient publisher = broker.connect(1);
 
-    // ---- rules
+    // ---- settings
 
     static ConsumerRule rule(ConsumerPolicy policy, long bytes, long messages, long ageMillis, long rate) {
         return new ConsumerRule(bytes, messages, ageMillis, rate, PERIOD, policy, false, Cut.CHANNEL);
@@ -63,19 +60,17 @@ final class RuledBroker {
 
     // ---- queues
 
-    /** Queue {@code q}. */
     void queueUnder(ConsumerRule rule) {
         queueRule("q", rule);
         client.declares("q", Map.of());
     }
 
-    /** An {@link #obedient} consumer of queue {@code q}. */
+    /** Subscribes a {@link #obedient} to queue {@code q}. */
     TestConsumer consumerUnder(ConsumerRule rule, int prefetch) {
         queueUnder(rule);
         return obedient(client, "q", prefetch);
     }
 
-    /** The queue of a subscription that belongs to a client. */
     String subscription(TestClient of, String key) {
         String queue = of.<Client.QueueStatus>asks(
                 reply -> of.client.declareQueue(new QueueSpec("", false, true, false, Map.of()), reply))
@@ -104,7 +99,7 @@ final class RuledBroker {
 
     // ---- consumers
 
-    /** A consumer whose client, once told that it is too slow, ends as a channel does. */
+    /** Subscribes a consumer that closes like a channel when it is reported as slow. */
     TestConsumer obedient(TestClient of, String queue, int prefetch) {
         TestConsumer consumer = new TestConsumer(of);
         consumer.onTooSlow = () -> {
@@ -127,7 +122,6 @@ final class RuledBroker {
         List.copyOf(consumer.deliveries).forEach(delivery -> accept(consumer, delivery));
     }
 
-    /** From now on it keeps up. */
     static void acceptsAtOnce(TestConsumer consumer) {
         consumer.onDelivery = (each, delivery) -> accept(each, delivery);
     }
@@ -154,17 +148,16 @@ final class RuledBroker {
         }
     }
 
-    /** One that tells whether it was taken. */
     Answer<Void> publishesOne(String queue) {
         return publisher.publishesConfirmed(TestBroker.message("", queue, "held"));
     }
 
-    /** So much time that each rule is looked at once. */
+    /** Advances time by one check period. */
     void period() {
         broker.loops.advance(PERIOD);
     }
 
-    /** Two are what it takes to find a consumer: it must have been too slow for all of one. */
+    /** Detection takes two periods, because a consumer must be slow for a whole one. */
     void periods(int count) {
         for (int i = 0; i < count; i++) {
             period();

@@ -20,7 +20,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-/** Of which consumers it can be said that they are too slow, and of which it can't, whatever waits. */
+/** Verifies that a backlog is attributed only to the consumers responsible for it. */
 class SlowConsumerBlameTest {
 
     private record Nothing() implements MessageFilter {
@@ -39,7 +39,7 @@ class SlowConsumerBlameTest {
     private final RuledBroker at = new RuledBroker();
 
     @Test
-    void shouldNeverCallOneSlowThatHasNothingToDo() {
+    void shouldNotFlagAnIdleConsumer() {
         TestConsumer consumer = at.consumerUnder(rule(ConsumerPolicy.DELETE, 1, 1, 1, 1_000), 1);
         at.periods(10);
         at.publish("q", 1);
@@ -49,7 +49,7 @@ class SlowConsumerBlameTest {
     }
 
     @Test
-    void shouldNeverCallOneSlowWhoseClientHasStoppedIt() {
+    void shouldNotFlagAConsumerStoppedByItsClient() {
         TestConsumer consumer = at.consumerUnder(rule(ConsumerPolicy.DELETE, NONE, 5, 1_000, 10), 2);
         at.publish("q", 100);
         at.client.does(() -> consumer.port.pause(Consumer.Pause.WISHED));
@@ -62,7 +62,7 @@ class SlowConsumerBlameTest {
     }
 
     @Test
-    void shouldJudgeOneWithALimitByTheCreditThatItHasGiven() {
+    void shouldEvaluateAConsumerByItsLinkCredit() {
         at.queueUnder(count(ConsumerPolicy.DELETE, 5));
         TestConsumer consumer = at.client.consumes(new ConsumerSpec(
                 "q", "tag", false, false, false, 0, ConsumerSpec.Credit.LIMIT, 0, false, null, Map.of()));
@@ -76,7 +76,7 @@ class SlowConsumerBlameTest {
     }
 
     @Test
-    void shouldSpareOneThatHasSettledAllThatItHadCreditFor() {
+    void shouldNotFlagAConsumerThatSettledAllItsCredit() {
         at.queueUnder(count(ConsumerPolicy.DELETE, 5));
         TestConsumer consumer = at.client.consumes(new ConsumerSpec(
                 "q", "tag", false, false, false, 0, ConsumerSpec.Credit.LIMIT, 0, false, null, Map.of()));
@@ -88,7 +88,7 @@ class SlowConsumerBlameTest {
     }
 
     @Test
-    void shouldNeverCallOneSlowWhoseSelectorMatchesNothing() {
+    void shouldNotFlagAConsumerWhoseSelectorMatchesNothing() {
         at.queueUnder(rule(ConsumerPolicy.DELETE, NONE, 5, 1_000, 10));
         TestConsumer consumer = at.client.consumes(new ConsumerSpec(
                 "q", "tag", false, false, false, 1, ConsumerSpec.Credit.NONE, 0, false,
@@ -99,7 +99,7 @@ class SlowConsumerBlameTest {
     }
 
     @Test
-    void shouldFindOnlyThoseThatDoNotKeepUpOfSeveral() {
+    void shouldFlagOnlyTheLaggingConsumersOfAQueue() {
         at.queueUnder(count(ConsumerPolicy.DELETE, 20));
         TestConsumer slow = at.obedient(at.client, "q", 30);
         List<TestConsumer> fast = new ArrayList<>();
@@ -118,7 +118,7 @@ class SlowConsumerBlameTest {
     }
 
     @Test
-    void shouldCountWhatASettledOneIsSentAndFindItByASocketThatTakesNothing() {
+    void shouldFlagAPresettledConsumerWithAStalledSocket() {
         at.queueUnder(rule(ConsumerPolicy.NOTIFY, NONE, NONE, NONE, 10));
         TestConsumer consumer = at.client.consumes(
                 new ConsumerSpec("q", "tag", true, false, false, 0, false, 0, Map.of()));
@@ -140,7 +140,7 @@ class SlowConsumerBlameTest {
     }
 
     @Test
-    void shouldSpareOneThatIsSentALargeMessageWhileItsBytesMove() {
+    void shouldNotFlagAConsumerReceivingALargeMessage() {
         at.queueUnder(rule(ConsumerPolicy.NOTIFY, NONE, NONE, NONE, 10));
         TestConsumer consumer = at.client.consumes("q", 10);
         at.publisher.publishes(TestBroker.message("", "q", "x".repeat(1 << 20)));
@@ -155,7 +155,7 @@ class SlowConsumerBlameTest {
     }
 
     @Test
-    void shouldNotJudgeThoseThatAreNotTheActiveOne() {
+    void shouldNotFlagStandbyConsumers() {
         at.queueRule("q", count(ConsumerPolicy.DELETE, 10));
         at.client.declares("q", Map.of("x-single-active-consumer", true));
         TestConsumer active = at.obedient(at.client, "q", 5);
@@ -169,7 +169,7 @@ class SlowConsumerBlameTest {
     }
 
     @Test
-    void shouldFindOneThatAsksForCreditOfASharedAllowance() {
+    void shouldFlagAConsumerWithSharedCredit() {
         at.queueUnder(count(ConsumerPolicy.DELETE, 10));
         TestConsumer consumer = at.client.consumes(
                 new ConsumerSpec("q", "tag", false, false, false, 0, true, 0, Map.of()));
@@ -184,7 +184,7 @@ class SlowConsumerBlameTest {
     }
 
     @Test
-    void shouldJudgeOneThatIsFullByWhatItHolds() {
+    void shouldEvaluateAFullConsumerByItsUnackedMessages() {
         TestConsumer consumer = at.consumerUnder(count(ConsumerPolicy.DELETE, 10), 5);
         at.publish("q", 20);
         at.client.does(() -> consumer.port.pause(Consumer.Pause.FULL));
@@ -193,7 +193,7 @@ class SlowConsumerBlameTest {
     }
 
     @Test
-    void shouldCutTheTenSlowOnesOfAThousandAndNobodyElse() {
+    void shouldDisconnectOnlyTheTenSlowConsumersOfAThousand() {
         at.topicRule("stocks.*", count(ConsumerPolicy.DELETE, 50));
         List<TestConsumer> slow = new ArrayList<>();
         List<TestConsumer> fast = new ArrayList<>();

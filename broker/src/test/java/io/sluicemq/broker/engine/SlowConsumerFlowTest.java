@@ -23,13 +23,13 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-/** Producers that are held while a consumer is too slow. */
+/** The {@code flow} policy, which blocks producers while a consumer is slow. */
 class SlowConsumerFlowTest {
 
     private final RuledBroker at = new RuledBroker();
 
     @Test
-    void shouldHoldProducersWhileASlowConsumerHasNotCaughtUp() {
+    void shouldBlockProducersUntilTheConsumerCatchesUp() {
         TestConsumer consumer = at.consumerUnder(count(ConsumerPolicy.FLOW, 10), 5);
         at.publish("q", 20);
         at.periods(2);
@@ -48,7 +48,7 @@ class SlowConsumerFlowTest {
     }
 
     @Test
-    void shouldLetProducersGoWhenTheSlowConsumerHasGone() {
+    void shouldUnblockWhenTheSlowConsumerLeaves() {
         TestConsumer consumer = at.consumerUnder(count(ConsumerPolicy.FLOW, 10), 5);
         at.publish("q", 20);
         at.periods(2);
@@ -59,7 +59,7 @@ class SlowConsumerFlowTest {
     }
 
     @Test
-    void shouldLetProducersGoWhenAQueueThatNobodyIsAttachedToIsNoSubscriptionAnyMore() {
+    void shouldUnblockWhenAnOfflineQueueStopsBeingASubscription() {
         at.queueRule("s", count(ConsumerPolicy.FLOW, 10));
         at.client.declaresDurable("s", Map.of());
         at.bind("s", "stocks.*");
@@ -75,7 +75,7 @@ class SlowConsumerFlowTest {
     }
 
     @Test
-    void shouldLetProducersGoWhenTheRuleIsTakenBack() {
+    void shouldUnblockWhenTheSettingsAreRemoved() {
         at.consumerUnder(count(ConsumerPolicy.FLOW, 10), 5);
         at.publish("q", 20);
         at.periods(2);
@@ -86,7 +86,7 @@ class SlowConsumerFlowTest {
     }
 
     @Test
-    void shouldRefuseNothingThatIsLargerThanWhatTheRuleHoldsProducersAt() {
+    void shouldNotRejectAMessageLargerThanTheThreshold() {
         TestConsumer consumer = at.consumerUnder(rule(ConsumerPolicy.FLOW, 2_000, NONE, NONE, NONE), 5);
         at.publish("q", 20);
         at.periods(2);
@@ -103,7 +103,7 @@ class SlowConsumerFlowTest {
     }
 
     @Test
-    void shouldSayWhichConsumerProducersAreHeldForAndSinceWhen() {
+    void shouldReportTheBlockingConsumerAndStartTime() {
         TestConsumer consumer = at.consumerUnder(count(ConsumerPolicy.FLOW, 10), 5);
         at.publish("q", 20);
         at.periods(2);
@@ -111,15 +111,15 @@ class SlowConsumerFlowTest {
         AddressState state = at.state("q");
         assertThat(state.limits()).as("those of the address").isEqualTo(AddressLimits.UNLIMITED);
         assertThat(state.waiting()).singleElement().extracting(AddressState.Waiting::limit).asString()
-                .startsWith("consumer 'tag' of " + at.client.client + ", which is too slow since ")
-                .endsWith("Z by message-count 20 > 10 (policy flow)");
+                .startsWith("consumer 'tag' of " + at.client.client + ", slow since ")
+                .endsWith("Z with message-count 20 > 10 (policy flow)");
         acceptsAtOnce(consumer);
         at.client.does(() -> acceptAll(consumer));
         assertThat(held.done).isTrue();
     }
 
     @Test
-    void shouldSayWhatAPublishHasWaitedForThatIsRefused() {
+    void shouldNameTheCauseInABlockTimeout() {
         at.rules(new AddressSettings(List.of(new AddressSettings.Rule(
                 "q", null, 1_000L, FullPolicy.BLOCK, null, null, TimeUnit.SECONDS.toNanos(2), null, null, null, null,
                 count(ConsumerPolicy.FLOW, 10)))));
@@ -130,8 +130,8 @@ class SlowConsumerFlowTest {
         Answer<Void> held = at.publishesOne("q");
         at.period();
         assertThat(held.error()).isInstanceOfSatisfying(BrokerError.AddressFull.class, full -> assertThat(full.reason())
-                .startsWith("producers are held for consumer 'tag' of ")
-                .endsWith(" by message-count 20 > 10 (policy flow), and there was no room within the hold-limit of"
+                .startsWith("producers are blocked by consumer 'tag' of ")
+                .endsWith(" with message-count 20 > 10 (policy flow), and no capacity was freed within the hold-limit of"
                         + " 2000 ms"));
     }
 
@@ -151,7 +151,7 @@ class SlowConsumerFlowTest {
     }
 
     @Test
-    void shouldSayThatNobodyIsAttached() {
+    void shouldReportAnOfflineSubscriptionAsTheCause() {
         at.topicRule("t", count(ConsumerPolicy.FLOW, 10));
         at.client.declaresDurable("s", Map.of());
         at.bind("s", "t");
@@ -159,7 +159,7 @@ class SlowConsumerFlowTest {
         at.periods(2);
         at.publishesOne("s");
         assertThat(at.state("s").waiting()).singleElement().extracting(AddressState.Waiting::limit).asString()
-                .startsWith("a consumer of the subscription, to which nobody is attached, and which is too long since ")
-                .endsWith(" by message-count 20 > 10 (policy flow)");
+                .startsWith("a consumer to attach to the offline subscription, backlogged since ")
+                .endsWith(" with message-count 20 > 10 (policy flow)");
     }
 }

@@ -16,13 +16,13 @@ import io.sluicemq.broker.flow.ConsumerPolicy;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-/** When a consumer is beyond a threshold, and when it makes up for that in time. */
+/** Slow-consumer thresholds and the allowance for catching up. */
 class SlowConsumerThresholdTest {
 
     private final RuledBroker at = new RuledBroker();
 
     @Test
-    void shouldCutOneThatHoldsMoreThanTheThresholdAllTheTime() {
+    void shouldDisconnectAConsumerThatStaysAboveTheThreshold() {
         TestConsumer consumer = at.consumerUnder(count(ConsumerPolicy.DELETE, 10), 5);
         at.publish("q", 11);
 
@@ -40,7 +40,7 @@ class SlowConsumerThresholdTest {
     }
 
     @Test
-    void shouldSpareOneThatIsExactlyAtTheThreshold() {
+    void shouldNotFlagAConsumerExactlyAtTheThreshold() {
         TestConsumer consumer = at.consumerUnder(count(ConsumerPolicy.DELETE, 10), 5);
         at.publish("q", 10);
 
@@ -77,7 +77,7 @@ class SlowConsumerThresholdTest {
     }
 
     @Test
-    void shouldFindTheOldestAmongThoseThatAConsumerHolds() {
+    void shouldFindTheOldestUnackedMessage() {
         at.queueUnder(rule(ConsumerPolicy.DELETE, NONE, NONE, 20_000, NONE));
         TestConsumer slow = at.obedient(at.client, "q", 1);
         at.publish("q", 1);
@@ -94,7 +94,7 @@ class SlowConsumerThresholdTest {
     }
 
     @Test
-    void shouldSpareOneThatRecoversBeforeTheCheck() {
+    void shouldNotFlagAConsumerThatRecoversBeforeTheCheck() {
         TestConsumer consumer = at.consumerUnder(count(ConsumerPolicy.DELETE, 10), 100);
         at.publish("q", 50);
         at.period();
@@ -108,7 +108,7 @@ class SlowConsumerThresholdTest {
     }
 
     @Test
-    void shouldSpareOneThatCatchesUp() {
+    void shouldNotFlagAConsumerThatIsCatchingUp() {
         at.queueUnder(count(ConsumerPolicy.DELETE, 10));
         at.publish("q", 1_000);
         TestConsumer consumer = at.obedient(at.client, "q", 200);
@@ -120,7 +120,7 @@ class SlowConsumerThresholdTest {
     }
 
     @Test
-    void shouldNotWaitForOneThatWouldNeedTooLong() {
+    void shouldFlagAConsumerThatCatchesUpTooSlowly() {
         at.queueUnder(count(ConsumerPolicy.DELETE, 10));
         at.publish("q", 1_000);
         TestConsumer consumer = at.obedient(at.client, "q", 1);
@@ -132,7 +132,7 @@ class SlowConsumerThresholdTest {
     }
 
     @Test
-    void shouldFindOneThatIsSlowerThanTheRateWhileItHasMessages() {
+    void shouldFlagABusyConsumerBelowTheMinimumRate() {
         TestConsumer consumer = at.consumerUnder(rule(ConsumerPolicy.NOTIFY, NONE, NONE, NONE, 10), 1);
         consumer.onDelivery = (each, delivery) -> at.client.loop.schedule(
                 TimeUnit.MILLISECONDS.toNanos(200), () -> accept(each, delivery));
@@ -149,7 +149,7 @@ class SlowConsumerThresholdTest {
     }
 
     @Test
-    void shouldTakeARateThatIsReachedExactlyForEnough() {
+    void shouldAcceptExactlyTheMinimumRate() {
         TestConsumer consumer = at.consumerUnder(rule(ConsumerPolicy.NOTIFY, NONE, NONE, NONE, 10), 1);
         consumer.onDelivery = (each, delivery) -> at.client.loop.schedule(
                 TimeUnit.MILLISECONDS.toNanos(100), () -> accept(each, delivery));
@@ -159,7 +159,7 @@ class SlowConsumerThresholdTest {
     }
 
     @Test
-    void shouldShowHowNearAConsumerIs() {
+    void shouldReportConsumerLag() {
         long size = TestBroker.message("", "q", "m0").sizeBytes();
         TestConsumer consumer = at.consumerUnder(rule(ConsumerPolicy.NOTIFY, 1_000_000, 100, 60_000, 1), 5);
         at.publish("q", 10);

@@ -18,7 +18,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-/** Slow consumers of queues that keep little of their messages in memory. */
+/** Slow consumers of paged queues. */
 class SlowPagedConsumerTest {
 
     private static final long NONE = ConsumerRule.NONE;
@@ -49,9 +49,9 @@ class SlowPagedConsumerTest {
         broker.settle();
     }
 
-    /** ARTEMIS-913: flagged within two periods, though most of the queue is in the log. */
+    /** ARTEMIS-913: detected within two periods although most of the queue is paged. */
     @Test
-    void shouldFindASlowOneOfAQueueThatPages() {
+    void shouldFlagASlowConsumerOfAPagedQueue() {
         rules(new AddressSettings(List.of(new AddressSettings.Rule("q", rule(ConsumerPolicy.NOTIFY, NONE, NONE, 10)))));
         client.declaresDurable("q", Map.of());
         publish("", "q", 3_000);
@@ -67,7 +67,7 @@ class SlowPagedConsumerTest {
     }
 
     @Test
-    void shouldKnowTheAgeOfAMessageThatAStartHasFoundInTheLog() {
+    void shouldKnowTheAgeOfARecoveredMessage() {
         TopicRules topics =
                 new TopicRules(List.of(new TopicRule("t", rule(ConsumerPolicy.DELETE, NONE, 60_000, NONE))));
         client.declaresDurable("s", Map.of());
@@ -90,9 +90,9 @@ class SlowPagedConsumerTest {
         assertThat(broker.counters().slowConsumersFound()).isEqualTo(1);
     }
 
-    /** The first of one level is not forgotten while that of another is read. */
+    /** The cached head of one priority survives a read for another. */
     @Test
-    void shouldKnowTheAgeOfTheOldestWhenMessagesOfSeveralPrioritiesAreInTheLog() {
+    void shouldKnowTheOldestAgeAcrossPagedPriorities() {
         TopicRules topics =
                 new TopicRules(List.of(new TopicRule("t", rule(ConsumerPolicy.DELETE, NONE, 60_000, NONE))));
         client.declaresDurable("s", Map.of("x-max-priority", 5));

@@ -17,13 +17,13 @@ import io.sluicemq.testkit.LogCapture;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** What becomes of subscriptions whose consumers are too slow, or that nobody is attached to: with the policies delete and cycle. */
+/** The {@code delete} and {@code cycle} policies on slow and offline subscriptions. */
 class SlowSubscriptionTest {
 
     private final RuledBroker at = new RuledBroker();
 
     @Test
-    void shouldDeleteATransientSubscriptionAfterItsClientHasBeenToldAndReleaseItsMessages() {
+    void shouldDeleteATransientSubscriptionAfterNotifyingItsClient() {
         at.topicRule("stocks.us.*", count(ConsumerPolicy.DELETE, 10));
         String queue = at.subscription(at.client, "stocks.us.*");
         String other = at.subscription(at.client, "stocks.eu.*");
@@ -50,7 +50,7 @@ class SlowSubscriptionTest {
     }
 
     @Test
-    void shouldKeepADurableSubscriptionUnlessToldOtherwise() {
+    void shouldKeepADurableSubscriptionByDefault() {
         at.topicRule("stocks.#", count(ConsumerPolicy.DELETE, 10));
         at.client.declaresDurable("s", Map.of());
         at.bind("s", "stocks.*");
@@ -70,7 +70,7 @@ class SlowSubscriptionTest {
     }
 
     @Test
-    void shouldDoWhatIsConfiguredWithADurableSubscriptionThatNobodyIsAttachedTo() {
+    void shouldApplyThePolicyToAnOfflineDurableSubscription() {
         at.topicRule("stocks.#", count(ConsumerPolicy.DELETE, 10));
         at.client.declaresDurable("s", Map.of());
         at.bind("s", "stocks.*");
@@ -86,7 +86,7 @@ class SlowSubscriptionTest {
     }
 
     @Test
-    void shouldNotJudgeAnOrdinaryQueueThatNobodyConsumesFrom() {
+    void shouldIgnoreAnOrdinaryQueueWithoutConsumers() {
         at.queueUnder(count(ConsumerPolicy.DELETE, 1));
         at.publish("q", 100);
         at.periods(3);
@@ -122,7 +122,7 @@ class SlowSubscriptionTest {
     }
 
     @Test
-    void shouldTellNowAndThenWhatACycleHasDropped() {
+    void shouldLogCycleDropsPeriodically() {
         at.topicRule("t", count(ConsumerPolicy.CYCLE, 10));
         String queue = at.subscription(at.client, "t");
         try (LogCapture log = new LogCapture()) {
@@ -131,13 +131,13 @@ class SlowSubscriptionTest {
                 at.period();
             }
             assertThat(log.messages(Level.WARN)).singleElement().asString()
-                    .contains(queue, "has dropped its oldest messages to make room, 15 with")
-                    .contains("it would have needed room for 15 messages");
+                    .contains(queue, "Dropped oldest messages", ": 15 messages,")
+                    .contains("needs capacity for 15 more messages");
         }
     }
 
     @Test
-    void shouldTellOfACutAndOfWhatItLeavesBehindAsOneFact() {
+    void shouldLogADisconnectAndItsBacklogAsOneEpisode() {
         at.topicRule("t", count(ConsumerPolicy.DELETE, 10));
         at.client.declaresDurable("s", Map.of());
         at.bind("s", "t");
@@ -150,21 +150,21 @@ class SlowSubscriptionTest {
             at.publish("amq.topic", "t", 20);
             at.periods(5);
             assertThat(log.messages(Level.WARN)).singleElement().asString()
-                    .contains("it is cut, and its subscription kept, as delete-persistent is not set");
+                    .contains("consumer disconnected, subscription kept because delete-persistent is not set");
             assertThat(at.broker.counters().slowConsumersFound()).isEqualTo(1);
             assertThat(at.broker.counters().slowConsumers()).as("nobody has come for it").isEqualTo(1);
             assertThat(log.messages(Level.INFO)).hasSize(1);
 
             acceptsAtOnce(at.obedient(at.client, "s", 5));
             assertThat(log.messages(Level.INFO)).hasSize(2).last().asString()
-                    .contains("to which nobody was attached, is not too slow any more")
-                    .endsWith("somebody is attached to it");
+                    .contains("Slow consumer cleared: offline subscription")
+                    .endsWith("a consumer attached");
         }
         assertThat(at.broker.counters().slowConsumers()).isZero();
     }
 
     @Test
-    void shouldTellOfASubscriptionThatIsLeftByItsConsumerAsAnotherFact() {
+    void shouldLogAnAbandonedSubscriptionAsANewEpisode() {
         at.topicRule("t", count(ConsumerPolicy.NOTIFY, 10));
         at.client.declaresDurable("s", Map.of());
         at.bind("s", "t");
@@ -179,7 +179,7 @@ class SlowSubscriptionTest {
     }
 
     @Test
-    void shouldHaveNothingToTellOfWhenACutConsumerLeavesLittle() {
+    void shouldEndTheEpisodeWhenADisconnectLeavesASmallBacklog() {
         at.topicRule("t", rule(ConsumerPolicy.DELETE, NONE, NONE, NONE, 10));
         at.client.declaresDurable("s", Map.of());
         at.bind("s", "t");

@@ -21,8 +21,8 @@ import java.util.function.Function;
 import java.util.random.RandomGenerator;
 
 /**
- * The real engine with the real log, on hand-driven loops and workers and a simulated disk. Nothing is written, synced or read
- * unless the test says so: {@link #settle} drives the loops alone while the disk is {@linkplain #holdDisk held}.
+ * The real engine and journal on manually driven loops and workers, with a simulated disk. After {@link #holdDisk},
+ * {@link #settle} drives only the loops.
  */
 final class StoredTestBroker extends TestBroker {
 
@@ -34,7 +34,6 @@ final class StoredTestBroker extends TestBroker {
             .withCompaction(0, 1 << 30);
     private static final long STEP_NANOS = 5_000_000;
 
-    /** What a broker is opened with, again and again. */
     record Setup(int loops, BrokerConfig config, LogOptions options) {
 
         Setup(int loops) {
@@ -79,7 +78,6 @@ final class StoredTestBroker extends TestBroker {
     final List<LogState> states;
     private boolean diskHeld;
 
-    /** What is made before the engine. */
     private record Parts(
             Setup setup, SimulatedDisk disk, ManualLoops loops, ManualWorkers workers, BrokerStore store,
             List<LogState> states) {}
@@ -114,7 +112,7 @@ final class StoredTestBroker extends TestBroker {
         }
     }
 
-    /** Takes the power away, with what was not synced, and starts anew. */
+    /** Simulates a power failure, losing unsynced data, and restarts. */
     StoredTestBroker crashesAndReopens() {
         return crashesAndReopens(new SplittableRandom(1), Loss.ALL);
     }
@@ -124,19 +122,17 @@ final class StoredTestBroker extends TestBroker {
         return open(setup, disk, loops.nanoTime());
     }
 
-    /** Ends as a broker does whose clients are gone, and starts anew. */
+    /** Shuts down gracefully and restarts. */
     StoredTestBroker stopsAndReopens() {
         return stopsAndReopens(setup);
     }
 
-    /** The same, with what another configuration says. */
     StoredTestBroker stopsAndReopens(Setup next) {
         checkpoint();
         store.close();
         return open(next, disk, loops.nanoTime());
     }
 
-    /** Writes a checkpoint, and waits for it. */
     void checkpoint() {
         CompletableFuture<Void> done = engine.rest();
         settle();
@@ -149,20 +145,19 @@ final class StoredTestBroker extends TestBroker {
         return store.log();
     }
 
-    /** From now on nothing is written, synced or read, but by {@link #step}. */
+    /** Suspends all disk I/O except explicit steps. */
     void holdDisk() {
         diskHeld = true;
     }
 
-    /** What was held back is done. */
     void letDiskGo() {
         diskHeld = false;
         settle();
     }
 
-    /** Writes, or syncs what was written before, and lets the loops hear of it. */
+    /** Performs one write or sync and notifies the loops. */
     void stepWriter() {
-        workers.step("log-writer");
+        workers.step("journal-writer");
         settle();
     }
 
@@ -181,7 +176,7 @@ final class StoredTestBroker extends TestBroker {
         while (stepRandomly()) {}
     }
 
-    /** One turn of a loop, or one step of a worker, whatever comes; false if nobody has anything to do. */
+    /** Runs one random loop iteration or worker step; returns false if all are idle. */
     boolean stepRandomly() {
         int ready = 0;
         for (int i = 0; i < loops.size(); i++) {
@@ -202,7 +197,7 @@ final class StoredTestBroker extends TestBroker {
         }
     }
 
-    /** Lets time pass, for loops and workers alike. */
+    /** Advances the clocks of loops and workers. */
     void passMillis(long millis) {
         for (long left = millis * 1_000_000; left > 0; left -= STEP_NANOS) {
             loops.advance(Math.min(left, STEP_NANOS));
@@ -210,17 +205,16 @@ final class StoredTestBroker extends TestBroker {
         }
     }
 
-    /** How many messages' records the log is told to keep, each counted for each of its queues. */
+    /** Returns the number of retained message records, counted once per queue. */
     long retainedRecords() {
         return log().segmentUse().stream().mapToLong(Log.SegmentUse::retainedRecords).sum();
     }
 
-    /** Bytes of messages in memory, index included. */
+    /** Returns the message memory in use, including indexes. */
     long messageBytes() {
         return counters().messageBytes();
     }
 
-    /** The queue itself, for what clients can't see. */
     Queue queue(String name) {
         for (int i = 0; i < loops.size(); i++) {
             for (Queue queue : engine.context(i).queues) {

@@ -19,10 +19,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Transactions that are in the log by one record: all of one or nothing, whenever the power goes. */
+/** Transactions commit with a single journal record, and are atomic across power failures. */
 class StoredTransactionTest {
 
-    /** Buffers so small that a transaction needs many turns of the disk. */
+    /** Buffers so small that a transaction needs many writes. */
     private static final StoredTestBroker.Setup TIGHT = new StoredTestBroker.Setup(
             3, StoredTestBroker.SMALL.withBuffers(2, 1024).withSegmentBytes(8 << 10).withMaxRecordBytes(4096));
 
@@ -37,7 +37,7 @@ class StoredTransactionTest {
         return client;
     }
 
-    /** Commits {@code count} messages to each of a and b, and accepts of two messages of in. */
+    /** Commits {@code count} messages to each of queues "a" and "b", and two acknowledgements on "in". */
     private static Answer<Void> commits(TestClient client, TestConsumer consumer, int count, String padding) {
         return commits(client, List.copyOf(consumer.deliveries.subList(0, 2)), count, padding);
     }
@@ -76,7 +76,7 @@ class StoredTransactionTest {
     }
 
     @Test
-    void shouldAnswerTheCommitWhenItsRecordIsDurable() {
+    void shouldCompleteTheCommitWhenItsRecordIsDurable() {
         StoredTestBroker broker = StoredTestBroker.fresh(3);
         TestClient client = prepared(broker);
         TestConsumer consumer = client.consumes("in", 0);
@@ -91,7 +91,7 @@ class StoredTransactionTest {
         assertAllOfIt(broker.crashesAndReopens(), 5, "");
     }
 
-    /** A delivery that was handed over to a client on another loop, as with a link that comes back. */
+    /** A delivery transferred to a session on another loop, as when a link resumes. */
     private record Moved(Delivery origin) implements Delivery {
 
         @Override
@@ -146,7 +146,7 @@ class StoredTransactionTest {
     }
 
     @Test
-    void shouldBeOneRecordWithAcceptsOfWhatCameToAnotherLoop() {
+    void shouldCommitAcksFromAnotherLoopInTheSameRecord() {
         StoredTestBroker broker = StoredTestBroker.fresh(3);
         TestClient client = prepared(broker);
         TestConsumer consumer = broker.connect(1).consumes("in", 0);
@@ -161,7 +161,7 @@ class StoredTransactionTest {
     }
 
     @Test
-    void shouldLeaveNoTraceIfThePowerGoesBeforeTheSync() {
+    void shouldLeaveNoTraceOnPowerFailureBeforeTheSync() {
         StoredTestBroker broker = StoredTestBroker.fresh(3);
         TestClient client = prepared(broker);
         TestConsumer consumer = client.consumes("in", 0);
@@ -172,7 +172,7 @@ class StoredTransactionTest {
         assertNothingOfIt(broker.crashesAndReopens());
     }
 
-    /** Its bodies are durable, its record is not written: they count for nothing. */
+    /** The message records are durable but the commit record is not written. */
     @Test
     void shouldLeaveNoTraceOfBodiesWithoutTheirCommit() {
         StoredTestBroker broker = StoredTestBroker.open(TIGHT);
@@ -182,7 +182,7 @@ class StoredTransactionTest {
         Answer<Void> committed = commits(client, consumer, 20, "x".repeat(200));
         assertThat(broker.engine.context(0).isParking()).isTrue();
         for (int i = 0; i < 4; i++) {
-            broker.workers.step("log-writer");
+            broker.workers.step("journal-writer");
         }
         assertThat(committed.done).isFalse();
         assertThat(broker.log().durable()).isEqualTo(broker.log().end());
@@ -196,7 +196,7 @@ class StoredTransactionTest {
 
     @ParameterizedTest
     @ValueSource(longs = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10})
-    void shouldBeAllOrNothingWheneverThePowerGoes(long seed) {
+    void shouldBeAtomicForAnyPowerFailure(long seed) {
         SplittableRandom random = new SplittableRandom(seed);
         for (int part = 0; part < 8; part++) {
             StoredTestBroker broker = StoredTestBroker.open(TIGHT);
@@ -217,9 +217,8 @@ class StoredTransactionTest {
         }
     }
 
-    /** A transaction that waits for room, and the publishes behind it. */
     @Test
-    void shouldKeepTheOrderOfWhatIsPublishedBehindATransactionThatWaits() {
+    void shouldKeepPublishOrderBehindABlockedTransaction() {
         StoredTestBroker broker = StoredTestBroker.open(TIGHT);
         TestClient client = prepared(broker);
         broker.holdDisk();

@@ -26,12 +26,12 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 
-/** The real engine on hand-driven loops, and clients for it whose calls return when all loops are idle. */
+/** The real engine on manually driven loops, with clients whose calls return once all loops are idle. */
 class TestBroker {
 
     final ManualLoops loops;
     final BrokerEngine engine;
-    /** Chooses the schedule of the loops; null for one after the other. */
+    /** Randomises the loop schedule; null for round-robin. */
     RandomGenerator schedule;
 
     private int names;
@@ -46,7 +46,6 @@ class TestBroker {
                 new BrokerConfig(List.of("/"), memoryBudgetBytes, () -> "name-" + names++), all(loops));
     }
 
-    /** With a store, and what else the configuration says. */
     TestBroker(ManualLoops loops, BrokerConfig config, BrokerStore store, Consumer<LogState> storeWatch) {
         this.loops = loops;
         engine = new BrokerEngine(config, all(loops), store, storeWatch);
@@ -86,7 +85,6 @@ class TestBroker {
         return connect(loop, virtualHost, identity, Principal.named("guest", Access.ALL));
     }
 
-    /** Somebody who may not do everything. */
     TestClient connect(int loop, Principal user) {
         return connect(loop, "/", "", user);
     }
@@ -97,14 +95,13 @@ class TestBroker {
         return client;
     }
 
-    /** The answer to one who connects. */
     Answer<Client> connecting(TestClient client, String virtualHost, String identity, Principal user) {
         return client.asks(reply -> engine.connect(
                 new ClientSpec(virtualHost, user, "test", "test", "test", identity, false, client), client.loop,
                 reply));
     }
 
-    /** An answer that has come, or not yet. */
+    /** Records the result of an asynchronous call. */
     static class Answer<T> implements Reply<T> {
         boolean done;
         T result;
@@ -140,12 +137,11 @@ class TestBroker {
         }
     }
 
-    /** A message with its text as its body and the headers of {@link TestFormat} for the asking. */
+    /** Creates a {@link TestFormat} message with the text as its body. */
     static Message message(String exchange, String key, String text) {
         return message(exchange, key, text, 0, Message.NO_TTL);
     }
 
-    /** One that is to outlive the broker. */
     static Message persistent(String exchange, String key, String text) {
         return message(exchange, key, text, true, 0, Message.NO_TTL);
     }
@@ -169,7 +165,6 @@ class TestBroker {
                 null);
     }
 
-    /** A message of a group. */
     static Message grouped(String key, String group, String text, boolean durable) {
         Message message = new Message(
                 TestFormat.INSTANCE, "", key, List.of(), group.getBytes(StandardCharsets.UTF_8),
@@ -214,7 +209,7 @@ class TestBroker {
         int lowCalls;
         int recoveredCalls;
         String lowReason;
-        /** Whether the broker may want it closed, and why it does. */
+        /** Whether the test expects the broker to close this client, and the reason it gave. */
         boolean mayBeClosed;
         String closedFor;
 
@@ -229,7 +224,7 @@ class TestBroker {
             return answer;
         }
 
-        /** As {@link #asks}, but leaves the loops alone. */
+        /** Like {@link #asks}, without running the loops. */
         <T> Answer<T> asksLater(Consumer<Reply<T>> request) {
             Answer<T> answer = new Answer<>();
             loop.execute(() -> request.accept(answer));
@@ -248,7 +243,6 @@ class TestBroker {
                     .name();
         }
 
-        /** Declares a queue that outlives the broker. */
         void declaresDurable(String queue, Map<String, Object> arguments) {
             this.<Client.QueueStatus>asks(reply -> declareDurable(queue, arguments, reply)).result();
         }
@@ -268,19 +262,19 @@ class TestBroker {
             return routed[0];
         }
 
-        /** Publishes and tells how it was answered: {@code error} is null if all queues took it. */
+        /** Publishes and returns the result; {@code error} is null if all queues accepted the message. */
         Answer<Void> publishesConfirmed(Message message) {
             return asks(reply -> publish(message, reply));
         }
 
-        /** On the client's loop: publishes, and has {@code reply} tell how it was answered. */
+        /** Publishes from the client's loop and passes the result to the callback. */
         void publish(Message message, Reply<Void> reply) {
             Completion completion = completion(reply);
             client.publish(message, completion);
             completion.handedOut();
         }
 
-        /** One of this client that answers {@code reply}, on this client's loop. */
+        /** Creates a completion that invokes the callback on this client's loop. */
         Completion completion(Reply<Void> reply) {
             return new Completion(loop) {
                 @Override
@@ -295,7 +289,7 @@ class TestBroker {
             };
         }
 
-        /** Settles one delivery; the answer comes when that is final. */
+        /** Settles one delivery; the result arrives when the settlement is final. */
         Answer<Void> settles(Delivery delivery, Delivery.Outcome outcome) {
             return settlesAll(List.of(delivery), outcome);
         }
@@ -320,7 +314,7 @@ class TestBroker {
             return subscribes(spec, new TestConsumer(this));
         }
 
-        /** Has {@code consumer} take part in a queue; it knows its port when the first delivery comes. */
+        /** Subscribes the consumer; its handle is set before the first delivery. */
         TestConsumer subscribes(ConsumerSpec spec, TestConsumer consumer) {
             Answer<io.sluicemq.api.Consumer> answer = new Answer<>() {
                 @Override
@@ -366,7 +360,7 @@ class TestBroker {
         }
     }
 
-    /** A consumer that keeps what it gets. */
+    /** A consumer that records its deliveries. */
     static class TestConsumer implements ConsumerSink {
         final TestClient client;
         final List<Delivery> deliveries = new ArrayList<>();
@@ -374,12 +368,12 @@ class TestBroker {
         int creditWanted;
         int creditReturned;
         String cancelledFor;
-        /** How it is to be cut; null as long as it isn't. */
+        /** The scope of its slow-consumer disconnect; null if none was requested. */
         Cut tooSlow;
-        /** What it does then. */
+        /** Runs when it is reported as slow. */
         Runnable onTooSlow = () -> {};
         long sentBytes;
-        /** Does something with each delivery as it comes. */
+        /** Runs on each delivery. */
         BiConsumer<TestConsumer, Delivery> onDelivery = (consumer, delivery) -> {};
 
         TestConsumer(TestClient client) {

@@ -9,7 +9,7 @@ import io.sluicemq.api.Reply;
 import io.sluicemq.broker.engine.TestBroker.Answer;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 
-/** A link that sends to one address, and keeps count of its credit as a protocol would. */
+/** A sending link to one address that tracks its credit as a protocol would. */
 final class TestCredit implements CreditLine.Sink {
 
     final TestClient client;
@@ -17,9 +17,9 @@ final class TestCredit implements CreditLine.Sink {
     final CreditLine line;
     final String exchange;
     final String key;
-    /** What its client believes to have. */
+    /** Credit as seen by the client. */
     int credit;
-    /** How many it has sent for which the line had no credit. */
+    /** Messages sent without broker-side credit. */
     int sentWithout;
     int granted;
     int revoked;
@@ -32,28 +32,28 @@ final class TestCredit implements CreditLine.Sink {
         line = client.loop.call(() -> client.client.openCredit(exchange, key, producer, this));
     }
 
-    /** Asks, and lets all happen that follows; returns what was granted at once. */
+    /** Requests credit and runs the loops until idle; returns the immediate grant. */
     int asks(int messages, long bytesEach) {
         int now = client.loop.call(() -> ask(messages, bytesEach));
         client.broker.settle();
         return now;
     }
 
-    /** On its loop. */
+    /** Must be called on the client's loop. */
     int ask(int messages, long bytesEach) {
         int now = line.ask(messages, bytesEach);
         credit += now;
         return now;
     }
 
-    /** Sends one, with credit or without, and lets all happen that follows. */
+    /** Sends a message, with or without credit, and runs the loops until idle. */
     Answer<Void> sends(Message message) {
         Answer<Void> answer = client.asksLater(reply -> send(message, reply));
         client.broker.settle();
         return answer;
     }
 
-    /** On its loop. */
+    /** Must be called on the client's loop. */
     void send(Message message, Reply<Void> reply) {
         credit--;
         if (line.messages() == 0) {
@@ -64,7 +64,7 @@ final class TestCredit implements CreditLine.Sink {
         completion.handedOut();
     }
 
-    /** At rest: what its client was told is right. What it has sent beyond that cost it nothing. */
+    /** Asserts, when idle, that client and broker agree on the credit. Uncredited sends consume none. */
     void check() {
         assertThat(credit + sentWithout).as("credit of a client").isEqualTo(line.messages());
     }

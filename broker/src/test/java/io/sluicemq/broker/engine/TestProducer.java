@@ -6,7 +6,7 @@ import io.sluicemq.base.Loop;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A producer that remembers what it is told. */
+/** A producer that records its notifications. */
 final class TestProducer extends Producer {
 
     final List<BrokerError> refusals = new ArrayList<>();

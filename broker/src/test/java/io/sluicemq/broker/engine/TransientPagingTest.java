@@ -25,7 +25,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Messages that no restart brings back, of which memory has too many. */
+/** Paging of messages that do not survive a restart. */
 @Timeout(30)
 class TransientPagingTest {
 
@@ -93,7 +93,7 @@ class TransientPagingTest {
         BrokerCounters counters = broker.counters();
         assertThat(counters.readyMessages()).isZero();
         assertThat(counters.unsettledMessages()).isZero();
-        // The last piece of an index may stay, to be used again.
+        // An index may keep its last chunk for reuse.
         assertThat(counters.messageBytes()).isLessThanOrEqualTo(500 * counters.queues());
         assertThat(broker.retainedRecords()).isZero();
     }
@@ -110,15 +110,14 @@ class TransientPagingTest {
 
     // ---- the broker's memory
 
-    /** Whose messages they are. */
     enum Kind {
         DURABLE_QUEUE, QUEUE_IN_MEMORY, QUEUE_OF_ONE_CONNECTION, PERSISTENT_IN_A_QUEUE_IN_MEMORY
     }
 
-    /** Ten times the budget comes, and nobody takes any of it. */
+    /** Publishes ten times the memory limit. */
     @ParameterizedTest
     @EnumSource
-    void shouldLetPublishersGoOnWithoutAnyConsumer(Kind kind) {
+    void shouldNotBlockPublishersWithoutConsumers(Kind kind) {
         QueueSpec spec = new QueueSpec(
                 "q", kind == Kind.DURABLE_QUEUE, kind == Kind.QUEUE_OF_ONE_CONNECTION, false, Map.of());
         taker.<Client.QueueStatus>asks(reply -> taker.client.declareQueue(spec, reply)).result();
@@ -137,9 +136,9 @@ class TransientPagingTest {
     }
 
     @Test
-    void shouldEndAShortageByPagingAlone() {
+    void shouldClearAMemoryAlarmByPagingAlone() {
         producer.declares("q", Map.of());
-        // All in one turn, before anybody could know that it is too much.
+        // Publish in one iteration, before the memory limit can be checked.
         publish("q", 0, 8000);
         assertThat(producer.lowCalls).isEqualTo(1);
         assertThat(producer.recoveredCalls).isEqualTo(1);
@@ -177,9 +176,8 @@ class TransientPagingTest {
         assertThat(producer.recoveredCalls).isEqualTo(producer.lowCalls).isPositive();
     }
 
-    /** Large ones are no less bounded: not so many of them stay. */
     @Test
-    void shouldPageLargeMessagesOfWhichAFewAreTooMany() {
+    void shouldPageLargeMessagesBySize() {
         String large = "x".repeat(100_000);
         for (int queue = 0; queue < 8; queue++) {
             String name = "q" + queue;
@@ -198,7 +196,7 @@ class TransientPagingTest {
     }
 
     @Test
-    void shouldCountWhatSeveralQueuesShareOnceAndToTheEnd() {
+    void shouldCountSharedMessagesOnceUntilReleased() {
         for (String queue : List.of("a", "b", "c")) {
             producer.declares(queue, Map.of());
             producer.binds("amq.fanout", queue);
@@ -219,7 +217,7 @@ class TransientPagingTest {
     }
 
     @Test
-    void shouldKeepWhatTheLogHasNoRecordFor() {
+    void shouldKeepMessagesTooLargeForTheJournalInMemory() {
         open(new StoredTestBroker.Setup(2, StoredTestBroker.SMALL.withMaxRecordBytes(4096)).withMemory(BUDGET));
         producer.declares("q", Map.of());
         String tooLong = "x".repeat(5000);
@@ -234,9 +232,9 @@ class TransientPagingTest {
         assertNothingIsLeft();
     }
 
-    /** What is read back has lost its publisher, by whom such a consumer chooses. */
+    /** Paging loses the publisher's identity, which no-local needs. */
     @Test
-    void shouldKeepAllForAConsumerThatWantsNoneOfItsOwn() {
+    void shouldNotPageForANoLocalConsumer() {
         producer.declares("q", Map.of());
         TestConsumer consumer = new TestConsumer(producer);
         producer.subscribes(new ConsumerSpec("q", "tag", false, false, true, 0, false, 0, Map.of()), consumer);
@@ -254,10 +252,10 @@ class TransientPagingTest {
         assertNothingIsLeft();
     }
 
-    // ---- a limit of the queue's own
+    // ---- per-queue limit
 
     @Test
-    void shouldKeepNoMoreInMemoryThanTheLimitSays() {
+    void shouldLimitResidentBytes() {
         open(MUCH_MEMORY);
         producer.declares("q", Map.of());
         limits("q", bytes(50), -1);
@@ -286,10 +284,10 @@ class TransientPagingTest {
         assertNothingIsLeft();
     }
 
-    /** Who holds more than the limit gets the next all the same, one at a time. */
+    /** A consumer above the limit still receives messages, one at a time. */
     @ParameterizedTest
     @ValueSource(ints = {0, 1})
-    void shouldGoOnWhereConsumersHoldAllThatTheLimitAllows(int messages) {
+    void shouldDeliverWhenUnackedMessagesFillTheLimit(int messages) {
         open(MUCH_MEMORY);
         producer.declares("q", Map.of());
         limits("q", -1, messages);
@@ -299,7 +297,7 @@ class TransientPagingTest {
         assertThat(broker.queue("q").residentMessages()).isEqualTo(1);
         taker.settlesAll(List.copyOf(consumer.deliveries), Outcome.ACCEPTED);
         assertThat(consumer.texts()).isEqualTo(texts(0, 200));
-        // One that is not full, too: what comes now is behind the others.
+        // Also below the limit, new messages go behind the paged ones.
         publish("q", 500, 501);
         for (int done = 100; done <= 500; done++) {
             consumer.settles(done, Outcome.ACCEPTED);
@@ -334,9 +332,8 @@ class TransientPagingTest {
         assertNothingIsLeft();
     }
 
-    /** It changes in the middle of what the one before leads to. */
     @Test
-    void shouldFollowALimitThatChangesWhileMessagesLeaveMemory() {
+    void shouldApplyALimitChangeDuringAPageOut() {
         open(MUCH_MEMORY);
         producer.declares("q", Map.of());
         publish("q", 0, 10_000);
@@ -356,7 +353,7 @@ class TransientPagingTest {
     }
 
     @Test
-    void shouldKeepAllInMemoryWithoutALog() {
+    void shouldKeepAllInMemoryWithoutAJournal() {
         TestBroker inMemory = new TestBroker(2);
         TestClient client = inMemory.connect(0);
         client.declares("q", Map.of());
@@ -371,9 +368,9 @@ class TransientPagingTest {
         assertThat(client.consumes("q", 0).texts()).isEqualTo(texts(0, 100));
     }
 
-    // ---- in the middle of it
+    // ---- during paging
 
-    /** The disk is held, so that a page-out stops where buffers are full. */
+    /** Pauses the disk so that a page-out stalls on full buffers. */
     private Queue stoppedInTheMiddle() {
         open(new StoredTestBroker.Setup(2, StoredTestBroker.SMALL.withBuffers(2, 16 << 10)));
         producer.declares("q", Map.of());
@@ -444,7 +441,7 @@ class TransientPagingTest {
     }
 
     @Test
-    void shouldHoldPublishersWhileTheDiskIsFullAndGoOnByItself() {
+    void shouldBlockPublishersWhileTheDiskIsFullAndResume() {
         open(new StoredTestBroker.Setup(2, StoredTestBroker.SMALL.withFreeSpaceFloorBytes(8 << 10))
                 .withMemory(BUDGET));
         producer.declares("q", Map.of());
@@ -459,7 +456,7 @@ class TransientPagingTest {
         assertThat(producer.lowCalls).isGreaterThan(producer.recoveredCalls);
         assertThat(broker.messageBytes()).isGreaterThan(BUDGET);
         assertThat(producer.depth("q")).isEqualTo(sent);
-        // Consumers go on: what is in memory, and what is on the disk.
+        // Consumers still receive resident and paged messages.
         Delivery first = taker.gets("q");
         assertThat(TestBroker.text(first)).isEqualTo("m0" + PADDING);
         taker.settles(first, Outcome.ACCEPTED);
@@ -471,9 +468,9 @@ class TransientPagingTest {
         assertNothingIsLeft();
     }
 
-    /** They stand among others that are on the disk, as it had no room for them when they came. */
+    /** The messages were pinned among paged ones because the disk was full. */
     @Test
-    void shouldWriteWhatHadNoRoomWhenItCame() {
+    void shouldPageOutPinnedMessagesLater() {
         open(new StoredTestBroker.Setup(2, StoredTestBroker.SMALL.withBuffers(2, 16 << 10)));
         producer.declares("q", Map.of());
         limits("q", -1, 10);
@@ -488,9 +485,9 @@ class TransientPagingTest {
         assertNothingIsLeft();
     }
 
-    /** The ones that are read are partly in memory, and are written meanwhile. */
+    /** Pinned messages are paged out while their batch is being read. */
     @Test
-    void shouldReadWhatIsWrittenMeanwhile() {
+    void shouldReadMessagesPagedOutDuringTheRead() {
         open(new StoredTestBroker.Setup(2, StoredTestBroker.SMALL.withBuffers(2, 16 << 10)));
         producer.declares("q", Map.of());
         limits("q", -1, 10);
@@ -529,7 +526,7 @@ class TransientPagingTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void shouldExpireWhatHasLeftMemory(boolean deadLetters) {
+    void shouldExpirePagedMessages(boolean deadLetters) {
         open(MUCH_MEMORY);
         producer.declaresDurable("dead", Map.of());
         producer.declares("q", deadLetters
@@ -549,7 +546,7 @@ class TransientPagingTest {
         assertThat(broker.counters().droppedByExpiry()).isEqualTo(deadLetters ? 0 : 1900);
         assertThat(drains(taker, "q", 0).texts()).isEqualTo(texts(1000, 1100));
         if (deadLetters) {
-            // They are as transient as they were.
+            // They are still transient.
             TestConsumer letters = holds(taker, "dead", 0);
             assertThat(letters.texts()).hasSize(1900).doesNotHaveDuplicates();
             assertThat(letters.deliveries).noneMatch(each -> each.message().durable());
@@ -559,7 +556,7 @@ class TransientPagingTest {
     }
 
     @Test
-    void shouldDropTheOldestOfWhatHasLeftMemory() {
+    void shouldDropTheOldestPagedMessage() {
         open(MUCH_MEMORY);
         producer.declares("q", Map.of("x-max-length", 500));
         limits("q", -1, 10);
@@ -571,7 +568,7 @@ class TransientPagingTest {
     }
 
     @Test
-    void shouldPutBackWhatWasReturnedInItsPlaceAndRememberItsDeliveries() {
+    void shouldKeepOrderAndDeliveryCountOfRequeuedMessages() {
         producer.declares("q", Map.of("x-delivery-limit", 9));
         publish("q", 0, 600);
         TestConsumer consumer = holds(taker, "q", 500);
@@ -580,7 +577,7 @@ class TransientPagingTest {
         List<Delivery> held = new ArrayList<>(consumer.deliveries);
         Collections.shuffle(held, new Random(5));
         taker.settlesAll(held, Outcome.REQUEUED);
-        // All of memory is wanted for something else, twice: then also those leave that came back.
+        // Exhaust memory twice, so that requeued messages are paged out too.
         for (int i = 0; i < 2; i++) {
             producer.does(() -> producer.client.holds(2 * BUDGET));
             assertThat(broker.queue("q").residentMessages()).isLessThan(300);
@@ -599,11 +596,11 @@ class TransientPagingTest {
         assertNothingIsLeft();
     }
 
-    // ---- restarts, and what the disk keeps
+    // ---- restarts and disk space
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void shouldForgetThemWithARestartAndGiveTheirSpaceBack(boolean orderly) {
+    void shouldDiscardTransientRecordsOnRestart(boolean orderly) {
         producer.declaresDurable("q", Map.of());
         producer.declares("gone", Map.of());
         limits("q", -1, 10);
@@ -639,9 +636,9 @@ class TransientPagingTest {
         assertNothingIsLeft();
     }
 
-    /** Numbers of queues that only the records of their messages still name are not given again. */
+    /** A queue id that appears only in message records must not be reused. */
     @Test
-    void shouldNumberQueuesOnAfterACrash() {
+    void shouldNotReuseQueueIdsAfterACrash() {
         producer.declares("gone", Map.of());
         limits("gone", -1, 0);
         publish("gone", 0, 10);
@@ -653,7 +650,7 @@ class TransientPagingTest {
     }
 
     @Test
-    void shouldGiveTheirSpaceBackWhenTheyHaveBeenRead() {
+    void shouldFreeDiskSpaceAfterPageIn() {
         producer.declares("q", Map.of());
         publish("q", 0, 20_000);
         long used = broker.disk.usedBytes();
@@ -663,9 +660,9 @@ class TransientPagingTest {
         assertThat(broker.disk.usedBytes()).isLessThan(1_000_000);
     }
 
-    /** Compaction copies them between the moment in which they expire and that in which they have been read. */
+    /** Compaction moves the records between their expiry and their read. */
     @Test
-    void shouldFindWhatTheLogHasMovedWhileItBecomesADeadLetter() {
+    void shouldDeadLetterMessagesMovedByCompaction() {
         open(new StoredTestBroker.Setup(
                 2, StoredTestBroker.SMALL.withSegmentBytes(16 << 10).withBuffers(4, 4096)
                         .withCompaction(0.5, 1 << 30)));
@@ -696,10 +693,10 @@ class TransientPagingTest {
         assertNothingIsLeft();
     }
 
-    /** Every twentieth stays: its segment is emptied, and what is left of it is copied. */
+    /** Every twentieth message stays, so compaction copies it out of a sparse segment. */
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void shouldFindWhatTheLogHasMoved(boolean expire) {
+    void shouldFindMessagesMovedByCompaction(boolean expire) {
         open(new StoredTestBroker.Setup(
                 2, StoredTestBroker.SMALL.withSegmentBytes(16 << 10).withBuffers(4, 4096)
                         .withCompaction(0.5, 1 << 30)));
@@ -729,10 +726,10 @@ class TransientPagingTest {
         assertNothingIsLeft();
     }
 
-    /** With the next one in memory, nobody needs those of lower priorities: they stay in the log, rather than change places there. */
+    /** While the head is resident, lower priorities stay paged instead of thrashing. */
     @Test
     @Timeout(value = 30, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-    void shouldComeToRestWithPrioritiesWhileMemoryIsShort() {
+    void shouldNotThrashWithPrioritiesWhileMemoryIsLow() {
         producer.declaresDurable("held", Map.of());
         producer.declaresDurable("p", Map.of("x-max-priority", 3));
         TestConsumer slow = holds(taker, "p", 1);
@@ -743,7 +740,7 @@ class TransientPagingTest {
         for (int priority : new int[] {3, 3, 2, 1}) {
             producer.publishes(message("", "p", priority + large, true, priority, Message.NO_TTL));
         }
-        // The queue looks what there is to deliver, and finds nobody who may have it.
+        // Triggers a dispatch that finds no consumer with capacity.
         taker.does(() -> slow.port.written(0));
         for (int priority : new int[] {3, 3, 2, 1}) {
             assertThat(slow.texts().getLast()).isEqualTo(priority + large);

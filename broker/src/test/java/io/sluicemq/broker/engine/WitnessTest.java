@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** A witness that answers later, and from a thread of its own, holds back the answers to all commands. */
+/** A completion participant that finishes later, on its own thread, delays the response to every command. */
 class WitnessTest {
 
     private final List<Completion> held = new ArrayList<>();
@@ -79,7 +79,7 @@ class WitnessTest {
 
     @ParameterizedTest
     @EnumSource(Witness.Command.class)
-    void shouldHoldBackTheAnswerOfADurableCommandWhenTheLogHasItLongSince(Witness.Command command) {
+    void shouldDelayTheResponseAfterTheCommandIsDurable(Witness.Command command) {
         StoredTestBroker broker = StoredTestBroker.open(new StoredTestBroker.Setup(3).withWitness(witness));
         TestClient client = broker.connect(1);
         Delivery delivery = prepare(client, true);
@@ -96,7 +96,7 @@ class WitnessTest {
 
     @ParameterizedTest
     @EnumSource(Witness.Command.class)
-    void shouldStillWaitForTheLogWhenTheWitnessIsFaster(Witness.Command command) {
+    void shouldWaitForTheJournalWhenTheParticipantIsFaster(Witness.Command command) {
         StoredTestBroker broker = StoredTestBroker.open(new StoredTestBroker.Setup(3).withWitness(witness));
         TestClient client = broker.connect(1);
         Delivery delivery = prepare(client, true);
@@ -112,7 +112,7 @@ class WitnessTest {
 
     @ParameterizedTest
     @EnumSource(Witness.Command.class)
-    void shouldHoldBackTheAnswerOfABrokerInMemory(Witness.Command command) {
+    void shouldDelayTheResponseOfAnInMemoryBroker(Witness.Command command) {
         TestBroker broker = new TestBroker(
                 new io.sluicemq.testkit.ManualLoops(3),
                 new BrokerConfig(List.of("/"), 1L << 40).withWitness(witness), null, state -> {});
@@ -128,7 +128,7 @@ class WitnessTest {
     }
 
     @Test
-    void shouldHoldBackExchangesAndTheDeclarationOfWhatIsThere() {
+    void shouldDelayExchangeCommandsAndRedeclarations() {
         StoredTestBroker broker = StoredTestBroker.open(new StoredTestBroker.Setup(2).withWitness(witness));
         TestClient client = broker.connect(1);
         prepare(client, true);

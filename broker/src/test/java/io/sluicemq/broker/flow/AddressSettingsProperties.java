@@ -14,11 +14,11 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
 
-/** The tree of patterns against a look at each pattern in turn, as the documentation describes it. */
+/** Compares the pattern trie with a linear reference implementation. */
 class AddressSettingsProperties {
 
     @Property
-    void shouldDecideAsALookAtEachPatternWould(
+    void shouldMatchTheReferenceImplementation(
             @ForAll("rules") List<AddressSettings.Rule> rules, @ForAll("addresses") String address) {
         List<AddressSettings.Rule> matching = new ArrayList<>();
         for (AddressSettings.Rule rule : rules) {
@@ -50,7 +50,7 @@ class AddressSettingsProperties {
     }
 
     @Property
-    void shouldKnowOfEveryNameInCommon(
+    void shouldDetectEveryOverlap(
             @ForAll("patterns") String one, @ForAll("patterns") String two, @ForAll("addresses") String address) {
         if (matches(words(one), words(address)) && matches(words(two), words(address))) {
             assertThat(AddressPattern.of(one).overlaps(AddressPattern.of(two))).isTrue();

@@ -13,7 +13,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class AddressSettingsTest {
 
     @Test
-    void shouldLimitNothingByItself() {
+    void shouldBeUnlimitedByDefault() {
         assertThat(AddressSettings.NONE.limitsOf("orders")).isEqualTo(AddressLimits.UNLIMITED);
         assertThat(settings("orders.*").limitsOf("orders")).isEqualTo(AddressLimits.UNLIMITED);
     }
@@ -79,7 +79,7 @@ class AddressSettingsTest {
     }
 
     @Test
-    void shouldDecideKeyByKey() {
+    void shouldMergeSettingsPerKey() {
         AddressSettings settings = new AddressSettings(List.of(
                 new AddressSettings.Rule("#", 100L, 10L, FullPolicy.BLOCK, 50, 1000L, 7L, true),
                 new AddressSettings.Rule("a.#", null, 20L, null, null, null, null, null),
@@ -94,7 +94,7 @@ class AddressSettingsTest {
     }
 
     @Test
-    void shouldSayWhatBecomesOfMessagesThatNobodyTakesKeyByKey() {
+    void shouldMergeDeadLetterSettingsPerKey() {
         AddressSettings settings = new AddressSettings(List.of(
                 failed("#", 10, "DLQ", null),
                 failed("a.#", null, "a.failed", "a.expired"),
@@ -123,7 +123,7 @@ class AddressSettingsTest {
         "**, has a wildcard inside the word '**'",
         "a.#.#, has '#' twice in a row"
     })
-    void shouldRefuseWhatIsNoPattern(String text, String why) {
+    void shouldRejectInvalidPatterns(String text, String why) {
         assertThatThrownBy(() -> settings(text))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageStartingWith("'" + text + "' " + why);
@@ -133,7 +133,7 @@ class AddressSettingsTest {
     void shouldRefuseTwoRulesForOnePattern() {
         assertThatThrownBy(() -> settings("a.*", "b", "a.*"))
                 .isInstanceOf(IllegalArgumentException.class)
-                .hasMessage("there are two rules for 'a.*'");
+                .hasMessage("duplicate address settings for 'a.*'");
     }
 
     @ParameterizedTest
@@ -150,7 +150,7 @@ class AddressSettingsTest {
         "#.a.*, #.b, true",
         "a.#, b.#, false"
     })
-    void shouldKnowWhetherTwoPatternsHaveANameInCommon(String one, String two, boolean expected) {
+    void shouldDetectOverlappingPatterns(String one, String two, boolean expected) {
         assertThat(AddressPattern.of(one).overlaps(AddressPattern.of(two))).isEqualTo(expected);
         assertThat(AddressPattern.of(two).overlaps(AddressPattern.of(one))).isEqualTo(expected);
     }

@@ -6,7 +6,7 @@ import io.sluicemq.api.ConsumerSink.Cut;
 import io.sluicemq.testkit.ManualLoop;
 import org.junit.jupiter.api.Test;
 
-/** The limits that an address has by its rule about consumers. */
+/** The effect of slow-consumer policies on queue limits. */
 class EffectiveLimitsTest {
 
     private static final long NONE = AddressLimits.NONE;
@@ -41,7 +41,7 @@ class EffectiveLimitsTest {
     }
 
     @Test
-    void shouldBlockWhileProducersAreHeld() {
+    void shouldBlockWhileAConsumerIsSlow() {
         after(() -> limits.rule(rule(ConsumerPolicy.FLOW, 1000, 20)));
         assertThat(account.limits()).isEqualTo(AddressLimits.UNLIMITED);
         assertThat(after(() -> limits.hold(30, "a consumer")))
@@ -53,7 +53,7 @@ class EffectiveLimitsTest {
     }
 
     @Test
-    void shouldHoldNobodyByAnotherRule() {
+    void shouldUnblockWhenTheSettingsChange() {
         after(() -> limits.rule(rule(ConsumerPolicy.FLOW, NONE, 20)));
         after(() -> limits.hold(1, "a consumer"));
         assertThat(after(() -> limits.rule(rule(ConsumerPolicy.NOTIFY, NONE, 20)))).isEqualTo(AddressLimits.UNLIMITED);

@@ -28,7 +28,7 @@ class GateTest {
                 AddressLimits.NONE, messages, policy, lowWaterPercent, AddressLimits.NONE, AddressLimits.NONE, false);
     }
 
-    /** Somebody who waits and says what becomes of it. */
+    /** A requester that records its callbacks. */
     private final class Waiting implements Ticket.Holder {
 
         final String name;
@@ -98,21 +98,21 @@ class GateTest {
     }
 
     @Test
-    void shouldServeInOrderAFairPartOfWhatIsFree() {
+    void shouldGrantFairSharesInOrder() {
         fill(100);
         wait("a", 50);
         wait("b", 1);
         wait("c", 50);
         assertThat(log).isEmpty();
         free(31);
-        // 30 free beside a's first, for three; then 20 beside b's and c's first.
+        // After a's minimum, three requesters share 30; then 20 remain after the minimums of b and c.
         assertThat(log).containsExactly("a 11", "b 1", "c 19");
         assertThat(account.usedMessages()).isEqualTo(100);
         assertThat(account.isWaited()).isFalse();
     }
 
     @Test
-    void shouldServeNobodyAboveTheLowWaterMarkWhileConsumersHaveMessages() {
+    void shouldNotGrantAboveTheResumeThresholdWhileConsumersHaveMessages() {
         fill(100);
         wait("a", 1);
         free(19);
@@ -122,7 +122,7 @@ class GateTest {
     }
 
     @Test
-    void shouldServeAboveTheLowWaterMarkWhenConsumersHaveNothing() {
+    void shouldGrantAboveTheResumeThresholdWhenDrained() {
         drained = true;
         fill(100);
         wait("a", 1);
@@ -138,7 +138,7 @@ class GateTest {
     }
 
     @Test
-    void shouldServeTheBrokersOwnMovesFirstAndWhateverTheMark() {
+    void shouldGrantInternalRequestsFirstAndIgnoreTheThreshold() {
         fill(100);
         wait("a", 1);
         new Waiting("letter").enters(true, 1, 1);
@@ -149,7 +149,7 @@ class GateTest {
     }
 
     @Test
-    void shouldNotLetASmallOnePassALargeOne() {
+    void shouldNotLetASmallRequestOvertakeALargeOne() {
         fill(100);
         new Waiting("large").enters(false, 60, 60);
         wait("small", 1);
@@ -162,7 +162,7 @@ class GateTest {
     }
 
     @Test
-    void shouldLookAgainWhenTheFirstLeaves() {
+    void shouldGrantTheNextRequestWhenTheFirstIsCancelled() {
         fill(100);
         Ticket large = new Waiting("large").enters(false, 60, 60);
         wait("small", 1);
@@ -171,9 +171,9 @@ class GateTest {
         assertThat(log).containsExactly("small 1");
     }
 
-    /** A client that ends takes its places back one by one: none of them may be served in between. */
+    /** A closing client cancels its requests one by one; none may be granted in between. */
     @Test
-    void shouldServeNobodyInTheMiddleOfALeave() {
+    void shouldNotGrantDuringCancellation() {
         fill(100);
         Ticket large = new Waiting("large").enters(false, 60, 60);
         Ticket small = new Waiting("small").enters(false, 1, 1);
@@ -187,7 +187,7 @@ class GateTest {
     }
 
     @Test
-    void shouldHaveAllAskAgainInTheirOrderWhenLimitsChange() {
+    void shouldRetryAllRequestsInOrderWhenLimitsChange() {
         fill(100);
         wait("a", 1);
         wait("b", 1);
@@ -197,9 +197,9 @@ class GateTest {
         assertThat(account.isWaited()).isFalse();
     }
 
-    /** It was on its way when they changed: nobody would ever look at it by the new ones. */
+    /** The request was in flight during the change and would otherwise never see the new limits. */
     @Test
-    void shouldHaveWhoComesUnderLimitsThatHoldNoMoreAskAgain() {
+    void shouldRetryARequestBasedOnOutdatedLimits() {
         fill(100);
         Ticket late = new Waiting("late").ticket(other, false, 60, 60);
         home.run(() -> account.limits(limits(FullPolicy.BLOCK, 50, 80)));
@@ -211,9 +211,9 @@ class GateTest {
         assertThat(log).containsExactly("late again", "next 1");
     }
 
-    /** The one room is given back while the gate is still serving, and asked for again at once. */
+    /** Capacity is released and requested again from within the grant callback. */
     @Test
-    void shouldNotForgetWhoGivesBackAndWaitsAgainWhileItServes() {
+    void shouldNotLoseAReentrantRequest() {
         drained = true;
         fill(100);
         Waiting holder = new Waiting("a");
@@ -230,7 +230,7 @@ class GateTest {
     }
 
     @Test
-    void shouldServeAHundredThousandOnItsLoopWithoutNesting() {
+    void shouldGrantManyRequestsWithoutRecursion() {
         drained = true;
         fill(100);
         Waiting many = new Waiting("m");

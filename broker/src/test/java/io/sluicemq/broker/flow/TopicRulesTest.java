@@ -15,7 +15,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Which bindings a key covers. */
 class TopicRulesTest {
 
     private static ConsumerRule rule(long messages) {
@@ -30,12 +29,12 @@ class TopicRulesTest {
         "*, '', false", "#, #.a.*, true", "*.#, #.*, true", "*.#, #.a, true", "#.*, *.#, true", "a.*.c, a.b.c, true",
         "a.*.c, a.#.c, false", "#.b.#, a.b, true", "#.b.#, #, false", "*.*, a.b.c, false", "a..*, a..b, true"
     })
-    void shouldCoverAKeyIfItMatchesAllThatThatMatches(String pattern, String key, boolean covers) {
+    void shouldCoverAKeyOnlyIfAllItsTopicsMatch(String pattern, String key, boolean covers) {
         assertThat(TopicRules.covers(pattern, key)).isEqualTo(covers);
     }
 
     @Test
-    void shouldTakeTheFirstThatCoversOneOfTheKeys() {
+    void shouldSelectTheFirstCoveringRule() {
         TopicRules rules = new TopicRules(
                 List.of(new TopicRule("a.b", rule(1)), new TopicRule("a.*", rule(2)), new TopicRule("#", rule(3))));
         assertThat(rules.of(List.of("a.b")).maxMessages()).isEqualTo(1);
@@ -46,14 +45,14 @@ class TopicRulesTest {
     }
 
     @Test
-    void shouldNotTakeLongForKeysThatAreMadeToTakeLong() {
+    void shouldBoundTheWorkForPathologicalKeys() {
         String pattern = "#.a" + ".*".repeat(40);
         String key = "#.a".repeat(40).replace("a#", "a.#");
         assertThat(TopicRules.covers(pattern, key)).isFalse();
     }
 
     @Property
-    void shouldAgreeWithTryingAllTopics(@ForAll("patterns") String pattern, @ForAll("patterns") String key) {
+    void shouldAgreeWithBruteForce(@ForAll("patterns") String pattern, @ForAll("patterns") String key) {
         boolean all = topics().stream().filter(topic -> matches(key, topic)).allMatch(topic -> matches(pattern, topic));
         assertThat(TopicRules.covers(pattern, key)).isEqualTo(all);
     }
@@ -63,7 +62,7 @@ class TopicRulesTest {
         return Arbitraries.of("a", "b", "*", "#").list().ofMaxSize(3).map(words -> String.join(".", words));
     }
 
-    /** All of up to five words, of which one is in no pattern: enough to tell patterns of three apart. */
+    /** All topics of up to five words, including a word in no pattern. This distinguishes all three-word patterns. */
     private static List<String> topics() {
         List<String> all = new ArrayList<>(List.of(""));
         List<String> longest = List.of("");

@@ -37,7 +37,7 @@ class MessageRecordTest {
     }
 
     @Test
-    void shouldEncodeTheBytesOfItsFormat() {
+    void shouldEncodeTheExpectedBytes() {
         assertThat(hex(encoded(message(60_000, List.of()), 7, -2)))
                 .isEqualTo("00" + "c8" + "0200" + "04000000" + "0068e5cf8b010000" + "60ea000000000000"
                         + "0700000000000000" + "feffffffffffffff"
@@ -46,18 +46,18 @@ class MessageRecordTest {
     }
 
     @Test
-    void shouldMarkWhatIsNotPersistent() throws BadRecord {
+    void shouldFlagTransientMessages() throws BadRecord {
         ByteBuffer payload = encoded(new Message(
                 NamedFormat.AMQP, "ex", "key", List.of(), bytes("HEAD"), bytes("body"), false, 0, Message.NO_TTL, null),
                 7);
         assertThat(hex(payload)).startsWith("04" + "00" + "0100" + "04000000");
         assertThat(MessageRecord.decode(payload, NamedFormat::find).durable()).isFalse();
         assertThat(RecordText.of(RecordType.PAGED, payload))
-                .isEqualTo("message that left memory, dropped by a start, queue 7, body 4 bytes");
+                .isEqualTo("paged-out message, discarded on restart, queue 7, body 4 bytes");
     }
 
     @Test
-    void shouldEncodeTheBytesOfItsFormatWithKeysAndDeaths() {
+    void shouldEncodeExtraKeysAndDeadLetterHistory() {
         Message dead = message(5, List.of())
                 .afterDeath(
                         "dlx",
@@ -78,7 +78,7 @@ class MessageRecordTest {
     }
 
     @Test
-    void shouldTellWhatIsAtFixedPlacesWhereverTheBufferStands() throws BadRecord {
+    void shouldReadFixedFieldsAtAnyBufferPosition() throws BadRecord {
         ByteBuffer payload = encoded(message(60_000, List.of("x")), 7, -2);
         ByteBuffer within = ByteBuffer.allocateDirect(payload.remaining() + 13);
         within.position(13).put(payload).flip().position(13);
@@ -98,7 +98,7 @@ class MessageRecordTest {
     }
 
     @Test
-    void shouldSayThatThereIsAGroup() throws BadRecord {
+    void shouldFlagGroupedMessages() throws BadRecord {
         ByteBuffer payload = encoded(message(60_000, List.of()).group("g"), 7);
         assertThat(hex(payload)).startsWith("08" + "c8" + "0100" + "04000000");
         assertThat(MessageRecord.headerBytes(payload)).isEqualTo(4);
@@ -107,7 +107,7 @@ class MessageRecordTest {
     }
 
     @Test
-    void shouldEncodeTheBytesOfItsFormatWithATimeOfDelivery() throws BadRecord {
+    void shouldEncodeTheDeliveryTime() throws BadRecord {
         ByteBuffer payload = encoded(message(60_000, List.of()).notBefore(PUBLISHED + 1), 7);
         assertThat(hex(payload))
                 .isEqualTo("10" + "c8" + "0100" + "04000000" + "0068e5cf8b010000" + "60ea000000000000"
@@ -130,7 +130,7 @@ class MessageRecordTest {
         ByteBuffer payload = encoded(message(Message.NO_TTL, List.of()));
         assertThatThrownBy(() -> MessageRecord.decode(payload, name -> null))
                 .isInstanceOf(BadRecord.class)
-                .hasMessage("a message of the format 'amqp-0-9-1', which is not known");
+                .hasMessage("unknown message format 'amqp-0-9-1'");
         assertThat(payload.position()).isZero();
     }
 
@@ -140,20 +140,20 @@ class MessageRecordTest {
         payload.put(24 + 11 + 1, (byte) 0xFF);
         assertThatThrownBy(() -> MessageRecord.decode(payload, NamedFormat::find))
                 .isInstanceOf(BadRecord.class)
-                .hasMessageContaining("not UTF-8");
+                .hasMessageContaining("invalid UTF-8");
     }
 
     @Test
-    void shouldRefuseABodyOfAnotherLength() {
+    void shouldRejectABodyLengthMismatch() {
         ByteBuffer payload = encoded(message(Message.NO_TTL, List.of()));
         payload.put(4, (byte) 3);
         assertThatThrownBy(() -> MessageRecord.decode(payload, NamedFormat::find))
                 .isInstanceOf(BadRecord.class)
-                .hasMessage("a body of 3 bytes where 4 are left");
+                .hasMessage("invalid message body size 3; 4 bytes remain");
     }
 
     @Test
-    void shouldNotTakeMoreQueuesThanItHasRoomFor() {
+    void shouldRejectTooManyQueues() {
         Message message = message(Message.NO_TTL, List.of());
         byte[] names = MessageRecord.names(message);
         assertThatThrownBy(() -> MessageRecord.encode(

@@ -6,12 +6,12 @@ import io.sluicemq.api.MessageFormat;
 import java.util.List;
 import java.util.Map;
 
-/** A format that is nothing but a name. */
+/** A message format that has only a name. */
 record NamedFormat(String name) implements MessageFormat {
 
     static final MessageFormat AMQP = new NamedFormat("amqp-0-9-1");
 
-    /** The one format there is, by its name. */
+    /** Looks up the only known format. */
     static MessageFormat find(String name) {
         return name.equals(AMQP.name()) ? AMQP : null;
     }

@@ -25,7 +25,7 @@ import net.jqwik.api.Provide;
 import net.jqwik.api.constraints.IntRange;
 import net.jqwik.api.constraints.Size;
 
-/** What was written is read; what was not is refused, and by nothing but a {@link BadRecord}. */
+/** Valid records round-trip, and invalid ones fail only with {@link BadRecord}. */
 class RecordProperties {
 
     private static final CommitRecord.Visitor NOBODY = new CommitRecord.Visitor() {
@@ -66,7 +66,7 @@ class RecordProperties {
         }
     }
 
-    /** No part of a payload may pass for the whole, and no changed byte may end in anything but an answer. */
+    /** Every truncation must be rejected, and no mutation may cause an unchecked exception. */
     private static void assertSafe(Reader reader, byte[] payload, Random random) {
         for (int length = 0; length < payload.length; length++) {
             assertThat(refuses(reader, ByteBuffer.wrap(payload, 0, length)))
@@ -122,7 +122,7 @@ class RecordProperties {
     }
 
     @Property(tries = 300)
-    void shouldReadAMessageAsItWas(@ForAll("messages") Message message, @ForAll @Size(max = 5) long[] queueIds)
+    void shouldRoundTripAMessage(@ForAll("messages") Message message, @ForAll @Size(max = 5) long[] queueIds)
             throws BadRecord {
         ByteBuffer payload = MessageRecordTest.encoded(message, queueIds);
         Message read = MessageRecord.decode(payload, NamedFormat::find);
@@ -138,7 +138,7 @@ class RecordProperties {
     }
 
     @Property(tries = 50)
-    void shouldRefuseADamagedMessage(@ForAll("messages") Message message, @ForAll Random random) {
+    void shouldRejectACorruptMessage(@ForAll("messages") Message message, @ForAll Random random) {
         byte[] payload = MessageRecordTest.encoded(message, 1, 2).array();
         assertSafe(MESSAGE, payload, random);
         for (int i = 0; i < 50; i++) {
@@ -148,7 +148,7 @@ class RecordProperties {
         }
     }
 
-    // ---- turns and transactions ----------------------------------------------------------------------------------------
+    // ---- queue updates and transactions
 
     private static List<String> addOperations(TurnRecord turn, int count, Random random) {
         List<String> added = new ArrayList<>();
@@ -190,7 +190,7 @@ class RecordProperties {
     }
 
     @Property(tries = 300)
-    void shouldReadATurnAsItWas(@ForAll @IntRange(max = 500) int count, @ForAll Random random) throws BadRecord {
+    void shouldRoundTripQueueUpdates(@ForAll @IntRange(max = 500) int count, @ForAll Random random) throws BadRecord {
         TurnRecord turn = new TurnRecord();
         List<String> added = addOperations(turn, count, random);
         TurnRecordTest.Operations operations = new TurnRecordTest.Operations();
@@ -199,14 +199,14 @@ class RecordProperties {
     }
 
     @Property(tries = 50)
-    void shouldRefuseADamagedTurn(@ForAll @IntRange(max = 60) int count, @ForAll Random random) {
+    void shouldRejectCorruptQueueUpdates(@ForAll @IntRange(max = 60) int count, @ForAll Random random) {
         TurnRecord turn = new TurnRecord();
         addOperations(turn, count, random);
         assertSafe(TURN, encoded(turn), random);
     }
 
     @Property(tries = 50)
-    void shouldRefuseADamagedTransaction(@ForAll @IntRange(max = 20) int count, @ForAll Random random) {
+    void shouldRejectACorruptTransaction(@ForAll @IntRange(max = 20) int count, @ForAll Random random) {
         TurnRecord turn = new TurnRecord();
         addOperations(turn, count, random);
         List<CommitRecord.Publish> publishes = new ArrayList<>();
@@ -270,7 +270,7 @@ class RecordProperties {
     }
 
     @Property(tries = 300)
-    void shouldReadArgumentsAsTheyWereAndInTheirOrder(@ForAll("tables") Map<String, Object> arguments)
+    void shouldRoundTripArgumentsInOrder(@ForAll("tables") Map<String, Object> arguments)
             throws BadRecord {
         TopologyRecord.QueueDeclared record =
                 new TopologyRecord.QueueDeclared("/", 1, "q", true, false, false, "ann", arguments);
@@ -281,12 +281,12 @@ class RecordProperties {
     }
 
     @Property(tries = 50)
-    void shouldRefuseADamagedChangeOfTheTopology(
+    void shouldRejectACorruptTopologyRecord(
             @ForAll("tables") Map<String, Object> arguments, @ForAll Random random) {
         assertSafe(TOPOLOGY, new TopologyRecord.Bound("h", "s", "d", true, "k", arguments).encode(), random);
     }
 
-    // ---- anything ------------------------------------------------------------------------------------------------------
+    // ---- arbitrary input
 
     @Property(tries = 2_000)
     void shouldReadOrRefuseAnyBytes(@ForAll @Size(max = 200) byte[] bytes) {

@@ -54,7 +54,7 @@ class TopologyRecordTest {
 
     @ParameterizedTest
     @MethodSource("formats")
-    void shouldEncodeTheBytesOfItsFormat(TopologyRecord record, String hex) throws BadRecord {
+    void shouldEncodeTheExpectedBytes(TopologyRecord record, String hex) throws BadRecord {
         assertThat(HexFormat.of().formatHex(record.encode())).isEqualTo(hex);
         assertThat(TopologyRecord.decode(ByteBuffer.wrap(HexFormat.of().parseHex(hex)))).isEqualTo(record);
     }
@@ -89,7 +89,7 @@ class TopologyRecordTest {
 
     @ParameterizedTest
     @MethodSource("values")
-    void shouldEncodeTheBytesOfEachTypeAndReadItBack(Object value, String hex) throws BadRecord {
+    void shouldRoundTripEveryArgumentType(Object value, String hex) throws BadRecord {
         Map<String, Object> arguments = new LinkedHashMap<>();
         arguments.put("v", value);
         byte[] bytes = new TopologyRecord.Bound("", "", "", false, "", arguments).encode();
@@ -117,22 +117,22 @@ class TopologyRecordTest {
         byte[] bytes = HexFormat.of().parseHex("05" + "00" + "00000000" + "01" + "00" + "0d01".repeat(64) + "00");
         assertThatThrownBy(() -> TopologyRecord.decode(ByteBuffer.wrap(bytes)))
                 .isInstanceOf(BadRecord.class)
-                .hasMessage("lists and maps nest deeper than 64");
+                .hasMessage("arguments are nested deeper than 64");
     }
 
     @Test
-    void shouldRefuseWhatItCannotKeep() {
+    void shouldRejectUnsupportedTypes() {
         TopologyRecord record = new TopologyRecord.Bound("", "", "", false, "", Map.of("k", new StringBuilder()));
         assertThatThrownBy(record::encode)
                 .isInstanceOf(IllegalArgumentException.class)
-                .hasMessage("no record can hold a java.lang.StringBuilder");
+                .hasMessage("unsupported argument type java.lang.StringBuilder");
     }
 
     @Test
-    void shouldRefuseBytesLeftOver() {
+    void shouldRejectTrailingBytes() {
         byte[] bytes = Arrays.copyOf(new TopologyRecord.QueueDeleted(1).encode(), 10);
         assertThatThrownBy(() -> TopologyRecord.decode(ByteBuffer.wrap(bytes)))
                 .isInstanceOf(BadRecord.class)
-                .hasMessage("1 bytes behind a change of the topology");
+                .hasMessage("1 trailing bytes in topology record");
     }
 }

@@ -30,20 +30,20 @@ class TurnRecordTest {
     }
 
     @Test
-    void shouldEncodeTheBytesOfItsFormat() {
+    void shouldEncodeTheExpectedBytes() {
         addAll(turn);
         assertThat(HexFormat.of().formatHex(encoded(turn).array()))
                 .isEqualTo("05" // operations
                         + "04" + "0a" // queue 5
                         + "06" + "8008" // one delivered at 512 * 8
                         + "05" + "ff05" // one removed, 384 * 8 before
-                        + "09" + "24" // two more, 18 * 8 behind each other
+                        + "09" + "24" // two more, 18 * 8 apart
                         + "04" + "01" // queue 4
                         + "07" + "00" + "ac02"); // one failed at the same position, 300 times
     }
 
     @Test
-    void shouldEncodeATransactionsBytesOfItsFormat() throws BadRecord {
+    void shouldEncodeTheExpectedCommitBytes() throws BadRecord {
         List<CommitRecord.Publish> publishes = List.of(
                 new CommitRecord.Publish(80, 33, 9, 4, 1_700_000_000_000L, -1, 0, new long[] {1, 2}),
                 new CommitRecord.Publish(1L << 40, 900, 255, 800, 1_700_000_000_001L, 5, 0, new long[0]));
@@ -67,7 +67,7 @@ class TurnRecordTest {
     }
 
     @Test
-    void shouldSayOfATransactionsMessageSinceWhenItMayBeDelivered() throws BadRecord {
+    void shouldEncodeTheDeliveryTimeInACommit() throws BadRecord {
         List<CommitRecord.Publish> publishes = List.of(
                 new CommitRecord.Publish(80, 33, 9, 4, 1_700_000_000_000L, -1, 1_700_000_000_001L, new long[] {1}));
         ByteBuffer payload = ByteBuffer.allocate(CommitRecord.length(publishes, turn));
@@ -85,7 +85,7 @@ class TurnRecordTest {
     }
 
     @Test
-    void shouldTellWhatWasAddedInItsOrder() throws BadRecord {
+    void shouldDecodeOperationsInOrder() throws BadRecord {
         addAll(turn);
         Operations operations = new Operations();
         TurnRecord.read(encoded(turn), operations);
@@ -94,7 +94,7 @@ class TurnRecordTest {
     }
 
     @Test
-    void shouldTakeAFewBytesForManyMessagesOfOneSize() throws BadRecord {
+    void shouldRunLengthEncodeEqualSizedMessages() throws BadRecord {
         for (int i = 0; i < 2_000_000; i++) {
             turn.removed(3, 4_096 + 1_088L * i);
         }
@@ -105,7 +105,7 @@ class TurnRecordTest {
     }
 
     @Test
-    void shouldStartAnewAfterAClear() {
+    void shouldBeReusableAfterClear() {
         for (int i = 0; i < 50_000; i++) {
             turn.removed(i, 8L * i * i);
         }
@@ -119,7 +119,7 @@ class TurnRecordTest {
     }
 
     @Test
-    void shouldTakeMoreAfterItsLengthWasAsked() throws BadRecord {
+    void shouldAcceptOperationsAfterLengthIsCalled() throws BadRecord {
         turn.removed(1, 8);
         assertThat(turn.length()).isEqualTo(5);
         turn.removed(1, 16);
@@ -129,7 +129,7 @@ class TurnRecordTest {
     }
 
     @Test
-    void shouldRefuseWhatIsNoOperation() {
+    void shouldRejectInvalidOperations() {
         assertThatThrownBy(() -> turn.removed(1, 4)).isInstanceOf(IllegalArgumentException.class);
         assertThatThrownBy(() -> turn.removed(1, -8)).isInstanceOf(IllegalArgumentException.class);
         assertThatThrownBy(() -> turn.failed(1, 8, -1)).isInstanceOf(IllegalArgumentException.class);
@@ -137,16 +137,16 @@ class TurnRecordTest {
     }
 
     @Test
-    void shouldRefuseAnOperationOfNoQueueAndBytesLeftOver() {
+    void shouldRejectAMissingQueueIdAndTrailingBytes() {
         assertThatThrownBy(() -> TurnRecord.read(ByteBuffer.wrap(new byte[] {1, 5, 2}), new Operations()))
                 .isInstanceOf(BadRecord.class)
-                .hasMessage("an operation of no queue");
+                .hasMessage("queue update has no queue ID");
         assertThatThrownBy(() -> TurnRecord.read(ByteBuffer.wrap(new byte[] {0, 5}), new Operations()))
                 .isInstanceOf(BadRecord.class)
-                .hasMessage("1 bytes behind the last operation");
+                .hasMessage("1 trailing bytes in queue update record");
     }
 
-    /** What a record tells, as text. */
+    /** Collects decoded operations as text. */
     static final class Operations implements CommitRecord.Visitor {
 
         final List<String> told = new ArrayList<>();

@@ -10,13 +10,12 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Since when the oldest message waits, of queues with priorities whose messages wait in the log. */
+/** The age of the oldest message in a paged priority queue. */
 class AgesTest {
 
-    /** A read that was asked for and is not done yet. */
     private record Read(List<Long> positions, QueueEffects.Loaded batch) {
 
-        /** Brings a message of that time for each position that is asked for; fails when they are at an end. */
+        /** Returns one message per publish time, and fails the read if more were requested. */
         void brings(long... publishedMillis) {
             for (long millis : publishedMillis) {
                 Message message = Samples.message("q", 1);
@@ -32,7 +31,7 @@ class AgesTest {
     private final PriorityMessages ready = new PriorityMessages(2);
     private final Ages ages = new Ages(ready, reading(), ManualLoop.single());
 
-    /** Does nothing but to take reads. */
+    /** Returns a stub that only records reads. */
     private QueueEffects reading() {
         return (QueueEffects) Proxy.newProxyInstance(
                 QueueEffects.class.getClassLoader(), new Class<?>[] {QueueEffects.class}, (proxy, method, args) -> {
@@ -55,7 +54,7 @@ class AgesTest {
     }
 
     @Test
-    void shouldReadTheFirstOfAllLevelsAtOnceAndKnowThemUntilTheyLeave() {
+    void shouldReadAllHeadsAtOnceAndCacheThem() {
         waits(0, 8);
         waits(0, 16);
         waits(2, 24);
@@ -78,7 +77,7 @@ class AgesTest {
     }
 
     @Test
-    void shouldKnowTheOthersOfWhichOneCannotBeRead() {
+    void shouldReadTheOtherHeadsWhenOneIsUnreadable() {
         waits(0, 8);
         waits(1, 16);
         waits(2, 24);

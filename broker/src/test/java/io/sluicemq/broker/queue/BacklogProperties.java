@@ -17,7 +17,7 @@ import net.jqwik.api.constraints.IntRange;
 import net.jqwik.api.constraints.Size;
 import net.jqwik.api.lifecycle.BeforeTry;
 
-/** A backlog against a list that does the same the plain way. */
+/** Compares a paged index with a plain list. */
 class BacklogProperties {
 
     private static final long NEVER = Long.MAX_VALUE;
@@ -30,7 +30,6 @@ class BacklogProperties {
         }
     }
 
-    /** A snapshot and what it has to hold. */
     private record Taken(Backlog.Snapshot snapshot, List<Entry> expected) {}
 
     private Backlog backlog;
@@ -47,7 +46,7 @@ class BacklogProperties {
     }
 
     @Property(tries = 150)
-    void shouldDoWhatAListDoes(@ForAll @Size(max = 60) List<@IntRange(max = 12) Integer> steps, @ForAll long seed)
+    void shouldBehaveLikeAList(@ForAll @Size(max = 60) List<@IntRange(max = 12) Integer> steps, @ForAll long seed)
             throws BadRecord {
         Random random = new Random(seed);
         for (int step : steps) {
@@ -92,7 +91,7 @@ class BacklogProperties {
         boolean inMemory = !simple && random.nextInt(8) == 0;
         Message message = inMemory ? Samples.message("m", 10) : null;
         int bodyBytes = simple ? 100 : random.nextInt(200);
-        // As a rule all of a queue are alike in that.
+        // Messages of one queue usually have equal header sizes.
         int headerBytes = simple || random.nextInt(8) > 0 ? 30 : random.nextInt(100);
         long place = nextPosition + (!simple && random.nextInt(8) == 0 ? Backlog.PAGED : 0);
         return new Entry(inMemory ? -1 : place, bodyBytes + 20, headerBytes, bodyBytes, expiresAt, message);
@@ -121,7 +120,7 @@ class BacklogProperties {
         model.addAll(0, added);
     }
 
-    /** Some leave from anywhere, and some of those come back to where they were, in any order and later than others leave. */
+    /** Removes random entries and later reinserts some of them in random order. */
     private void takeOutAndPutBack(Random random) {
         List<Long> numbers = numbers();
         Map<Long, Entry> out = new HashMap<>();
@@ -217,7 +216,7 @@ class BacklogProperties {
         assertThat(moved).isEqualTo(expected);
     }
 
-    /** Some of those in memory are written, the last first; every fourth is refused. */
+    /** Pages out some pinned messages, newest first; every fourth write fails. */
     private void pageHeld(Random random) {
         List<Integer> held = new ArrayList<>();
         for (int i = model.size() - 1; i >= 0; i--) {
@@ -326,7 +325,7 @@ class BacklogProperties {
     }
 
     @Property(tries = 500)
-    void shouldReadOrRefuseAnyBytes(@ForAll byte[] bytes, @ForAll boolean headers) {
+    void shouldDecodeOrRejectAnyBytes(@ForAll byte[] bytes, @ForAll boolean headers) {
         int[] told = new int[1];
         try {
             EntryBlock.decode(
@@ -338,7 +337,7 @@ class BacklogProperties {
     }
 
     @Property(tries = 200)
-    void shouldRefuseABlockThatIsCutOff(@ForAll @IntRange(min = 1, max = 200) int many, @ForAll long seed) {
+    void shouldRejectATruncatedBlock(@ForAll @IntRange(min = 1, max = 200) int many, @ForAll long seed) {
         append(many, new Random(seed));
         ByteBuffer block = ByteBuffer.allocate(8_000);
         backlog.snapshot().encodeNext(block);

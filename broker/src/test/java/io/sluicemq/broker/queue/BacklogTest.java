@@ -25,7 +25,7 @@ class BacklogTest {
     }
 
     @Test
-    void shouldTakeSixteenBytesAnEntry() {
+    void shouldUseSixteenBytesPerEntry() {
         append(0, 1_000_000);
         assertThat(backlog.indexBytes()).isBetween(16_000_000L, 16_400_000L);
         while (!backlog.isEmpty()) {
@@ -35,7 +35,7 @@ class BacklogTest {
     }
 
     @Test
-    void shouldTakeLittleWhenItIsShort() {
+    void shouldUseLittleMemoryWhenShort() {
         append(0, 1);
         assertThat(backlog.indexBytes()).isLessThan(500);
     }
@@ -71,7 +71,7 @@ class BacklogTest {
     }
 
     @Test
-    void shouldEncodeOnlyWhatIsInTheLog() throws BadRecord {
+    void shouldEncodeOnlyDurableEntries() throws BadRecord {
         backlog.append(80, 1, 0, 1, NEVER, null);
         backlog.append(-1, 0, 0, 1, NEVER, Samples.message("kept", 1));
         backlog.append(96, 1, 0, 1, NEVER, null);
@@ -101,9 +101,8 @@ class BacklogTest {
                         + "05" + "24" + "ac02" + "c801" + "8002" + "02"); // one with other sizes, a millisecond later
     }
 
-    /** As blocks were written before they had header bytes. */
     @Test
-    void shouldReadBlocksWithoutHeaders() throws BadRecord {
+    void shouldReadTheOlderEncodingWithoutHeaderSizes() throws BadRecord {
         byte[] bytes = HexFormat.of().parseHex("03000000" + "04" + "fa01" + "8c01" + "64" + "0a" + "24");
         List<List<Long>> read = new ArrayList<>();
         EntryBlock.decode(
@@ -132,16 +131,16 @@ class BacklogTest {
     }
 
     @Test
-    void shouldRefuseAGroupThatSaysMoreThanItsBlock() {
+    void shouldRejectAGroupLargerThanItsBlock() {
         byte[] bytes = HexFormat.of().parseHex("02000000" + "0c" + "02" + "01" + "01" + "01");
         assertThatThrownBy(() -> EntryBlock.decode(
                 ByteBuffer.wrap(bytes), true, (position, share, header, bodyBytes, expiresAt, message) -> {}))
                 .isInstanceOf(BadRecord.class)
-                .hasMessage("a group of 3 entries where 2 are left");
+                .hasMessage("invalid index block group: 3 entries, 2 remaining");
     }
 
     @Test
-    void shouldRefuseWhatIsNoEntry() {
+    void shouldRejectInvalidEntries() {
         assertThatThrownBy(() -> backlog.append(12, 1, 0, 1, NEVER, null)).isInstanceOf(IllegalArgumentException.class);
         assertThatThrownBy(() -> backlog.append(-1, 1, 0, 1, NEVER, null)).isInstanceOf(IllegalArgumentException.class);
         assertThatThrownBy(() -> backlog.append(16, -1, 0, 1, NEVER, null))

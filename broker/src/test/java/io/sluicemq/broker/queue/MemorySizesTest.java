@@ -10,15 +10,15 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * What a message counts for is about what it takes of the heap, as objects are laid out with compressed references: with compact
- * heads, of 8 bytes, as the broker's own start script has them, and with those of 12 bytes, as most applications do that embed it.
+ * Checks that accounted sizes approximate real heap sizes with compressed references, for the 8-byte object headers of
+ * the start script and the 12-byte headers of most embedding applications.
  */
 class MemorySizesTest {
 
     private static final Percentage A_TENTH = Percentage.withPercentage(10);
     private static final int ALIGNMENT = 8;
     private static final int REFERENCE_BYTES = 4;
-    /** What an object is filled up by to the next multiple of {@link #ALIGNMENT}, on average. */
+    /** Average padding to the next multiple of {@link #ALIGNMENT}. */
     private static final double FILLING = (ALIGNMENT - 1) / 2.0;
     /** A ring that doubles is three quarters full on average. */
     private static final double SLOT_BYTES = REFERENCE_BYTES / 0.75;
@@ -52,7 +52,7 @@ class MemorySizesTest {
 
     @ParameterizedTest
     @ValueSource(ints = {8, 12})
-    void shouldCountAMessageAsWhatItTakes(int headBytes) {
+    void shouldEstimateTheMessageOverhead(int headBytes) {
         double arrays = 2 * (headBytes + Integer.BYTES + FILLING);
         double takes = objectBytes(Message.class, headBytes) + arrays + entryBytes(headBytes);
         assertThat((double) Message.OVERHEAD_BYTES).isCloseTo(takes, A_TENTH);
@@ -60,13 +60,13 @@ class MemorySizesTest {
 
     @ParameterizedTest
     @ValueSource(ints = {8, 12})
-    void shouldCountAnEntryAsWhatItTakes(int headBytes) {
+    void shouldEstimateTheEntrySize(int headBytes) {
         assertThat((double) Message.ENTRY_BYTES).isCloseTo(entryBytes(headBytes), A_TENTH);
     }
 
     @ParameterizedTest
     @ValueSource(ints = {8, 12})
-    void shouldCountADelayedMessageInTheLogAsWhatItTakes(int headBytes) {
+    void shouldEstimateTheScheduledMessageSize(int headBytes) {
         assertThat((double) Delayed.BYTES).isCloseTo(objectBytes(Delayed.class, headBytes) + SLOT_BYTES, A_TENTH);
     }
 }

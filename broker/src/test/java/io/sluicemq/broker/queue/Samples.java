@@ -3,7 +3,7 @@ package io.sluicemq.broker.queue;
 import io.sluicemq.api.Message;
 import java.util.List;
 
-/** Messages to put into the parts of a queue, which look at no more than their sizes. */
+/** Messages for tests that depend only on message sizes. */
 final class Samples {
 
     private Samples() {}

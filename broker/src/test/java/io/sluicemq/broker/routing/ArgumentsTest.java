@@ -62,7 +62,7 @@ class ArgumentsTest {
     }
 
     @Test
-    void shouldKeepWhatWasGiven() {
+    void shouldPreserveTheOriginalValues() {
         Map<String, Object> given = new LinkedHashMap<>();
         given.put("z", (byte) 1);
         given.put("a", null);

@@ -13,11 +13,11 @@ import net.jqwik.api.constraints.Size;
 
 class BagProperties {
 
-    /** Numbers whose lower half takes an item out that the same number in the upper half puts in. */
+    /** Operations encoded as numbers: the upper half of the range adds an item, the lower half removes it. */
     private static final int ITEMS = 4 * Bag.CHUNK;
 
     @Property(tries = 300)
-    void shouldHoldWhatWasPutInAndNotTakenOut(
+    void shouldMatchAReferenceMultiset(
             @ForAll @Size(max = 1_500) List<@IntRange(max = 3 * ITEMS - 1) Integer> changes) {
         Bag<Integer> bag = Bag.empty();
         Map<Integer, Integer> counts = new HashMap<>();
@@ -34,7 +34,7 @@ class BagProperties {
             assertThat(bag.isEmpty()).isEqualTo(counts.isEmpty());
         }
         assertThat(items(bag)).containsExactlyInAnyOrderElementsOf(counts.keySet());
-        // The counts show when all is taken out again.
+        // Removing everything verifies the counts.
         for (Map.Entry<Integer, Integer> entry : counts.entrySet()) {
             for (int i = entry.getValue(); i > 0; i--) {
                 assertThat(items(bag)).contains(entry.getKey());

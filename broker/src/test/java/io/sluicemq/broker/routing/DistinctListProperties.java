@@ -17,7 +17,7 @@ class DistinctListProperties {
     private static final List<TestQueue> ITEMS = IntStream.range(0, 500).mapToObj(i -> new TestQueue("q" + i)).toList();
 
     @Property(tries = 300)
-    void shouldTakeEachObjectOnceOverManyUses(
+    void shouldDeduplicateAcrossReuses(
             @ForAll @Size(max = 6) List<@Size(max = 400) List<@IntRange(max = 499) Integer>> uses,
             @ForAll @IntRange(max = 100) int batch) {
         DistinctList<TestQueue> list = new DistinctList<>();

@@ -37,7 +37,7 @@ class HeadersRoutingTest {
     }
 
     @Test
-    void shouldMatchAllWhenNothingIsSaid() {
+    void shouldDefaultToMatchAll() {
         binding("q", Map.of("a", 1, "b", 2));
         binding("none", Map.of());
         assertMatches(Map.of("a", 1, "b", 2, "c", 3), "q", "none");
@@ -45,7 +45,7 @@ class HeadersRoutingTest {
     }
 
     @Test
-    void shouldMatchNothingByAnyOfNoCriteria() {
+    void shouldMatchNothingForAnyWithoutCriteria() {
         binding("any", Map.of("x-match", "any"));
         binding("any-x", Map.of("x-match", "any-with-x"));
         binding("ignored", Map.of("x-match", "any", "x-a", 1));
@@ -55,7 +55,7 @@ class HeadersRoutingTest {
     }
 
     @Test
-    void shouldCountHeadersStartingWithXOnlyWhenTold() {
+    void shouldMatchXHeadersOnlyInWithXModes() {
         binding("all", Map.of("x-match", "all", "x-a", 1, "b", 2));
         binding("any", Map.of("x-match", "any", "x-a", 1, "b", 2));
         binding("all-x", Map.of("x-match", "all-with-x", "x-a", 1, "b", 2));
@@ -73,7 +73,7 @@ class HeadersRoutingTest {
     }
 
     @Test
-    void shouldAskOnlyForPresenceWhereThereIsNoValue() {
+    void shouldTestPresenceForACriterionWithoutAValue() {
         Map<String, Object> voidA = new HashMap<>();
         voidA.put("a", null);
         binding("present", voidA);
@@ -87,13 +87,13 @@ class HeadersRoutingTest {
     }
 
     @Test
-    void shouldNotTakeAHeaderWithoutValueForOneWithAValue() {
+    void shouldNotMatchANullHeaderAgainstAValue() {
         binding("q", Map.of("a", 1));
         assertMatches(Collections.singletonMap("a", null));
     }
 
     @Test
-    void shouldCompareByMeaning() {
+    void shouldCompareNormalizedValues() {
         binding("int", Map.of("n", 5));
         binding("text", Map.of("n", "5"));
         binding("half", Map.of("n", 0.5f));
@@ -126,12 +126,12 @@ class HeadersRoutingTest {
                 .bind(Binding.toQueue(
                         "amq.headers", "q", "", Arguments.of(Collections.singletonMap("x-match", null)))))
                 .isInstanceOf(Outcome.Refused.class);
-        // Elsewhere it is an argument like any other.
+        // Other exchange types do not interpret x-match.
         to.bind("amq.direct", "q", Map.of("x-match", "some"));
     }
 
     @Test
-    void shouldTellBindingsApartByKeyThoughItPlaysNoPartInMatching() {
+    void shouldDistinguishBindingsByRoutingKey() {
         Arguments criteria = Arguments.of(Map.of("a", 1));
         to.queues("q");
         to.bind(Binding.toQueue("amq.headers", "q", "k1", criteria));
@@ -144,7 +144,7 @@ class HeadersRoutingTest {
     }
 
     @Test
-    void shouldLeadToExchangesToo() {
+    void shouldRouteToExchanges() {
         to.queues("q").bind("amq.fanout", "q", "");
         to.bind(Binding.toExchange("amq.headers", "amq.fanout", "", Arguments.of(Map.of("a", 1))));
         to.bind(Binding.toExchange("amq.match", "amq.fanout", "", Arguments.NONE));

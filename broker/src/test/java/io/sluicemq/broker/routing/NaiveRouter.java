@@ -9,9 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/**
- * The rules of routing written down as plainly as can be: lists, and every binding asked. What the tables are measured against.
- */
+/** A reference router that scans all bindings linearly. */
 final class NaiveRouter {
 
     final Map<String, ExchangeSpec> exchanges = new LinkedHashMap<>();

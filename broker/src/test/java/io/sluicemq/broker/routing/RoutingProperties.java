@@ -20,10 +20,10 @@ import net.jqwik.api.Provide;
 import net.jqwik.api.RandomDistribution;
 import net.jqwik.api.Tuple;
 
-/** Random sequences of changes do to a table what they do to a plain list of bindings. */
+/** Compares the routing table with the reference router after random changes. */
 class RoutingProperties {
 
-    /** Something that the writer may do. */
+    /** A topology change. */
     sealed interface Action {
 
         record Declare(ExchangeSpec spec) implements Action {}
@@ -38,18 +38,18 @@ class RoutingProperties {
 
         record Unbind(Binding binding) implements Action {}
 
-        /** Unbinds one of those that are there, so that long histories of a binding come up. */
+        /** Removes an existing binding, so that bindings are added and removed repeatedly. */
         record UnbindSome(int index) implements Action {}
     }
 
-    /** A message to try. */
+    /** A message to route. */
     record Probe(String exchange, List<String> keys, Map<String, Object> headers) {}
 
     private static final List<String> EXCHANGES = List.of("e0", "e1", "e2", "e3", "e4", "amq.topic");
     private static final List<String> QUEUES = List.of("q0", "q1", "q2", "q3", "a");
 
     @Property(tries = 400, edgeCases = EdgeCasesMode.NONE)
-    void shouldRouteAsPlainRulesDo(
+    void shouldMatchTheReferenceRouter(
             @ForAll("actions") List<Action> actions, @ForAll("probes") List<Probe> probes) {
         RoutingTable<TestQueue> table = RoutingTable.withDefaults();
         NaiveRouter rules = new NaiveRouter();
@@ -61,7 +61,7 @@ class RoutingProperties {
             rulesThen.add(rules.copy());
         }
         RouteSet<TestQueue> out = new RouteSet<>();
-        // Only now, so that what came later would show in an earlier table if it had changed it.
+        // Check afterwards, to detect later changes that mutate earlier tables.
         for (int i = 0; i < tables.size(); i++) {
             assertSameContent(tables.get(i), rulesThen.get(i));
             assertSameRoutes(tables.get(i), rulesThen.get(i), probes, out);
@@ -153,7 +153,7 @@ class RoutingProperties {
         QUEUES.forEach(queue -> toDestinations.addAll(table.bindingsToQueue(queue)));
         assertThat(fromSources).hasSameSizeAs(rules.bindings);
         assertThat(toDestinations).hasSameSizeAs(rules.bindings);
-        // As sets, which are compared faster than lists without order.
+        // Sets compare faster than unordered lists.
         Set<Binding> expected = Set.copyOf(rules.bindings);
         assertThat(Set.copyOf(fromSources)).isEqualTo(expected);
         assertThat(Set.copyOf(toDestinations)).isEqualTo(expected);
@@ -200,7 +200,7 @@ class RoutingProperties {
         return TableBuilder.names(out);
     }
 
-    /** Most exchanges and queues first, as bindings to nothing would show little, then anything. */
+    /** Declares most exchanges and queues first, so that bindings usually succeed. */
     @Provide
     Arbitrary<List<Action>> actions() {
         Arbitrary<Action> declare = Arbitraries.of(EXCHANGES).flatMap(RoutingProperties::declarations);
@@ -272,7 +272,7 @@ class RoutingProperties {
     private static Arbitrary<Map<String, Object>> fields() {
         Arbitrary<Object> values = Arbitraries.of((byte) 1, 1, 1L, 2, 2.0, "1", "b", true).map(value -> (Object) value);
         Arbitrary<Object> valuesOrVoid = values.injectNull(0.2);
-        // Maps with null values, which jqwik's own map arbitrary would make as well, but without saying so.
+        // Generate null values explicitly.
         return Combinators.combine(Arbitraries.of("a", "b", "x-c").list().ofMaxSize(3), valuesOrVoid.list().ofSize(3))
                 .as((names, all) -> {
                     Map<String, Object> fields = new HashMap<>();
@@ -298,7 +298,7 @@ class RoutingProperties {
     }
 
     @Property(tries = 2_500, edgeCases = EdgeCasesMode.NONE)
-    void shouldMatchTopicsAsTheRuleDoes(
+    void shouldMatchTopicsLikeTheReferenceRouter(
             @ForAll("patterns") Set<String> patterns, @ForAll("patterns") Set<String> removed,
             @ForAll("key") String key) {
         TableBuilder to = new TableBuilder();

@@ -10,9 +10,7 @@ import java.util.Map;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
-/**
- * What large tables cost, counted in nodes visited and bytes allocated, which are the same on every machine and at every load.
- */
+/** Measures large tables by nodes visited and bytes allocated, which do not depend on machine load. */
 class RoutingScaleTest {
 
     private static final int BINDINGS = 100_000;
@@ -21,7 +19,7 @@ class RoutingScaleTest {
     /** Bindings with wildcards in all places, on ten queues. */
     private static RoutingTable<TestQueue> large;
 
-    /** Bytes allocated for a bind, with few and with many bindings there. */
+    /** Bytes allocated per bind in a small and a large table. */
     private static double bytesAtFew;
     private static double bytesAtMany;
 
@@ -72,7 +70,7 @@ class RoutingScaleTest {
     }
 
     @Test
-    void shouldBindAtACostThatHardlyGrows() {
+    void shouldBindAtNearConstantCost() {
         assertThat(bytesAtMany).isLessThan(4 * bytesAtFew);
     }
 
@@ -116,12 +114,12 @@ class RoutingScaleTest {
     }
 
     @Test
-    void shouldFindHeadersBindingsWithoutAskingEach() {
+    void shouldFindHeadersBindingsWithoutALinearScan() {
         int tenants = 10_000;
         TableBuilder to = new TableBuilder();
         for (int i = 0; i < tenants; i++) {
             String queue = "q" + i;
-            // The header that all have in common comes first by name, and must not be what they are found by.
+            // The common header sorts first but must not be chosen as the index key.
             to.queues(queue).bind("amq.headers", queue, Map.of("event", "created", "tenant", i));
         }
         CountingHeaders headers = new CountingHeaders(Map.of("event", "created", "tenant", 77, "note", "x"));
@@ -131,7 +129,7 @@ class RoutingScaleTest {
         assertThat(headers.lookUps).isLessThan(20);
     }
 
-    /** Headers that count how often one is asked for. */
+    /** Counts header lookups. */
     private static final class CountingHeaders extends HashMap<String, Object> {
 
         private static final long serialVersionUID = 1L;
@@ -163,7 +161,7 @@ class RoutingScaleTest {
         for (String exchange : List.of("", "amq.direct", "amq.fanout", "amq.topic", "entry", "lossless")) {
             RouteSet<TestQueue> out = new RouteSet<>();
             for (String key : List.of("q5", "k", "a.b.c", "b.c.d.e", "none")) {
-                routeMany(table, exchange, key, extraKeys, out); // and let the work space grow
+                routeMany(table, exchange, key, extraKeys, out); // also grows the scratch buffers
                 long before = allocated();
                 routeMany(table, exchange, key, extraKeys, out);
                 assertThat(allocated() - before).as("%s %s", exchange, key).isLessThan(ROUTES);

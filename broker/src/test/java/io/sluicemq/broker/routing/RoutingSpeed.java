@@ -5,10 +5,7 @@ import java.lang.management.ManagementFactory;
 import java.util.Map;
 import java.util.function.IntFunction;
 
-/**
- * Prints what a route and a bind cost, in CPU time of the one thread, so that what else runs on the machine shows little. To be run
- * by hand: it judges nothing.
- */
+/** A manual benchmark that prints the thread CPU time per route and per bind. */
 final class RoutingSpeed {
 
     private static final ThreadMXBean THREADS = (ThreadMXBean) ManagementFactory.getThreadMXBean();

@@ -21,7 +21,7 @@ class RoutingTableTest {
         assertThat(outcome).isEqualTo(new Outcome.Unchanged<>(to.table()));
     }
 
-    // The exchanges that are always there
+    // Predeclared exchanges
 
     @Test
     void shouldPredeclareTheStandardExchanges() { // 0-9-1 §3.1.3
@@ -43,7 +43,7 @@ class RoutingTableTest {
     }
 
     @Test
-    void shouldRefuseToTouchTheDefaultExchange() {
+    void shouldRejectChangesToTheDefaultExchange() {
         to.queues("q");
         RoutingTable<TestQueue> table = to.table();
         assertThat(List.of(
@@ -127,7 +127,7 @@ class RoutingTableTest {
     }
 
     @Test
-    void shouldLeaveATableAsItIsWhenThereIsNothingToRemove() {
+    void shouldIgnoreRemovalOfMissingObjects() {
         to.queues("q");
         assertUnchanged(to.table().deleteExchange("absent", false));
         assertUnchanged(to.table().removeQueue("absent"));
@@ -147,7 +147,7 @@ class RoutingTableTest {
     // Binding
 
     @Test
-    void shouldRefuseToBindWhatIsNotThere() {
+    void shouldRejectBindingsWithAMissingEndpoint() {
         to.queues("q");
         RoutingTable<TestQueue> table = to.table();
         assertThat(refusal(table.bind(Binding.toQueue("absent", "q", "k"))))
@@ -159,7 +159,7 @@ class RoutingTableTest {
     }
 
     @Test
-    void shouldBindOnceWhatIsBoundTwice() {
+    void shouldBindIdempotently() {
         to.queues("q").bind("amq.direct", "q", "k");
         assertUnchanged(to.table().bind(Binding.toQueue("amq.direct", "q", "k")));
         to.unbind(Binding.toQueue("amq.direct", "q", "k"));
@@ -263,7 +263,7 @@ class RoutingTableTest {
     }
 
     @Test
-    void shouldPassEachExchangeOnceWhereBindingsLeadInCircles() {
+    void shouldVisitEachExchangeOnceInABindingCycle() {
         for (String name : List.of("a", "b", "c")) {
             to.exchange(name, ExchangeType.FANOUT).queues("q-" + name).bind(name, "q-" + name, "");
         }
@@ -292,14 +292,14 @@ class RoutingTableTest {
     }
 
     @Test
-    void shouldTakeAMatchThatLeadsToAnExchangeForAMatch() {
+    void shouldCountAnExchangeBindingAsAMatch() {
         to.withAlternate("e", ExchangeType.DIRECT, "ae").exchange("ae", ExchangeType.FANOUT).queues("lost");
         to.bindExchange("e", "amq.direct", "k").bind("ae", "lost", "");
         assertThat(to.route("e", "k")).isEmpty();
     }
 
     @Test
-    void shouldFollowChainsOfAlternateExchangesAndCutCircles() {
+    void shouldFollowAlternateExchangeChainsAndBreakCycles() {
         to.withAlternate("a", ExchangeType.DIRECT, "b").withAlternate("b", ExchangeType.DIRECT, "c");
         to.withAlternate("c", ExchangeType.DIRECT, "a").queues("q").bind("c", "q", "k");
         assertThat(to.route("a", "k")).containsExactly("q");
@@ -307,7 +307,7 @@ class RoutingTableTest {
     }
 
     @Test
-    void shouldDropWhatAnAbsentAlternateExchangeWouldGetUntilItIsDeclared() {
+    void shouldDropMessagesUntilTheAlternateExchangeExists() {
         to.withAlternate("e", ExchangeType.DIRECT, "later").queues("q");
         assertThat(to.route("e", "k")).isEmpty();
         to.exchange("later", ExchangeType.FANOUT).bind("later", "q", "");
@@ -315,7 +315,7 @@ class RoutingTableTest {
     }
 
     @Test
-    void shouldReachTheQueueOfTheKeysNameThroughADefaultExchangeAsAlternate() {
+    void shouldSupportTheDefaultExchangeAsAlternate() {
         to.withAlternate("e", ExchangeType.DIRECT, "").queues("q");
         assertThat(to.route("e", "q")).containsExactly("q");
     }
@@ -376,7 +376,7 @@ class RoutingTableTest {
     // Snapshots and stamps
 
     @Test
-    void shouldLeaveEarlierTablesAsTheyWere() {
+    void shouldNotMutateEarlierTables() {
         to.queues("q").bind("amq.direct", "q", "k");
         RoutingTable<TestQueue> before = to.table();
         to.removeQueue("q");
@@ -403,7 +403,7 @@ class RoutingTableTest {
     }
 
     @Test
-    void shouldGiveNoStampWhereMoreThanTheKeyAndTheBindingsHereDecide() {
+    void shouldReturnNoStampForUncacheableRoutes() {
         to.withAlternate("e", ExchangeType.DIRECT, "ae").exchange("f", ExchangeType.FANOUT);
         to.bindExchange("f", "amq.match", "");
         assertThat(stamp("e")).isNull();
@@ -468,7 +468,7 @@ class RoutingTableTest {
     }
 
     @Test
-    void shouldKnowTypesByTheirNamesInTheProtocols() {
+    void shouldLookUpTypesByLabel() {
         for (ExchangeType type : ExchangeType.values()) {
             assertThat(ExchangeType.labelled(type.label())).isEqualTo(type);
         }

@@ -6,7 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
-/** A routing table under construction in a test: each step must succeed, and the table so far can be asked for. */
+/** Builds a routing table, asserting that each change succeeds. */
 final class TableBuilder {
 
     private RoutingTable<TestQueue> table = RoutingTable.withDefaults();

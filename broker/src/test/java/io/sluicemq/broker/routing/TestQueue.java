@@ -1,6 +1,6 @@
 package io.sluicemq.broker.routing;
 
-/** Stands for a queue: told apart by identity, shown by its name. */
+/** A named queue stub, compared by identity. */
 final class TestQueue {
 
     private final String name;

@@ -22,7 +22,7 @@ class TopicRoutingTest {
     }
 
     @Test
-    void shouldLetHashStandForNoWords() {
+    void shouldMatchZeroWordsWithHash() {
         patterns("a.#", "#", "#.b", "a.#.b");
         assertMatches("a", "a.#", "#");
         assertMatches("b", "#", "#.b");
@@ -32,7 +32,7 @@ class TopicRoutingTest {
     }
 
     @Test
-    void shouldLetStarStandForExactlyOneWord() {
+    void shouldMatchExactlyOneWordWithStar() {
         patterns("*", "a.*", "*.b", "a.*.c", "*.*");
         assertMatches("a", "*");
         assertMatches("a.b", "a.*", "*.b", "*.*");
@@ -52,7 +52,7 @@ class TopicRoutingTest {
     }
 
     @Test
-    void shouldTakeWildcardsForTextUnlessTheyAreWholeWords() {
+    void shouldTreatWildcardsInsideWordsAsLiterals() {
         patterns("a*", "#b", "**", "##");
         assertMatches("a*", "a*");
         assertMatches("ax");
@@ -62,14 +62,14 @@ class TopicRoutingTest {
     }
 
     @Test
-    void shouldTakeWildcardsInAPublishedKeyForWords() {
+    void shouldTreatWildcardsInRoutingKeysAsLiterals() {
         patterns("a.b", "a.*", "a.#");
         assertMatches("a.*", "a.*", "a.#");
         assertMatches("a.#", "a.*", "a.#");
     }
 
     @Test
-    void shouldTellPatternsApartThatMatchTheSame() {
+    void shouldDistinguishEquivalentPatterns() {
         to.queues("q").bind("amq.topic", "q", "a.#.#").bind("amq.topic", "q", "a.#");
         assertMatches("a.b", "q");
         assertThat(to.table().exchange("amq.topic").bindingCount()).isEqualTo(2);
@@ -80,7 +80,7 @@ class TopicRoutingTest {
     }
 
     @Test
-    void shouldKeepOtherPatternsWhenOneGoes() {
+    void shouldKeepOtherPatternsAfterUnbind() {
         patterns("a", "a.b", "a.b.c", "a.*.c", "a.#.c", "a.b.d");
         to.removeQueue("a.b.c");
         assertMatches("a.b.c", "a.*.c", "a.#.c");
@@ -92,7 +92,7 @@ class TopicRoutingTest {
     }
 
     @Test
-    void shouldFindWordsAmongFewAndAmongMany() {
+    void shouldFindChildrenInSmallAndLargeNodes() {
         int words = 3 * TopicNode.FEW;
         for (int i = 0; i < words; i++) {
             patterns("w." + i);
@@ -112,7 +112,7 @@ class TopicRoutingTest {
 
     @Test
     void shouldNotBlowUpOnManyHashes() {
-        // A matcher that tries each way to share out the words over the wildcards would not end.
+        // A backtracking matcher would take exponential time.
         to.queues("q").bind("amq.topic", "q", String.join(".", Collections.nCopies(60, "#.x")) + ".end");
         to.queues("r").bind("amq.topic", "r", String.join(".", Collections.nCopies(125, "#")) + ".end");
         to.queues("s").bind("amq.topic", "s", String.join(".", Collections.nCopies(60, "#.*")) + ".end");
@@ -122,7 +122,7 @@ class TopicRoutingTest {
         RouteSet<TestQueue> out = new RouteSet<>();
         to.table().route(to.table().exchange("amq.topic"), key, HeaderSource.NONE, out);
         assertThat(out.isEmpty()).isTrue();
-        // 127 words by at most 240 nodes, each looked at as one to leave and one to come to.
+        // 127 words times at most 240 nodes, each counted on entry and on exit.
         assertThat(out.topicWalk().steps()).isLessThan(127 * 240 * 2);
         assertMatches(key + ".end", "q", "r", "s");
     }

@@ -38,7 +38,7 @@ final class BrokerQuestion {
     @Spec(Target.MIXEE)
     private CommandSpec spec;
 
-    @Option(names = "--data", paramLabel = "DIR", description = "The broker's data folder (default: data).")
+    @Option(names = "--data", paramLabel = "DIR", description = "Data directory of a local broker (default: data).")
     private Path data;
 
     @Option(names = {"-o", "--output"}, paramLabel = "FORM", defaultValue = "table",

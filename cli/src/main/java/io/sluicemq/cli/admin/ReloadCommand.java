@@ -10,20 +10,19 @@ import picocli.CommandLine.Spec;
 import tools.jackson.databind.JsonNode;
 
 /**
- * {@code sluicemq reload}: has a broker read its configuration file again. Runs on the thread of the command line.
+ * {@code sluicemq reload}: reloads the configuration file of a local broker.
  *
- * <p>Exit codes: 0 the file was read, 1 the broker can't be asked or has no file (one line says why), 2 a wrong option, or the file
- * is not valid (one line for each mistake) and nothing has changed.
+ * <p>Exit codes: 0 reloaded, 1 the broker is unreachable or has no file, 2 usage error or invalid configuration.
  */
 @Command(
         name = "reload",
         mixinStandardHelpOptions = true,
         sortOptions = false,
-        description = "Have a broker read its configuration file again.",
+        description = "Reload the configuration file of a running broker.",
         footer = {
             "",
-            "address-settings and virtual-host-limits hold at once; what else differs is listed.",
-            "If the file is not valid nothing changes, and the exit code is 2.",
+            "address-settings and virtual-host-limits apply immediately; changes that need a restart are listed.",
+            "If the file is invalid, nothing is applied and the exit code is 2.",
             "",
             "  sluicemq reload --data /var/lib/sluicemq"
         })
@@ -45,16 +44,16 @@ public final class ReloadCommand implements Callable<Integer> {
         PrintWriter err = spec.commandLine().getErr();
         if (answer.has("problems")) {
             texts(answer, "problems").forEach(err::println);
-            err.println(spec.qualifiedName() + ": the file is not valid, so nothing has changed");
+            err.println(spec.qualifiedName() + ": invalid configuration; no changes were applied");
             err.flush();
             return spec.exitCodeOnInvalidInput();
         }
         List<String> applied = texts(answer, "applied");
-        out.println("Read " + answer.path("file").asString() + " again: "
-                + (applied.isEmpty() ? "nothing to change." : "changed " + String.join(", ", applied) + "."));
+        out.println("Reloaded " + answer.path("file").asString() + ": "
+                + (applied.isEmpty() ? "no changes applied." : "changed " + String.join(", ", applied) + "."));
         List<String> needRestart = texts(answer, "needRestart");
         if (!needRestart.isEmpty()) {
-            out.println("Needs a restart: " + String.join(", ", needRestart) + ".");
+            out.println("Restart required for: " + String.join(", ", needRestart) + ".");
         }
         return 0;
     }

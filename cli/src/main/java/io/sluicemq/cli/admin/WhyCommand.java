@@ -13,29 +13,23 @@ import picocli.CommandLine.Spec;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * {@code sluicemq why}: says which producers wait, since when, for what, and who could make room. Runs on the thread of the command
- * line.
+ * {@code sluicemq why}: reports blocked producers, the limits that block them and the consumers involved.
  *
- * <p>It asks by the socket in a data folder that is named or, unless a URL is said, that is here; else over HTTP.
- *
- * <p>Exit codes: 0 the broker has answered, 1 it can't be asked by its socket, or refuses (one line says why), 2 a wrong option, 3 nobody has
- * answered over HTTP.
+ * <p>Exit codes: 0 success, 1 request failed or admin socket unreachable, 2 usage error, 3 HTTP API unreachable.
  */
 @Command(
         name = "why",
         mixinStandardHelpOptions = true,
         sortOptions = false,
-        description = "Say which producers wait, why, and who could make room.",
+        description = "Explain which producers are blocked and why.",
         footer = {
             "",
-            "Of a running broker: by its data folder, as the user who runs it, if that is",
-            "named or there is one here; else over HTTP.",
-            "Without an address or a connection: all who wait, and full addresses.",
-            "It begins with a shortage of memory or disk that holds every publisher.",
+            "Without an argument, lists all blocked producers and full addresses. A memory or disk alarm is shown",
+            "first. Uses the admin socket if --data is given or ./data contains one; otherwise uses HTTP.",
             "",
-            "  sluicemq why                          all who wait",
+            "  sluicemq why                          all blocked producers",
             "  sluicemq why orders                   an address: a queue or an exchange",
-            "  sluicemq why 10.1.2.3:59118 -o json   connections with this in their name",
+            "  sluicemq why 10.1.2.3:59118 -o json   connections whose name contains this",
             "  sluicemq why --url http://10.1.2.3:15672"
         })
 public final class WhyCommand implements Callable<Integer> {
@@ -44,7 +38,7 @@ public final class WhyCommand implements Callable<Integer> {
     private CommandSpec spec;
 
     @Parameters(arity = "0..1", paramLabel = "ADDRESS|CONNECTION",
-            description = "An address, or a part of a connection's name.")
+            description = "An address, or part of a connection name.")
     private String subject;
 
     @Mixin
@@ -56,8 +50,7 @@ public final class WhyCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         if (socket.isSaid() && broker.isSaid()) {
-            throw new ParameterException(
-                    spec.commandLine(), "--data and --url are two ways to the broker: expected one of them");
+            throw new ParameterException(spec.commandLine(), "--data and --url cannot be combined");
         }
         return socket.isSaid() || !broker.isSaid() && socket.isThere() ? bySocket() : broker.ask(this::overHttp);
     }

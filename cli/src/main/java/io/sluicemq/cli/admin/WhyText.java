@@ -11,28 +11,28 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 
-/** Says in sentences who waits, for what, and who could make room; before that, if everybody does. Stateless but for the lines at hand. */
+/** Formats the output of {@code sluicemq why}: resource alarm, blocked producers, and the consumers involved. */
 public final class WhyText {
 
-    /** So many of those who wait for an address, of its queues, and of the consumers of each are named. */
+    /** Limit for each list of producers, queues or consumers. */
     private static final int NAMED = 20;
 
     private final List<String> lines = new ArrayList<>();
 
     private WhyText() {}
 
-    /** @param subject what was asked about; null for all */
+    /** @param subject the requested address or connection; null for all */
     public static List<String> lines(AddressAnswer answer, String subject) {
         WhyText text = new WhyText();
         Shortage shortage = answer.shortage();
         if (shortage != null) {
-            text.lines.add("Whoever publishes waits, wherever to, for " + Units.millis(shortage.sinceMillis())
-                    + " now: " + shortage.reason());
+            text.lines.add("Resource alarm: all producers blocked for " + Units.millis(shortage.sinceMillis())
+                    + ": " + shortage.reason());
         }
         if (answer.addresses().isEmpty()) {
             text.lines.add(subject == null
-                    ? shortage == null ? "Nobody waits, and no address is full." : "No address is full."
-                    : "There is no address '" + subject + "', and no connection with that in its name waits.");
+                    ? shortage == null ? "No producer is blocked and no address is full." : "No address is full."
+                            : "No address or blocked connection matches '" + subject + "'.");
         }
         for (AddressState state : answer.addresses()) {
             if (!text.lines.isEmpty()) {
@@ -48,10 +48,9 @@ public final class WhyText {
     }
 
     /**
-     * What somebody waits for who publishes, in a phrase: {@code queue orders is full: 20 of 20 messages, policy block}. Empty if nothing is
-     * full.
+     * Returns a phrase such as {@code queue orders is full: 20 of 20 messages, policy block}; empty if nothing blocks.
      *
-     * @param address the one that is published to; null if only the virtual host is known
+     * @param address the publish target; null for any address in the virtual host
      */
     public static String full(AddressAnswer answer, String virtualHost, String address) {
         if (answer.shortage() != null) {
@@ -82,13 +81,13 @@ public final class WhyText {
 
     private void address(AddressState state) {
         int waiting = state.waiting().size();
-        String who = waiting == 0 ? "nobody waits" : waiting == 1 ? "1 producer waits" : waiting + " producers wait";
+        String who = (waiting == 0 ? "no producers" : Units.count(waiting, "producer")) + " blocked";
         String where = state.kind().equals("virtual host") ? "" : " in virtual host " + state.virtualHost();
         lines.add(state.kind() + " " + state.address() + where + ": " + who);
-        lines.add("  holds " + used(state) + "; policy " + policy(state.limits()));
+        lines.add("  usage: " + used(state) + "; policy " + policy(state.limits()));
         if (state.creditMessages() > 0) {
             lines.add("  " + Units.count(state.creditMessages(), "message") + " and " + Units.bytes(state.creditBytes())
-                    + " of that are reserved for producers with credit");
+                    + " of that are reserved as producer credit");
         }
         lost(state);
         state.waiting().stream().limit(NAMED).forEach(this::producer);
@@ -96,7 +95,7 @@ public final class WhyText {
         if (waiting > 0) {
             makers(state.queues());
         } else if (state.queues().stream().anyMatch(queue -> queue.consumerRule() != null)) {
-            lines.add("  consumers, and how near they are to what the configuration calls too slow:");
+            lines.add("  consumers and their slow-consumer thresholds:");
             state.queues().stream().limit(NAMED).forEach(this::queue);
         }
     }
@@ -105,7 +104,7 @@ public final class WhyText {
         return limits.policy().name().toLowerCase(Locale.ROOT);
     }
 
-    /** {@code 10.0 MiB of 10.0 MiB, 97 messages}. With the policy page limits may be of what is in memory. */
+    /** Formats {@code 10.0 MiB of 10.0 MiB, 97 messages}. With policy page, the size limits apply to memory only. */
     private static String used(AddressState state) {
         AddressLimits limits = state.limits();
         boolean pages = limits.policy() == FullPolicy.PAGE;
@@ -125,7 +124,7 @@ public final class WhyText {
         if (limits.maxMessages() != AddressLimits.NONE) {
             most.add(Units.count(limits.maxMessages(), "message"));
         }
-        return most.isEmpty() ? "" : ", in memory at most " + String.join(" and ", most);
+        return most.isEmpty() ? "" : ", memory limit " + String.join(" and ", most);
     }
 
     private void lost(AddressState state) {
@@ -133,13 +132,13 @@ public final class WhyText {
             lines.add("  " + Units.count(state.droppedMessages(), "message") + " dropped so far");
         }
         if (state.refusedMessages() > 0) {
-            lines.add("  " + Units.count(state.refusedMessages(), "message") + " refused so far");
+            lines.add("  " + Units.count(state.refusedMessages(), "message") + " rejected so far");
         }
     }
 
     private void producer(AddressState.Waiting waiting) {
-        lines.add("  " + waiting.position() + ". " + waiting.producer() + " of " + waiting.connection() + " has waited "
-                + Units.millis(waiting.waitingMillis()) + " for " + waiting.limit()
+        lines.add("  " + waiting.position() + ". " + waiting.producer() + " of " + waiting.connection()
+                + " blocked for " + Units.millis(waiting.waitingMillis()) + " by " + waiting.limit()
                 + (waiting.parkedMessages() == 0
                         ? ""
                         : ", with " + Units.count(waiting.parkedMessages(), "message")
@@ -148,10 +147,10 @@ public final class WhyText {
 
     private void makers(List<AddressState.QueueState> queues) {
         if (queues.isEmpty()) {
-            lines.add("  no queue holds its messages: room comes as soon as those under way are done");
+            lines.add("  no messages are queued; capacity is released when in-flight messages complete");
             return;
         }
-        lines.add("  who could make room:");
+        lines.add("  consumers that can free capacity:");
         queues.stream().limit(NAMED).forEach(this::queue);
         more(queues.size(), "queue");
     }
@@ -160,12 +159,12 @@ public final class WhyText {
         lines.add("    queue " + queue.name() + ": " + queue.readyMessages() + " ready, "
                 + (queue.delayedMessages() == 0 ? "" : queue.delayedMessages() + " delayed, ")
                 + queue.unsettledMessages() + " unacknowledged"
-                + (queue.consumers().isEmpty() ? ", and no consumer" : "")
-                + (queue.paused() ? "; an operator has paused it, so nobody is given any" : ""));
+                + (queue.consumers().isEmpty() ? ", no consumers" : "")
+                        + (queue.paused() ? "; delivery paused by an operator" : ""));
         for (AddressState.ConsumerState consumer : queue.consumers().stream().limit(NAMED).toList()) {
             lines.add("      consumer " + consumer.tag() + " of " + consumer.connection() + ": "
                     + consumer.unsettledMessages() + " unacknowledged, acknowledges "
-                    + String.format(Locale.ROOT, "%.1f", consumer.settledPerSecond()) + " a second");
+                    + String.format(Locale.ROOT, "%.1f", consumer.settledPerSecond()) + " per second");
             if (queue.consumerRule() != null && consumer.measure() != null) {
                 lines.add("        " + nearness(queue.consumerRule(), consumer.measure()));
             }
@@ -173,7 +172,7 @@ public final class WhyText {
         more(queue.consumers().size(), "consumer");
     }
 
-    /** {@code message-count 12 of 50, message-age 1.2 s of 10 min 0 s: not too slow}. */
+    /** Formats {@code message-count 12 of 50, message-age 1.2 s of 10 min 0 s: not slow}. */
     private static String nearness(ConsumerRule rule, AddressState.ConsumerMeasure measure) {
         List<String> parts = new ArrayList<>();
         if (rule.maxMessages() != ConsumerRule.NONE) {
@@ -189,11 +188,11 @@ public final class WhyText {
         if (rule.minPerSecond() != ConsumerRule.NONE) {
             parts.add("rate "
                     + (measure.perSecond() < 0 ? "?" : String.format(Locale.ROOT, "%.1f", measure.perSecond()))
-                    + ", at least " + rule.minPerSecond() + " a second");
+                    + ", minimum " + rule.minPerSecond() + " per second");
         }
         return String.join(", ", parts) + (measure.slowMillis() < 0
-                ? ": not too slow"
-                : ": too slow for " + Units.millis(measure.slowMillis()) + " (policy "
+                ? ": not slow"
+                        : ": slow for " + Units.millis(measure.slowMillis()) + " (policy "
                         + rule.policy().name().toLowerCase(Locale.ROOT) + ")");
     }
 

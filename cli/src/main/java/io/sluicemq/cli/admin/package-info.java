@@ -1,2 +1,2 @@
-/** Commands that ask the broker that runs on a data folder, or tell it something, by its administrators' socket. */
+/** Commands that inspect and administer a running broker over HTTP or its admin socket. */
 package io.sluicemq.cli.admin;

@@ -9,10 +9,7 @@ import com.rabbitmq.client.Envelope;
 import com.rabbitmq.client.ShutdownSignalException;
 import java.io.IOException;
 
-/**
- * AMQP 0-9-1 by the RabbitMQ Java client. Owned by the thread of the run; callbacks run on the library's threads, those
- * of a channel one at a time.
- */
+/** Generates load with the RabbitMQ Java client. Callbacks run on library threads, serialized per channel. */
 public final class AmqpClient implements LoadClient {
 
     private static final BasicProperties TRANSIENT =
@@ -111,7 +108,7 @@ public final class AmqpClient implements LoadClient {
     private Channel channel(Connection connection, String whose) throws IOException, BenchFailure {
         Channel channel = connection.createChannel();
         if (channel == null) {
-            throw new BenchFailure("the broker allows no more channels on the connection of " + whose);
+            throw new BenchFailure("channel limit reached on the connection of " + whose);
         }
         channel.addShutdownListener(signal -> {
             if (!stopping && !signal.isHardError() && !signal.isInitiatedByApplication()) {
@@ -144,7 +141,6 @@ public final class AmqpClient implements LoadClient {
         clients.close();
     }
 
-    /** The subscription to one queue; the library's thread. */
     private final class Callback extends DefaultConsumer {
         private final int consumer;
         private final int queue;
@@ -168,7 +164,7 @@ public final class AmqpClient implements LoadClient {
         @Override
         public void handleCancel(String tag) {
             if (!stopping) {
-                failure.report("the broker cancelled consumer " + consumer + ": its queue is gone", null);
+                failure.report("the broker cancelled consumer " + consumer + ": queue deleted", null);
             }
         }
     }

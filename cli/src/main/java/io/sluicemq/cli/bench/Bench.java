@@ -8,10 +8,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.HdrHistogram.Histogram;
 
-/**
- * One run of the load: declares, connects, warms up, measures second by second, drains, deletes. Everything but
- * {@link #stop} belongs to the thread that calls {@link #run}; it never publishes or consumes itself.
- */
+/** Runs one benchmark: setup, warm-up, measurement, drain and cleanup. Only {@link #stop} is thread-safe. */
 public final class Bench {
 
     private static final long NANOS = 1_000_000_000L;
@@ -39,7 +36,7 @@ public final class Bench {
         this.broker = new ProcessProbe(plan.brokerPids());
     }
 
-    /** All counters at one moment; the process figures are 0 without broker processes. */
+    /** {@code usage} is zero if no broker process is monitored. */
     private record Reading(
             long nanos,
             long published,
@@ -56,11 +53,10 @@ public final class Bench {
     }
 
     /**
-     * Carries the plan out.
+     * Runs the benchmark. After {@link #stop}, the result covers the time measured so far.
      *
-     * @param live gets each second's figures as they come, on this thread
-     * @return the figures; those of a part of the measured time after {@link #stop}
-     * @throws BenchFailure if the broker can't be reached, refuses or goes away, or the run was stopped too early
+     * @param live receives one sample per second, on the calling thread
+     * @throws BenchFailure if a broker operation fails or the run is stopped before the first measured sample
      */
     public BenchResult run(Consumer<Sample> live) throws BenchFailure, InterruptedException {
         broker.read();
@@ -81,15 +77,12 @@ public final class Bench {
         }
     }
 
-    /** Ends a run before its time: it drains, cleans up and gives the figures it has. Any thread. */
+    /** Ends the measurement early; the run still drains and cleans up. */
     public void stop() {
         ended.countDown();
     }
 
-    /**
-     * The first failure is the one to tell; one in the clean-up after it goes along with it, where it leaves something
-     * behind: transient queues end with their consumers.
-     */
+    /** A cleanup failure matters only for durable queues; the others are auto-deleted. */
     private void deleteAfterFailure(LoadClient client, BenchFailure first) {
         try {
             client.delete();
@@ -138,7 +131,7 @@ public final class Bench {
         }
         boolean flowed = drain(client);
         if (samples.isEmpty()) {
-            throw new BenchFailure("stopped before the first second of the measured part was over");
+            throw new BenchFailure("benchmark stopped before the first second was measured");
         }
         return result(begin, last, flowed, client);
     }
@@ -191,10 +184,9 @@ public final class Bench {
     }
 
     /**
-     * Stops the producers and waits for deliveries and confirms still owed: until all is there, it stalls, or time is
-     * up.
+     * Stops the producers and waits, up to the drain timeout, for outstanding deliveries and confirms.
      *
-     * @return false if it stalled: something is still owed and for three seconds nothing came
+     * @return false if draining stalled for three seconds
      */
     private boolean drain(LoadClient client) throws BenchFailure, InterruptedException {
         producers.forEach(Producer::stop);
@@ -202,8 +194,8 @@ public final class Bench {
         for (Producer producer : producers) {
             long left = PRODUCERS_END_MILLIS - (System.nanoTime() - begun) / 1_000_000;
             if (!producer.awaitEnd(left)) {
-                throw new BenchFailure("a producer is stuck in a publish for 10 s: the broker does not read from it"
-                        + (client.blockedNow() > 0 ? " (it said connection.blocked)" : ""));
+                throw new BenchFailure("publish blocked for 10 s: the broker is not reading from the producer"
+                        + (client.blockedNow() > 0 ? " (connection.blocked received)" : ""));
             }
         }
         long limit = System.nanoTime() + plan.drainSeconds() * NANOS;
@@ -264,16 +256,16 @@ public final class Bench {
     }
 
     private String problem(long missing, long late, long foreign, boolean flowed, Reading drained) {
-        // A refused message leaves a gap in the numbers of each queue it would have gone to.
+        // A rejected message leaves a sequence gap in each of its target queues.
         long excused = drained.refused() * plan.exchangeKind().copies(plan.queues());
         if (late > 0) {
-            return late + " deliveries were out of order or repeated";
+            return late + " deliveries were out of order or duplicated";
         }
         if (missing > excused && !plan.allowLoss()) {
-            return missing + " messages are missing between those that were delivered";
+            return missing + " messages are missing from the delivered sequence";
         }
         if (foreign > 0) {
-            return foreign + " deliveries are not of this run";
+            return foreign + " delivered messages were not published by this benchmark";
         }
         if (!flowed && backlog(drained) > 0 && !plan.allowLoss()) {
             return backlog(drained) + " messages were never delivered";

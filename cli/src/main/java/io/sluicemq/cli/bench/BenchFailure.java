@@ -1,6 +1,6 @@
 package io.sluicemq.cli.bench;
 
-/** A run that could not be carried out or finished; the message is one line for the person at the terminal. */
+/** Thrown when a benchmark cannot start or complete. The message is one line for the user. */
 public final class BenchFailure extends Exception {
 
     private static final long serialVersionUID = 1L;

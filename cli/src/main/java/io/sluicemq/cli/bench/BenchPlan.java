@@ -7,31 +7,21 @@ import java.util.Map;
 import javax.net.ssl.SSLContext;
 
 /**
- * Everything that a run was asked to do, checked: a plan that exists can be carried out as far as its numbers go.
+ * The validated parameters of a benchmark.
  *
- * @param uri             the broker, {@code amqp://user:password@host:port/vhost}
- * @param trust           what TLS is spoken with for amqps; null for amqp
- * @param exchangeKind    how messages reach queues
- * @param queues          queues declared for the run
- * @param producers       publishing threads, each with a channel of its own
- * @param consumers       consuming channels
- * @param size            body bytes, at least {@link MessageStamp#BYTES}
- * @param persistent      delivery mode 2
- * @param confirmWindow   publishes a producer has unconfirmed at most; 0 = publisher confirms are off
- * @param mandatory       ask for unroutable messages to be returned
- * @param prefetch        basic.qos of each consumer; 0 = unlimited
- * @param ackEvery        acknowledge each n-th delivery together with those before it; 0 = automatic acknowledgement
- * @param ratePerSecond   messages a second published by all producers together; 0 = as fast as they can
- * @param seconds         length of the measured part
- * @param warmupSeconds   load before it that is shown and not counted
- * @param drainSeconds    limit of the wait for what is still queued after producers have stopped
- * @param durable         durable queues (and exchange)
- * @param queueArguments  arguments of queue.declare
- * @param sharedConnections one connection for all producers and one for all consumers
- * @param io              the client library's transport
- * @param dispatch        where consumer callbacks run
- * @param brokerPids      processes whose CPU time and memory are the broker's; may be empty
- * @param allowLoss       missing messages are shown but do not fail the run
+ * @param uri {@code amqp://user:password@host:port/vhost}
+ * @param trust the TLS context for amqps; null for amqp
+ * @param producers number of producer threads, each with its own channel
+ * @param size body size in bytes, at least {@link MessageStamp#BYTES}
+ * @param confirmWindow maximum unconfirmed messages per producer; 0 disables confirms
+ * @param prefetch per-consumer prefetch; 0 for unlimited
+ * @param ackEvery acknowledgement batch size; 0 for auto-ack
+ * @param ratePerSecond total publish rate; 0 for unlimited
+ * @param seconds measurement duration, excluding warm-up
+ * @param drainSeconds timeout for draining the queues after the producers stop
+ * @param sharedConnections whether all producers share one connection, and all consumers another
+ * @param brokerPids processes to monitor for CPU and memory usage; may be empty
+ * @param allowLoss whether the run succeeds despite lost messages
  */
 public record BenchPlan(
         URI uri,
@@ -72,10 +62,10 @@ public record BenchPlan(
                     "--uri must look like amqp://user:password@host:port/vhost (or amqps://…)");
         }
         if (scheme.equals("amqps") == (trust == null)) {
-            throw new IllegalArgumentException("--ca goes with --uri amqps://…");
+            throw new IllegalArgumentException("--ca requires --uri amqps://…");
         }
         if (trust != null && io == ClientIo.NETTY) {
-            throw new IllegalArgumentException("--io netty goes with --uri amqp://… only");
+            throw new IllegalArgumentException("--io netty does not support amqps");
         }
         within("--queues", queues, 1, MAX_ENDPOINTS);
         within("--producers", producers, 1, MAX_ENDPOINTS);
@@ -85,8 +75,8 @@ public record BenchPlan(
         within("--prefetch", prefetch, 0, MAX_PREFETCH);
         within("--ack-every", ackEvery, 0, MAX_WINDOW);
         if (prefetch > 0 && ackEvery > prefetch) {
-            throw new IllegalArgumentException("--ack-every " + ackEvery + " is more than --prefetch " + prefetch
-                    + ": the consumer would wait for ever for the messages to acknowledge");
+            throw new IllegalArgumentException("--ack-every " + ackEvery + " exceeds --prefetch " + prefetch
+                    + ": the consumer would never receive a full batch");
         }
         within("--rate", ratePerSecond, 0, 100_000_000);
         within("--seconds", seconds, 1, MAX_SECONDS);
@@ -103,21 +93,18 @@ public record BenchPlan(
         }
     }
 
-    /** The broker's address without its password, for messages. */
+    /** Returns the broker URI without credentials. */
     public String displayUri() {
         String port = uri.getPort() < 0 ? "" : ":" + uri.getPort();
         return uri.getScheme() + "://" + uri.getHost() + port + (uri.getRawPath() == null ? "" : uri.getRawPath());
     }
 
-    /** Deliveries the consumers should see for {@code published} messages that were all routed. */
+    /** Assumes that every published message was routed. */
     long expectedDeliveries(long published) {
         return consumers == 0 ? 0 : published * exchangeKind.copies(queues);
     }
 
-    /**
-     * The queues that one producer or consumer works on: endpoint and queue numbers meet modulo the smaller count, so
-     * that with fewer endpoints than queues every queue still has one.
-     */
+    /** Assigns queues to a producer or consumer round-robin, so that every queue has at least one. */
     public int[] queuesOf(int endpoint, int endpoints) {
         if (endpoints >= queues) {
             return new int[] {endpoint % queues};
@@ -130,10 +117,7 @@ public record BenchPlan(
         return mine;
     }
 
-    /**
-     * The queues that a producer addresses, each with a stream of numbers of its own. With an exchange of the run's own
-     * one copy of a message reaches all queues, so there it has one.
-     */
+    /** Returns a producer's targets, each with its own sequence. A fanout or topic exchange is a single target. */
     public int[] targetsOf(int producer) {
         return exchangeKind == ExchangeKind.DIRECT ? queuesOf(producer, producers) : new int[] {0};
     }

@@ -3,25 +3,21 @@ package io.sluicemq.cli.bench;
 import java.util.List;
 
 /**
- * What a run found. Rates, latencies and CPU are of the measured part; counts of the whole run with warm-up and
- * drain.
+ * The result of a benchmark. Rates, latencies and CPU usage cover the measurement; counts include warm-up and drain.
+ * The {@code broker*} values are null if no broker process is monitored.
  *
- * @param seconds                   measured length
- * @param latency                   publish (or intended publish) to delivery
- * @param confirmLatency            publish to ack or nack; empty without confirms
- * @param backlogAtEnd              deliveries owed when the producers were stopped
- * @param backlogPeak               highest of the samples of the measured part
- * @param brokerCpuMicrosPerMessage user and system time for one consumed (without consumers: published) message; null
- *                                  without broker processes
- * @param brokerCpuPercent          of one core; null without broker processes
- * @param brokerRssBytes            highest of the samples; null without broker processes
- * @param clientCpuMicrosPerMessage the load tool's own, to tell when it is the limit
- * @param undelivered               deliveries owed that did not come before the drain ended
- * @param missing                   numbers jumped over in queues with one consumer
- * @param late                      deliveries out of order or repeated
- * @param foreign                   deliveries that this run never published
- * @param problem                   why the run is to be called failed, in one line; null if it is not
- * @param samples                   the measured part second by second
+ * @param latency from the actual or scheduled publish to delivery
+ * @param confirmLatency from publish to ack or nack; empty without confirms
+ * @param backlogAtEnd outstanding deliveries when the producers stopped
+ * @param brokerCpuMicrosPerMessage user and system time per consumed message (published, if there are no consumers)
+ * @param brokerCpuPercent percentage of one core
+ * @param brokerRssBytes peak resident set size
+ * @param clientCpuMicrosPerMessage CPU time of the load generator, to show when it is the bottleneck
+ * @param undelivered deliveries still outstanding after the drain
+ * @param missing sequence numbers skipped in single-consumer queues
+ * @param late reordered or duplicate deliveries
+ * @param foreign delivered messages that this run did not publish
+ * @param problem the reason the run failed; null on success
  */
 public record BenchResult(
         String uri,

@@ -4,17 +4,16 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 
-/** The load tool's figures as lines for a person. Stateless; any thread. */
+/** Formats benchmark samples and results as text. */
 public final class BenchText {
 
     private BenchText() {}
 
-    /** The heading of the live lines. */
     public static String heading() {
         return "   s  published/s  confirmed/s   consumed/s      backlog     p50 ms     p99 ms   p99.9 ms  broker CPU";
     }
 
-    /** One second's line, under {@link #heading}. */
+    /** Formats one row under {@link #heading}. */
     public static String line(Sample sample) {
         return String.format(
                 Locale.ROOT,
@@ -34,7 +33,6 @@ public final class BenchText {
                 sample.warmup() ? "  (warm-up)" : "");
     }
 
-    /** The end of a run. */
     public static List<String> summary(BenchResult result) {
         List<String> lines = new ArrayList<>();
         lines.add(String.format(
@@ -53,16 +51,16 @@ public final class BenchText {
         if (result.brokerCpuMicrosPerMessage() != null) {
             lines.add(String.format(
                     Locale.ROOT,
-                    "broker          %.2f µs CPU a message   %.0f%% of a core   %,d MiB resident",
+                    "broker          %.2f µs CPU per message   %.0f%% of a core   %,d MiB resident",
                     result.brokerCpuMicrosPerMessage(),
                     result.brokerCpuPercent(),
                     result.brokerRssBytes() / (1024 * 1024)));
         }
         lines.add(String.format(
-                Locale.ROOT, "this client     %.2f µs CPU a message", result.clientCpuMicrosPerMessage()));
+                Locale.ROOT, "this client     %.2f µs CPU per message", result.clientCpuMicrosPerMessage()));
         lines.add(String.format(
                 Locale.ROOT,
-                "in all          published %,d   confirmed %,d   consumed %,d   undelivered %,d",
+                "total           published %,d   confirmed %,d   consumed %,d   undelivered %,d",
                 result.published(),
                 result.confirmed(),
                 result.consumed(),

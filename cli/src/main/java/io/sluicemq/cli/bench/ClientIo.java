@@ -1,9 +1,9 @@
 package io.sluicemq.cli.bench;
 
-/** The client library's way to its socket. */
+/** The transport of the RabbitMQ Java client. */
 public enum ClientIo {
-    /** The library's default: blocking sockets, one reading thread a connection, one write call a publish. */
+    /** Blocking sockets (the library default): one reader thread per connection, one write per publish. */
     SOCKET,
-    /** The library's Netty transport: one event loop a connection, publishes of one burst share a write call. */
+    /** One Netty event loop per connection; a burst of publishes shares a write. */
     NETTY
 }

@@ -14,10 +14,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 
-/**
- * Opens and closes the connections of a run, all alike. Owned by the thread of the run; the listeners it hangs on the
- * connections run on the library's threads and only count or report.
- */
+/** Opens and closes a benchmark's AMQP 0-9-1 connections. Not thread-safe; listeners run on library threads. */
 final class Clients implements AutoCloseable {
 
     private static final int CONNECT_MILLIS = 5_000;
@@ -39,7 +36,7 @@ final class Clients implements AutoCloseable {
         try {
             factory.setUri(plan.uri());
             if (plan.trust() != null) {
-                // By itself the client would take any certificate, and tell the password to whoever has one.
+                // By default the client trusts any certificate, which would expose the password.
                 factory.useSslProtocol(plan.trust());
                 factory.enableHostnameVerification();
             }
@@ -50,7 +47,7 @@ final class Clients implements AutoCloseable {
         factory.setHandshakeTimeout(ANSWER_MILLIS);
         factory.setChannelRpcTimeout(ANSWER_MILLIS);
         factory.setShutdownTimeout(CLOSE_MILLIS);
-        // A lost connection ends the run: figures of a run that was put together again would mean nothing.
+        // Fail on connection loss: measurements across a reconnect are meaningless.
         factory.setAutomaticRecoveryEnabled(false);
         factory.setTopologyRecoveryEnabled(false);
         factory.setExceptionHandler(new Reporting());
@@ -90,17 +87,15 @@ final class Clients implements AutoCloseable {
         return connection;
     }
 
-    /** Times the broker has said connection.blocked. */
     long blockedEvents() {
         return blockedEvents.get();
     }
 
-    /** Connections that are blocked at the moment. */
     int blockedNow() {
         return blockedNow.get();
     }
 
-    /** From now on a connection that ends is no failure. */
+    /** Stops treating closed connections as failures. */
     void expectEnd() {
         closing = true;
     }
@@ -114,7 +109,7 @@ final class Clients implements AutoCloseable {
         open.clear();
     }
 
-    /** What the library would only log ends the run. */
+    /** Fails the run on errors that the library would only log. */
     private final class Reporting extends ForgivingExceptionHandler {
         @Override
         public void handleUnexpectedConnectionDriverException(Connection connection, Throwable error) {
@@ -129,7 +124,7 @@ final class Clients implements AutoCloseable {
         }
     }
 
-    /** Runs each task on the thread that hands it in, which for deliveries is the one that read the socket. */
+    /** Runs tasks on the calling thread, which for deliveries is the socket reader. */
     private static final class CallerRuns extends AbstractExecutorService {
         private volatile boolean shutdown;
 

@@ -5,11 +5,11 @@ import java.util.concurrent.locks.LockSupport;
 import org.HdrHistogram.SingleWriterRecorder;
 
 /**
- * What one producer has published and not yet seen confirmed. Two threads meet here: the producer's, which takes
- * delivery tags in order and waits when the window is full, and the connection's, which brings acks and nacks.
+ * Tracks one producer's unconfirmed messages. The producer thread allocates delivery tags and blocks when the window is
+ * full; the connection thread records acks and nacks.
  *
- * <p>Invariant: no tag at or beyond {@code lowest + window} is taken, so each unconfirmed tag has a slot of its own in
- * the rings. A slot's time is written before its message is sent and read after its answer came.
+ * <p>Invariant: tags stay below {@code lowest + window}, so each unconfirmed tag has its own ring slot. A slot's
+ * timestamp is written before the send and read after the confirm.
  */
 public final class ConfirmWindow {
 
@@ -34,11 +34,7 @@ public final class ConfirmWindow {
         this.latencyMicros = latencyMicros;
     }
 
-    /**
-     * Producer's thread: waits until the next tag is within the window.
-     *
-     * @return false if {@link #stop} was called
-     */
+    /** Blocks the producer thread until the next tag fits the window; returns false after {@link #stop}. */
     public boolean awaitRoom() {
         if (next - lowest.get() >= window) {
             waiting = Thread.currentThread();
@@ -50,24 +46,24 @@ public final class ConfirmWindow {
         return !stopped;
     }
 
-    /** Any thread: no more tags are wanted. Not by an interrupt, which could leave half a message on the wire. */
+    /** Unblocks the producer from any thread. An interrupt could leave a partial message on the wire. */
     public void stop() {
         stopped = true;
         LockSupport.unpark(waiting);
     }
 
-    /** Producer's thread: the next tag is about to be sent. */
+    /** Called by the producer thread before each send. */
     public void sending(long nanos) {
         sentNanos[(int) next & mask] = nanos;
         next++;
     }
 
-    /** Connection's thread: the broker took responsibility for a tag, or for all up to it. */
+    /** Called by the connection thread. */
     public void ack(long tag, boolean multiple, long nowNanos) {
         acked.setRelease(acked.getPlain() + answer(tag, multiple, nowNanos));
     }
 
-    /** Connection's thread: the broker refused a tag, or all up to it. */
+    /** Called by the connection thread. */
     public void nack(long tag, boolean multiple, long nowNanos) {
         nacked.setRelease(nacked.getPlain() + answer(tag, multiple, nowNanos));
     }
@@ -95,12 +91,12 @@ public final class ConfirmWindow {
         return count;
     }
 
-    /** Messages acked so far; any thread. */
+    /** Thread-safe. */
     public long acked() {
         return acked.getAcquire();
     }
 
-    /** Messages nacked so far; any thread. */
+    /** Thread-safe. */
     public long nacked() {
         return nacked.getAcquire();
     }

@@ -2,8 +2,8 @@ package io.sluicemq.cli.bench;
 
 /** The thread on which the client library runs consumer callbacks. */
 public enum Dispatch {
-    /** The library's default: a pool of two threads a core for each connection. */
+    /** The library default: a pool per connection, with two threads per core. */
     POOL,
-    /** The thread that read the delivery, by an executor that runs its tasks at once: no hand-over between threads. */
+    /** The I/O thread, which avoids a thread handoff. */
     DIRECT
 }

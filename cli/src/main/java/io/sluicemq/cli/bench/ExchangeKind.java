@@ -1,15 +1,15 @@
 package io.sluicemq.cli.bench;
 
-/** How messages reach the queues of a run. */
+/** The exchange through which a benchmark publishes. */
 public enum ExchangeKind {
-    /** The default exchange: the routing key is the queue's name, each message goes to one queue. */
+    /** The default exchange; each message goes to one queue. */
     DIRECT,
-    /** A fanout exchange of the run's own: each message goes to every queue. */
+    /** A dedicated fanout exchange; each message goes to every queue. */
     FANOUT,
-    /** A topic exchange of the run's own, all queues bound with the one topic published to. */
+    /** A dedicated topic exchange; every queue is bound to the same topic. */
     TOPIC;
 
-    /** Copies the broker makes of one published message, given the number of queues. */
+    /** Returns the number of deliveries per published message. */
     int copies(int queues) {
         return this == DIRECT ? 1 : queues;
     }

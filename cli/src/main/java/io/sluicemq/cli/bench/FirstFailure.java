@@ -4,18 +4,17 @@ import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.ShutdownSignalException;
 import java.util.concurrent.atomic.AtomicReference;
 
-/** The first thing that went wrong in any thread of a run: it ends the run, what follows from it is not news. */
+/** Records the first failure on any benchmark thread. Later failures are usually consequences and are ignored. */
 public final class FirstFailure {
 
     private final AtomicReference<BenchFailure> first = new AtomicReference<>();
     private final Runnable onFailure;
 
-    /** @param onFailure run at each report, on the thread that makes it */
+    /** @param onFailure called on the reporting thread for every failure */
     FirstFailure(Runnable onFailure) {
         this.onFailure = onFailure;
     }
 
-    /** Ends the run; only the first call counts. Any thread. */
     public void report(String message, Throwable cause) {
         first.compareAndSet(null, new BenchFailure(message, cause));
         onFailure.run();
@@ -28,7 +27,7 @@ public final class FirstFailure {
         }
     }
 
-    /** What an exception of the client library says, in one line: the broker's own words where it gave any. */
+    /** Summarizes a client exception in one line, preferring the broker's reply text. */
     public static String reason(Throwable error) {
         for (Throwable each = error; each != null; each = each.getCause()) {
             if (each instanceof ShutdownSignalException signal) {

@@ -18,14 +18,11 @@ import java.util.concurrent.ThreadLocalRandom;
 import org.apache.qpid.jms.JmsConnectionFactory;
 
 /**
- * AMQP 1.0 by Qpid JMS: with confirms, sends with a completion listener; else sends that do not wait. Owned by the thread of the
- * run; callbacks run on the library's threads, those of a session one at a time.
- *
- * <p>A broker that makes queues when they are used needs no more; at others they are declared by AMQP 0-9-1, on the same port.
+ * Generates AMQP 1.0 load with asynchronous Qpid JMS sends. Callbacks run on library threads, serialized per session.
+ * Queues are declared over AMQP 0-9-1 on the same port if possible; otherwise the broker must auto-create them.
  */
 public final class JmsClient implements LoadClient {
 
-    /** The largest prefetch of the library. */
     private static final int MAX_PREFETCH = 32_767;
 
     private static final int PORT = 5672;
@@ -45,11 +42,11 @@ public final class JmsClient implements LoadClient {
 
     public JmsClient(BenchPlan plan, FirstFailure failure) throws BenchFailure {
         if (plan.exchangeKind() == ExchangeKind.FANOUT || plan.mandatory() || plan.io() != ClientIo.SOCKET) {
-            throw new BenchFailure("--exchange-type fanout, --mandatory and --io are of AMQP 0-9-1 alone");
+            throw new BenchFailure("--exchange-type fanout, --mandatory and --io require AMQP 0-9-1");
         }
         this.plan = plan;
         this.failure = failure;
-        // Whether it can be declared shows when that is tried: what that client reports is no failure of the run.
+        // AMQP 0-9-1 support is optional, so errors on this connection do not fail the run.
         this.declaring = new Clients(plan, new FirstFailure(() -> {
         }));
         this.topology = new Topology(plan);
@@ -75,7 +72,7 @@ public final class JmsClient implements LoadClient {
         Connection connection = factory.createConnection();
         connection.setExceptionListener(error -> {
             if (!stopping) {
-                failure.report("the client of " + whose + " reports " + FirstFailure.reason(error), error);
+                failure.report("the connection of " + whose + " failed: " + FirstFailure.reason(error), error);
             }
         });
         connection.start();
@@ -97,7 +94,7 @@ public final class JmsClient implements LoadClient {
         try {
             control = declaring.connect("control");
         } catch (BenchFailure e) {
-            // It speaks no AMQP 0-9-1: then its queues come with their first use, or the run fails with that.
+            // No AMQP 0-9-1 support: rely on queue auto-creation.
             return;
         }
         topology.declare(control);
@@ -190,7 +187,6 @@ public final class JmsClient implements LoadClient {
         declaring.close();
     }
 
-    /** What has become of one message; the library's thread. */
     private record Answer(ConfirmWindow confirms, long tag) implements CompletionListener {
 
         @Override
@@ -204,7 +200,6 @@ public final class JmsClient implements LoadClient {
         }
     }
 
-    /** What comes from one queue; the library's thread. */
     private final class Listener implements MessageListener {
         private final int queue;
         private final Subscriber subscriber;
@@ -225,7 +220,7 @@ public final class JmsClient implements LoadClient {
                 }
             } catch (JMSException e) {
                 if (!stopping) {
-                    failure.report("a delivery could not be taken: " + FirstFailure.reason(e), e);
+                    failure.report("cannot process a delivery: " + FirstFailure.reason(e), e);
                 }
             }
         }

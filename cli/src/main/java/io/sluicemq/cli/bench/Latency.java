@@ -3,7 +3,7 @@ package io.sluicemq.cli.bench;
 import org.HdrHistogram.Histogram;
 import org.HdrHistogram.SingleWriterRecorder;
 
-/** The one shape of all latency histograms: microseconds, three digits, up to an hour (longer counts as an hour). */
+/** Creates latency histograms in microseconds, with three significant digits and a maximum of one hour. */
 final class Latency {
 
     private static final long HIGHEST_MICROS = 3_600_000_000L;
@@ -19,7 +19,7 @@ final class Latency {
         return new SingleWriterRecorder(HIGHEST_MICROS, DIGITS);
     }
 
-    /** A recordable value: a clock step between cores may make a tiny latency negative, which is 0 here. */
+    /** Clamps to the recordable range; clock skew between cores can make a latency negative. */
     static long micros(long nanos) {
         return Math.min(HIGHEST_MICROS, Math.max(0, nanos / 1000));
     }

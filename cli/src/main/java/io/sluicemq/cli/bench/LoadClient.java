@@ -3,13 +3,11 @@ package io.sluicemq.cli.bench;
 import java.io.IOException;
 
 /**
- * One run's way to a broker: a client library, used as an application would use it. Its methods are called by the
- * thread of the run, but for {@link Sender#send}, which belongs to the producer's thread. What goes wrong on the
- * library's own threads it reports to the {@link FirstFailure} that it was opened with.
+ * Adapts a client library to the load generator. The runner thread calls all methods except {@link Sender#send}.
+ * Failures on library threads are reported to the {@link FirstFailure} passed to the factory.
  */
 public interface LoadClient extends AutoCloseable {
 
-    /** Opens a client for a run. */
     @FunctionalInterface
     interface Opener {
         LoadClient open(BenchPlan plan, FirstFailure failure) throws BenchFailure;
@@ -19,47 +17,38 @@ public interface LoadClient extends AutoCloseable {
     @FunctionalInterface
     interface Sender {
         /**
-         * Publishes a message; it may wait for the socket and for nothing else.
+         * Publishes a message on the producer thread. May block only on the socket.
          *
-         * @param target which of the producer's queues, a position in {@link BenchPlan#targetsOf}
-         * @param body   the producer's, which it changes as soon as this returns
+         * @param target an index into {@link BenchPlan#targetsOf}
+         * @param body reused by the caller as soon as this method returns
          */
         void send(int target, byte[] body) throws IOException;
     }
 
-    /** Creates the queues of the run, under names that no other run has. */
+    /** Creates uniquely named queues for the run. */
     void declare() throws BenchFailure;
 
-    /**
-     * Deletes what was declared.
-     *
-     * @throws BenchFailure if the broker refuses, with what stays behind
-     */
+    /** Deletes the declared resources. On failure, the exception names those left behind. */
     void delete() throws BenchFailure;
 
     /**
-     * Sets up a producer.
+     * Creates a producer.
      *
-     * @param confirms gets the broker's answers, numbered from 1 in the order of {@link Sender#send}; null if the plan
-     *                 has no confirms
-     * @param returned to be called for each message that came back as unroutable
+     * @param confirms receives confirms, numbered from 1 in send order; null if confirms are disabled
+     * @param returned called for each message returned as unroutable
      */
     Sender sender(int producer, ConfirmWindow confirms, Runnable returned) throws BenchFailure;
 
-    /**
-     * Sets up a consumer, which begins to get messages.
-     *
-     * @param subscriber is told of each message, by one thread at a time, and says when to acknowledge
-     */
+    /** Starts a consumer. Calls to {@code subscriber} must be serialized. */
     void receive(int consumer, Subscriber subscriber) throws BenchFailure;
 
-    /** From now on nothing that ends is a failure. */
+    /** Stops treating closed connections and channels as failures. */
     void expectEnd();
 
-    /** Times the broker has told a connection that it is blocked. */
+    /** Returns the number of {@code connection.blocked} notifications received. */
     long blockedEvents();
 
-    /** Connections that are blocked at the moment. */
+    /** Returns the number of currently blocked connections. */
     int blockedNow();
 
     @Override

@@ -5,7 +5,7 @@ import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
 
 /**
- * The first 16 bytes of every body the load tool publishes. Stateless.
+ * The first 16 bytes of every benchmark message body.
  *
  * <pre>
  *  0        8         10                    16

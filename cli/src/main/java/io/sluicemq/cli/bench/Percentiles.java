@@ -2,11 +2,7 @@ package io.sluicemq.cli.bench;
 
 import org.HdrHistogram.Histogram;
 
-/**
- * A histogram's usual points, in milliseconds; all 0 where nothing was recorded.
- *
- * @param count values recorded
- */
+/** Latency percentiles of {@code count} recorded values; all zero if there are none. */
 public record Percentiles(long count, double p50Millis, double p99Millis, double p999Millis, double maxMillis) {
 
     static Percentiles of(Histogram micros) {

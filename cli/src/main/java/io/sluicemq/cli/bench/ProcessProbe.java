@@ -5,15 +5,13 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
-/**
- * Reads what the broker's processes have used, from Linux's {@code /proc}. Immutable; any thread.
- */
+/** Reads the CPU and memory usage of processes from Linux's {@code /proc}. Immutable. */
 public final class ProcessProbe {
 
     /** USER_HZ, the unit of the times in /proc/PID/stat: 100 on every Linux a JDK runs on. */
     private static final long MICROS_PER_TICK = 10_000;
 
-    /** Positions after the command's closing bracket, where 0 is the state (field 3 of proc(5)). */
+    /** Field index after the command name, where 0 is the state (field 3 of proc(5)). */
     private static final int USER_TICKS = 11;
 
     private static final int SYSTEM_TICKS = 12;
@@ -30,17 +28,10 @@ public final class ProcessProbe {
         this.pids = pids;
     }
 
-    /**
-     * @param cpuMicros user and system time of all threads, living and ended
-     * @param rssBytes  resident memory now
-     */
+    /** @param cpuMicros user and system time of all threads, including terminated ones */
     public record Usage(long cpuMicros, long rssBytes) {}
 
-    /**
-     * The sum over all processes.
-     *
-     * @throws BenchFailure if one of them does not exist (any more) or this is not Linux
-     */
+    /** Returns the sum over all processes; fails if one does not exist or {@code /proc} is unavailable. */
     public Usage read() throws BenchFailure {
         long cpuMicros = 0;
         long rssBytes = 0;
@@ -57,7 +48,7 @@ public final class ProcessProbe {
     }
 
     static long cpuMicros(String stat) {
-        // The command's name may hold spaces and brackets: fields are counted from its last bracket.
+        // The command name may contain spaces and parentheses, so count fields from the last parenthesis.
         String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ");
         return (Long.parseLong(fields[USER_TICKS]) + Long.parseLong(fields[SYSTEM_TICKS])) * MICROS_PER_TICK;
     }

@@ -8,10 +8,8 @@ import org.HdrHistogram.Histogram;
 import org.HdrHistogram.SingleWriterRecorder;
 
 /**
- * One publishing thread with a sender of its own. The fields are the thread's, but for the counters, which it alone
- * writes and any thread reads, and the confirm window, where it meets the client's thread.
- *
- * <p>One body array is used for all messages: the client has copied it when a send returns.
+ * One producer thread of a benchmark. Any thread may read the counters. The body array is reused because clients copy
+ * it before a send returns.
  */
 final class Producer implements Runnable {
 
@@ -39,7 +37,7 @@ final class Producer implements Runnable {
         this.thread = Thread.ofPlatform().name("bench-producer-" + index).daemon().unstarted(this);
     }
 
-    /** @param nanos {@link System#nanoTime()} at which a rated load begins */
+    /** @param nanos the {@link System#nanoTime()} at which the send schedule starts */
     void start(long nanos) {
         startNanos = nanos;
         thread.start();
@@ -90,7 +88,7 @@ final class Producer implements Runnable {
         return dueNanos;
     }
 
-    /** Asks the thread to end after the message it is publishing. */
+    /** Stops the thread after its current publish. */
     void stop() {
         stopping = true;
         if (confirms != null) {
@@ -99,7 +97,7 @@ final class Producer implements Runnable {
         LockSupport.unpark(thread);
     }
 
-    /** @return whether the thread has ended within the time */
+    /** Returns false on timeout. */
     boolean awaitEnd(long millis) throws InterruptedException {
         thread.join(Math.max(1, millis));
         return !thread.isAlive();
@@ -117,9 +115,8 @@ final class Producer implements Runnable {
         return confirms == null ? 0 : confirms.nacked();
     }
 
-    /** Messages that are owed an ack or a nack. */
     long unconfirmed() {
-        // The answers first: read the other way round, messages published in between would be missing from the sum.
+        // Read confirms first; the opposite order would undercount messages published between the reads.
         long answered = confirmed() + nacked();
         return confirms == null ? 0 : Math.max(0, published() - answered);
     }
@@ -128,7 +125,7 @@ final class Producer implements Runnable {
         return returned.get();
     }
 
-    /** Adds the times from publish to ack or nack since the last call; the run's thread alone calls it. */
+    /** Adds the confirm latencies recorded since the last call. Runner thread only. */
     void drainConfirmMicros(Histogram into) {
         interval = confirmMicros.getIntervalHistogram(interval);
         into.add(interval);

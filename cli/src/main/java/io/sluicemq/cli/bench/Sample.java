@@ -1,15 +1,12 @@
 package io.sluicemq.cli.bench;
 
 /**
- * One second of a run, as the live line shows it.
+ * The measurements for one second of a benchmark. The {@code broker*} values are null if no process is monitored.
  *
- * @param second             since the producers started, from 1
- * @param warmup             not part of the result
- * @param backlog            deliveries owed and not yet seen: published × copies − consumed, less refused messages
- * @param latency            of the messages consumed in this second, from send (with a rate: from the intended send)
- * @param brokerCpuPercent   of one core; null without broker processes
- * @param brokerRssBytes     null without broker processes
- * @param blockedConnections connections of the run that the broker has blocked now
+ * @param second counted from 1
+ * @param backlog outstanding deliveries: (published − rejected) × copies − consumed
+ * @param latency from the actual or scheduled publish to delivery
+ * @param brokerCpuPercent percentage of one core
  */
 public record Sample(
         int second,

@@ -1,9 +1,8 @@
 package io.sluicemq.cli.bench;
 
 /**
- * When each message of a producer is meant to leave: an open loop, fixed before the first message, that does not slip
- * when the broker is slow. Latencies are taken from these times, so a stall counts for every message it held back and
- * not only for the one that met it. Immutable.
+ * The fixed, open-loop send times of one producer. Measuring latency from these times avoids coordinated omission: a
+ * stall counts against every message it delays. Immutable.
  */
 final class SendSchedule {
 
@@ -15,8 +14,8 @@ final class SendSchedule {
     private final int producers;
 
     /**
-     * @param ratePerSecond of all producers together, above 0
-     * @param startNanos    {@link System#nanoTime()} of the first message of producer 0
+     * @param ratePerSecond the positive total rate of all producers
+     * @param startNanos the {@link System#nanoTime()} of producer 0's first message
      */
     SendSchedule(long ratePerSecond, long startNanos, int producer, int producers) {
         this.ratePerSecond = ratePerSecond;
@@ -25,7 +24,7 @@ final class SendSchedule {
         this.producers = producers;
     }
 
-    /** The time meant for this producer's n-th message, from 0: producers take turns at even distances. */
+    /** Returns the send time of this producer's message {@code n}, from 0. Producers are evenly interleaved. */
     long dueNanos(long n) {
         long turn = n * producers + producer;
         return startNanos + turn / ratePerSecond * NANOS + turn % ratePerSecond * NANOS / ratePerSecond;

@@ -1,11 +1,8 @@
 package io.sluicemq.cli.bench;
 
 /**
- * Checks that what one consumer gets of one queue is what each producer sent to it, in order. Owned by the thread that
- * runs the consumer's callbacks; others read the counts when that thread has stopped.
- *
- * <p>Where the consumer is the queue's only one, every number must follow the one before it. Where it shares the queue,
- * numbers may be missing (another consumer has them) but never fall.
+ * Verifies per-producer order for one consumer of one queue. Gaps count as loss only if the queue has no other
+ * consumer. Confined to the callback thread; read the counts after it stops.
  */
 final class SequenceCheck {
 
@@ -31,12 +28,12 @@ final class SequenceCheck {
         expected[producer] = sequence + 1;
     }
 
-    /** Numbers jumped over. */
+    /** Returns the number of skipped sequence numbers. */
     long missing() {
         return missing;
     }
 
-    /** Deliveries whose number is not above that of an earlier delivery: out of order, or a second time. */
+    /** Returns the number of reordered or duplicate deliveries. */
     long late() {
         return late;
     }

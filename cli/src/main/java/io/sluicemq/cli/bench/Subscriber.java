@@ -6,10 +6,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.HdrHistogram.Histogram;
 import org.HdrHistogram.SingleWriterRecorder;
 
-/**
- * One consumer's account of what it gets from each of its queues. The client calls {@link #take} by one thread at a
- * time, so what that writes has one writer; the counters may be read by any thread.
- */
+/** Records one consumer's deliveries. Calls to {@link #take} are serialized; any thread may read the counters. */
 public final class Subscriber {
 
     private final BenchPlan plan;
@@ -27,17 +24,16 @@ public final class Subscriber {
         }
     }
 
-    /** Consumers queue, queue + queues, … share a queue: the second of them exists or not. */
+    /** Consumers {@code queue}, {@code queue + queues}, … share a queue; checks that the second does not exist. */
     private boolean isAlone(int queue) {
         return queue + plan.queues() >= plan.consumers();
     }
 
     /**
-     * The client's thread: a message was delivered.
+     * Records a delivery without retaining {@code body}.
      *
-     * @param queue which of the consumer's queues, a position in {@link BenchPlan#queuesOf}
-     * @param body  read before this returns
-     * @return whether it is now to be acknowledged, with all before it
+     * @param queue an index into {@link BenchPlan#queuesOf}
+     * @return whether to acknowledge this and all earlier deliveries
      */
     public boolean take(int queue, byte[] body) {
         long nowNanos = System.nanoTime();
@@ -60,22 +56,22 @@ public final class Subscriber {
         return consumed.getAcquire();
     }
 
-    /** Deliveries that the load tool never published. */
+    /** Returns the number of delivered messages that this run did not publish. */
     long foreign() {
         return foreign.getAcquire();
     }
 
-    /** Exact once nothing more is delivered. */
+    /** Exact only after deliveries stop. */
     long missing() {
         return checks.stream().mapToLong(SequenceCheck::missing).sum();
     }
 
-    /** Exact once nothing more is delivered. */
+    /** Exact only after deliveries stop. */
     long late() {
         return checks.stream().mapToLong(SequenceCheck::late).sum();
     }
 
-    /** Adds the latencies recorded since the last call; the run's thread alone calls it. */
+    /** Adds the latencies recorded since the last call. Runner thread only. */
     void drainLatencyMicros(Histogram into) {
         interval = latencyMicros.getIntervalHistogram(interval);
         into.add(interval);

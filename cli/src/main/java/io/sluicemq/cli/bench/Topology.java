@@ -6,9 +6,7 @@ import com.rabbitmq.client.ShutdownSignalException;
 import java.io.IOException;
 import java.util.concurrent.ThreadLocalRandom;
 
-/**
- * The exchange and queues of one run, under names no other run has. Owned by the thread of the run.
- */
+/** Declares and deletes the uniquely named exchange and queues of one benchmark. Not thread-safe. */
 final class Topology {
 
     private final BenchPlan plan;
@@ -28,7 +26,6 @@ final class Topology {
         return prefix + "-" + index;
     }
 
-    /** What a message for a queue is published with; with an exchange of its own the run has one key for all. */
     String routingKey(int queue) {
         return plan.exchangeKind() == ExchangeKind.DIRECT ? queue(queue) : prefix + ".news";
     }
@@ -42,7 +39,7 @@ final class Topology {
                 exchangeDeclared = true;
             }
             for (int i = 0; i < plan.queues(); i++) {
-                // A transient queue goes with its last consumer, so that a run that is killed leaves nothing behind.
+                // Transient queues are auto-delete so that a killed run leaves nothing behind.
                 channel.queueDeclare(queue(i), plan.durable(), false, !plan.durable(), plan.queueArguments());
                 queuesDeclared = i + 1;
                 if (exchangeDeclared) {
@@ -51,15 +48,10 @@ final class Topology {
             }
             channel.abort();
         } catch (IOException | ShutdownSignalException e) {
-            throw new BenchFailure("cannot declare the queues of the run: " + FirstFailure.reason(e), e);
+            throw new BenchFailure("cannot declare the benchmark queues: " + FirstFailure.reason(e), e);
         }
     }
 
-    /**
-     * Deletes what was declared.
-     *
-     * @throws BenchFailure if the broker refuses, with what stays behind
-     */
     void delete(Connection connection) throws BenchFailure {
         try {
             Channel channel = connection.createChannel();
@@ -73,8 +65,7 @@ final class Topology {
             }
             channel.abort();
         } catch (IOException | ShutdownSignalException e) {
-            throw new BenchFailure(
-                    "could not delete the queues " + prefix + "-* of the run: " + FirstFailure.reason(e), e);
+            throw new BenchFailure("cannot delete queues " + prefix + "-*: " + FirstFailure.reason(e), e);
         }
     }
 }

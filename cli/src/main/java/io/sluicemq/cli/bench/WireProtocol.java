@@ -1,15 +1,15 @@
 package io.sluicemq.cli.bench;
 
-/** What a load is spoken in, and by which client library. */
+/** The protocol and client library used by a benchmark. */
 public enum WireProtocol {
-    /** AMQP 0-9-1 by the RabbitMQ Java client. */
+    /** AMQP 0-9-1 with the RabbitMQ Java client. */
     AMQP091 {
         @Override
         public LoadClient open(BenchPlan plan, FirstFailure failure) throws BenchFailure {
             return new AmqpClient(plan, failure);
         }
     },
-    /** AMQP 1.0 by Qpid JMS. */
+    /** AMQP 1.0 with Qpid JMS. */
     AMQP10 {
         @Override
         public LoadClient open(BenchPlan plan, FirstFailure failure) throws BenchFailure {
@@ -17,6 +17,5 @@ public enum WireProtocol {
         }
     };
 
-    /** Opens a client for a run. */
     public abstract LoadClient open(BenchPlan plan, FirstFailure failure) throws BenchFailure;
 }

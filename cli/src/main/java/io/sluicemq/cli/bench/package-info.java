@@ -1,5 +1,2 @@
-/**
- * The load tool behind {@code sluicemq bench}: a plan, the RabbitMQ Java client as an application would use it, and
- * the figures. Works against any AMQP 0-9-1 broker.
- */
+/** The load generator behind {@code sluicemq bench}. Works with any AMQP 0-9-1 or 1.0 broker. */
 package io.sluicemq.cli.bench;

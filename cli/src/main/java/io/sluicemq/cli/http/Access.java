@@ -5,29 +5,28 @@ import java.util.List;
 import javax.net.ssl.SSLContext;
 
 /**
- * Where a broker's HTTP API is, and as whom it is asked. Immutable.
+ * The URL and credentials of a broker's HTTP API.
  *
- * @param url without a slash at its end
- * @param virtualHost where things are looked for, unless a command says otherwise
- * @param trust what TLS is spoken with; null for what Java trusts
+ * @param url the base URL, without a trailing slash
+ * @param virtualHost the default virtual host for commands
+ * @param trust the TLS context; null to use the JVM trust store
  */
 public record Access(URI url, String user, String password, String virtualHost, SSLContext trust) {
 
-    /** A password is nobody's business. */
+    /** Omits the password. */
     @Override
     public String toString() {
         return user + " at " + url;
     }
 
-    /** What to check if the broker's certificate isn't trusted. */
     public List<String> untrusted() {
         return trust == null
                 ? List.of(
-                        "if the broker's certificate is signed by itself, or by an issuer of your own: --ca FILE names the file"
-                                + " with that certificate (PEM), also SLUICEMQ_CA, and ca in the context file",
-                        "get it from who runs the broker: whoever believes what the connection shows believes anybody")
+                        "for a self-signed certificate or a private CA, pass its PEM file with --ca FILE"
+                                + " (or SLUICEMQ_CA, or ca in the context file)",
+                        "obtain the certificate from the broker's administrator, not from this connection")
                 : List.of(
-                        "the file of --ca (SLUICEMQ_CA, ca in the context file) has not who issued it: is it the one of this"
-                                + " broker, and as new as its certificate?");
+                        "the issuer is not in the --ca file (SLUICEMQ_CA, or ca in the context file): check that"
+                                + " the file is current and belongs to this broker");
     }
 }

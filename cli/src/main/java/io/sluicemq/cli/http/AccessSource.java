@@ -11,22 +11,18 @@ import java.util.function.Function;
 import javax.net.ssl.SSLContext;
 
 /**
- * Where it comes from which broker is meant and who asks: the command line, else the environment, else the context file, else guest on this machine. A
- * password is no argument, since all users of a machine can see those. Stateless.
+ * Resolves connection settings from the command line, the environment, the context file and the defaults, in that
+ * order. Passwords are never accepted as arguments, which all local users can see.
  *
- * @param environment the value of a variable; null if it isn't set
- * @param prompt asks the user for the password of a name; null if there is nobody to ask
+ * @param environment returns a variable's value; null if unset
+ * @param prompt prompts for a user's password; returns null without a terminal
  */
 record AccessSource(Function<String, String> environment, Function<String, String> prompt) {
 
     static final String DEFAULT_URL = "http://127.0.0.1:15672";
     private static final String GUEST = "guest";
 
-    /**
-     * What the command line says; each may be null.
-     *
-     * @param context the file that was named
-     */
+    /** Command-line values; each may be null. */
     record Said(String url, String user, Path passwordFile, String virtualHost, Path context, Path ca) {}
 
     Access find(Said said) throws WrongAccess {
@@ -34,7 +30,7 @@ record AccessSource(Function<String, String> environment, Function<String, Strin
         URI url = url(first(said.url(), environment.apply("SLUICEMQ_URL"), context.get("url"), DEFAULT_URL));
         String user = first(said.user(), environment.apply("SLUICEMQ_USER"), context.get("user"), GUEST);
         if (user.indexOf(':') >= 0) {
-            throw new WrongAccess("the user's name '" + user + "' has a colon in it, which HTTP can't carry");
+            throw new WrongAccess("user name '" + user + "' contains a colon, which HTTP Basic does not allow");
         }
         String host = first(said.virtualHost(), environment.apply("SLUICEMQ_VHOST"), context.get("vhost"), "/");
         SSLContext trust = trust(said, context);
@@ -58,7 +54,7 @@ record AccessSource(Function<String, String> environment, Function<String, Strin
                 return each;
             }
         }
-        throw new IllegalArgumentException("there is no default");
+        throw new IllegalArgumentException("connection setting has no default value");
     }
 
     private Map<String, String> context(Said said) throws WrongAccess {
@@ -69,7 +65,7 @@ record AccessSource(Function<String, String> environment, Function<String, Strin
         return usual != null && Files.exists(usual) ? ContextFile.read(usual) : Map.of();
     }
 
-    /** Where it is if nothing is said; null if nobody has a home. */
+    /** Returns null if no home directory is set. */
     private Path usualContext() {
         String configured = environment.apply("XDG_CONFIG_HOME");
         String home = environment.apply("HOME");
@@ -80,12 +76,12 @@ record AccessSource(Function<String, String> environment, Function<String, Strin
     }
 
     private static URI url(String text) throws WrongAccess {
-        String wrong = "'" + text + "' is no URL of a broker: expected one such as " + DEFAULT_URL;
+        String wrong = "invalid broker URL '" + text + "': expected a URL such as " + DEFAULT_URL;
         try {
             URI url = new URI(text.endsWith("/") ? text.substring(0, text.length() - 1) : text);
             if (url.getUserInfo() != null) {
-                throw new WrongAccess("a URL with a name or password in it is seen by all users of this machine:"
-                        + " say --user, and the password by SLUICEMQ_PASSWORD or --password-file");
+                throw new WrongAccess("credentials in a URL are visible to other local users;"
+                        + " use --user with SLUICEMQ_PASSWORD or --password-file");
             }
             if (url.getHost() == null || !"http".equals(url.getScheme()) && !"https".equals(url.getScheme())
                     || url.getQuery() != null || url.getFragment() != null) {
@@ -105,7 +101,7 @@ record AccessSource(Function<String, String> environment, Function<String, Strin
         if (given != null) {
             return given;
         }
-        // The file's password is for the file's user at the file's broker, and nobody else gets to see it.
+        // Use the file's password only for the user and URL in the same file.
         if (user.equals(context.getOrDefault("user", GUEST))
                 && url.equals(url(context.getOrDefault("url", DEFAULT_URL)))) {
             if (context.containsKey("password")) {
@@ -122,8 +118,8 @@ record AccessSource(Function<String, String> environment, Function<String, Strin
         if (typed != null) {
             return typed;
         }
-        throw new WrongAccess("the password of '" + user + "' is missing: SLUICEMQ_PASSWORD or --password-file say it,"
-                + " and on a terminal it is asked for");
+        throw new WrongAccess("no password for user '" + user + "': set SLUICEMQ_PASSWORD, use --password-file,"
+                + " or run in a terminal to be prompted");
     }
 
     private static boolean isHere(String host) {
@@ -135,7 +131,7 @@ record AccessSource(Function<String, String> environment, Function<String, Strin
         try {
             return Files.readString(file).stripTrailing();
         } catch (IOException e) {
-            throw new WrongAccess(file + " can't be read: " + FileFailure.words(e));
+            throw new WrongAccess("cannot read " + file + ": " + FileFailure.words(e));
         }
     }
 }

@@ -27,15 +27,17 @@ import javax.net.ssl.SSLException;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 
-/** Asks a broker over HTTP, one request after the other. For one thread; keeps its connection. */
+/**
+ * A blocking client for the HTTP API. Requests throw {@link ApiRefused} on an error response and {@link ApiUnreachable}
+ * on an I/O failure. Not thread-safe.
+ */
 public final class Api implements AutoCloseable {
 
     private static final Duration CONNECT_LIMIT = Duration.ofSeconds(5);
-    /** Longer than a broker takes that has something to wait for. */
+    /** Longer than the broker's own response timeout. */
     private static final Duration ANSWER_LIMIT = Duration.ofSeconds(75);
     private static final int CREATED = 201;
 
-    /** As much as a list can have in one page. */
     private static final int PAGE = 500;
 
     private final Access access;
@@ -46,7 +48,7 @@ public final class Api implements AutoCloseable {
         this.access = access;
         HttpClient.Builder made = HttpClient.newBuilder()
                 .version(HttpClient.Version.HTTP_1_1)
-                .followRedirects(HttpClient.Redirect.NEVER) // a password goes where it was meant to go
+                .followRedirects(HttpClient.Redirect.NEVER) // a redirect could leak the password
                 .connectTimeout(CONNECT_LIMIT);
         this.client = (access.trust() == null ? made : made.sslContext(access.trust())).build();
         this.authorization = "Basic " + Base64.getEncoder().encodeToString(
@@ -57,12 +59,11 @@ public final class Api implements AutoCloseable {
         return access;
     }
 
-    /** The virtual host that is meant. */
     public String virtualHost() {
         return access.virtualHost();
     }
 
-    /** A path below {@code /api} of names, whatever is in them. */
+    /** Builds a path under {@code /api}, percent-encoding each segment. */
     public static String path(String... names) {
         StringBuilder path = new StringBuilder("/api");
         for (String name : names) {
@@ -75,7 +76,6 @@ public final class Api implements AutoCloseable {
         return URLEncoder.encode(text, StandardCharsets.UTF_8).replace("+", "%20");
     }
 
-    /** @throws ApiRefused if the broker doesn't do it; all others, too */
     public JsonNode get(String path) {
         return get(path, Map.of());
     }
@@ -84,7 +84,7 @@ public final class Api implements AutoCloseable {
         return send("GET", path + query(query), null, Map.of());
     }
 
-    /** What a path answers that says by 503 that something is not well; empty if it answers anything else. */
+    /** Returns the JSON body of a health check with status 200 or 503; otherwise empty. */
     public Optional<JsonNode> state(String path) {
         HttpResponse<byte[]> response = exchange(request("GET", path, null, Map.of()));
         try {
@@ -100,7 +100,7 @@ public final class Api implements AutoCloseable {
         return send("PUT", path, body, Map.of());
     }
 
-    /** Puts something there, and tells whether it wasn't there before. */
+    /** Sends a PUT and returns whether it created the resource. */
     public boolean make(String path, JsonNode body) {
         HttpResponse<byte[]> response = exchange(request("PUT", path, body, Map.of()));
         answer(response);
@@ -122,17 +122,12 @@ public final class Api implements AutoCloseable {
         return text.toString();
     }
 
-    /**
-     * The things of a list that the broker gives in pages.
-     *
-     * @param most how many at most
-     * @param query what else is said about the list
-     */
+    /** Fetches up to {@code max} items of a paginated list. */
     public Listed list(String path, Map<String, String> query, long most) {
         List<JsonNode> found = new ArrayList<>();
         long filtered = 0;
         for (long page = 1, pages = 1; page <= pages && found.size() < most; page++) {
-            // Pages are of one size, or they would overlap.
+            // The page size must stay constant, or pages would overlap.
             long size = Math.min(PAGE, most);
             Map<String, String> all = new java.util.LinkedHashMap<>(query);
             all.put("page", Long.toString(page));
@@ -141,8 +136,8 @@ public final class Api implements AutoCloseable {
             try {
                 answer = get(path, all);
             } catch (ApiRefused e) {
-                if (page > 1 && e.status() == 400 && e.getMessage().contains("behind the last")) {
-                    break; // what was there has gone meanwhile
+                if (page > 1 && e.status() == 400 && e.getMessage().contains("out of range")) {
+                    break; // the list shrank between requests
                 }
                 throw e;
             }
@@ -157,11 +152,7 @@ public final class Api implements AutoCloseable {
         return new Listed(found, Math.max(filtered, found.size()));
     }
 
-    /**
-     * What a list has.
-     *
-     * @param all how many there are, those left out included
-     */
+    /** @param all the number of matching items, including those not fetched */
     public record Listed(List<JsonNode> items, long all) {}
 
     private JsonNode send(String method, String path, JsonNode body, Map<String, String> headers) {
@@ -188,60 +179,57 @@ public final class Api implements AutoCloseable {
             return client.send(request, BodyHandlers.ofByteArray());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new ApiUnreachable("interrupted while " + access.url() + " was asked", List.of());
+            throw new ApiUnreachable("interrupted during a request to " + access.url(), List.of());
         } catch (IOException e) {
             throw unreachable(e);
         }
     }
 
     private ApiUnreachable unreachable(IOException failure) {
-        String where = "can't reach a broker at " + access.url();
-        String other = "another address is said by --url, by SLUICEMQ_URL or in the context file";
-        String started =
-                "is it running? 'sluicemq serve' says its addresses when it is ready, that with http:// is the one";
+        String where = "cannot reach the broker at " + access.url();
+        String other = "set the URL with --url, SLUICEMQ_URL or the context file";
+        String started = "check that the broker is running; 'sluicemq serve' prints its HTTP URL at startup";
         if (failure instanceof HttpConnectTimeoutException) {
             return new ApiUnreachable(
-                    where + ": nothing has answered within " + CONNECT_LIMIT.toSeconds() + " s",
-                    List.of("is it the right host, and does a firewall let you through?", other));
+                    where + ": connect timeout after " + CONNECT_LIMIT.toSeconds() + " s",
+                    List.of("check the host name and firewall rules", other));
         }
         if (failure instanceof HttpTimeoutException) {
             return new ApiUnreachable(
-                    where + ": it took the connection, but has not answered within " + ANSWER_LIMIT.toSeconds()
-                            + " s",
-                    List.of("is it a broker that listens there? its log may say more"));
+                    where + ": response timeout after " + ANSWER_LIMIT.toSeconds() + " s",
+                    List.of("check that the port belongs to the broker, and see the broker log"));
         }
         for (Throwable each = failure; each != null; each = each.getCause()) {
             if (each instanceof UnresolvedAddressException) {
-                return new ApiUnreachable(
-                        where + ": no host is called " + access.url().getHost(), List.of(other));
+                return new ApiUnreachable(where + ": unknown host " + access.url().getHost(), List.of(other));
             }
             if (each instanceof CertPathBuilderException
                     || each instanceof CertPathValidatorException && each.getCause() == null) {
-                return new ApiUnreachable(where + ": its certificate is not to be trusted", access.untrusted());
+                return new ApiUnreachable(where + ": certificate is not trusted", access.untrusted());
             }
             if (each instanceof CertificateException && each.getCause() == null) {
                 return new ApiUnreachable(
-                        where + ": its certificate is for somebody else, or at another time: " + each.getMessage(),
-                        List.of("say the name by which the certificate knows the broker", other));
+                        where + ": certificate is not valid for this host or date: " + each.getMessage(),
+                        List.of("use a host name listed in the certificate", other));
             }
             if (each instanceof SSLException && each.getCause() == null) {
                 return new ApiUnreachable(
-                        where + ": TLS has failed, or isn't what is spoken there",
-                        List.of("without TLS the URL begins with http://: try " + withScheme("http")));
+                        where + ": TLS handshake failed",
+                        List.of("if the broker does not use TLS, try " + withScheme("http")));
             }
         }
         if (failure instanceof ConnectException) {
             return new ApiUnreachable(
-                    where + ": nothing listens there", List.of(started, "http.enabled, http.host and http.port say"
-                            + " where it listens", other));
+                    where + ": connection refused",
+                    List.of(started, "check the settings http.enabled, http.host and http.port", other));
         }
         List<String> hints = new ArrayList<>();
         if ("http".equals(access.url().getScheme())) {
-            hints.add("with TLS the URL begins with https://: try " + withScheme("https"));
+            hints.add("if the broker uses TLS, try " + withScheme("https"));
         }
-        hints.add("is it the port of HTTP, usually 15672? that of AMQP, usually 5672, is another");
+        hints.add("use the HTTP port (default 15672), not the AMQP port (default 5672)");
         hints.add(other);
-        return new ApiUnreachable(where + ": what answered doesn't speak HTTP, or broke off", hints);
+        return new ApiUnreachable(where + ": invalid HTTP response or connection closed", hints);
     }
 
     private String withScheme(String scheme) {
@@ -258,17 +246,17 @@ public final class Api implements AutoCloseable {
         try {
             json = Structured.read(response.body());
         } catch (JacksonException e) {
-            throw new ApiRefused(status, "what answers at " + access.url() + " is no SluiceMQ: HTTP " + status
-                    + " and no JSON");
+            throw new ApiRefused(status, "the server at " + access.url() + " is not SluiceMQ: HTTP " + status
+                    + " response is not JSON");
         }
         if (status < 300) {
             return json;
         }
         String reason = json.path("reason").asString(json.path("error").asString("HTTP " + status));
         throw new ApiRefused(status, switch (status) {
-            case 401 -> access.url() + " has not let '" + access.user() + "' in (" + reason
-                    + "): is the name right (--user), and the password (SLUICEMQ_PASSWORD, --password-file)?";
-            case 403 -> "not permitted: " + reason;
+            case 401 -> "authentication failed for user '" + access.user() + "' at " + access.url() + " (" + reason
+                    + "): check --user and the password (SLUICEMQ_PASSWORD, --password-file)";
+            case 403 -> "permission denied: " + reason;
             default -> reason;
         });
     }

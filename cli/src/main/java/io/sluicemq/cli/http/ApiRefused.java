@@ -1,6 +1,6 @@
 package io.sluicemq.cli.http;
 
-/** The broker has answered that it won't do what it was asked for; the message says why, for people. */
+/** Thrown when the broker rejects a request. The message is shown to the user. */
 public final class ApiRefused extends RuntimeException {
 
     private static final long serialVersionUID = 1L;
@@ -12,7 +12,7 @@ public final class ApiRefused extends RuntimeException {
         this.status = status;
     }
 
-    /** The HTTP status: 404 if there is no such thing. */
+    /** Returns the HTTP status code. */
     public int status() {
         return status;
     }

@@ -2,7 +2,7 @@ package io.sluicemq.cli.http;
 
 import java.util.List;
 
-/** No broker has answered: what was tried, and what to check, a line each. */
+/** Thrown when the broker cannot be reached or does not respond. */
 public final class ApiUnreachable extends RuntimeException {
 
     private static final long serialVersionUID = 1L;
@@ -14,7 +14,7 @@ public final class ApiUnreachable extends RuntimeException {
         this.hints = List.copyOf(hints);
     }
 
-    /** What to check. */
+    /** Returns troubleshooting hints, one per line. */
     public List<String> hints() {
         return hints;
     }

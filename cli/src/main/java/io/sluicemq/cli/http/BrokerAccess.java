@@ -12,19 +12,14 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 import picocli.CommandLine.Spec.Target;
 
-/**
- * What commands have in common that ask a broker over HTTP: which broker, who asks, and what is said and returned if that fails. Used by the
- * thread of the command line.
- */
+/** A picocli mixin with the connection options and error reporting shared by the HTTP commands. */
 public final class BrokerAccess {
 
-    /** The broker doesn't do it. */
     public static final int EXIT_REFUSED = 1;
 
-    /** No broker has answered. */
     public static final int EXIT_UNREACHABLE = 3;
 
-    /** By their places they are told from others. */
+    /** These options are identified by their {@code order} range. */
     private static final int FIRST = 100;
 
     private static final int OPTIONS = 6;
@@ -33,45 +28,40 @@ public final class BrokerAccess {
     private CommandSpec spec;
 
     @Option(names = "--url", paramLabel = "URL", order = FIRST,
-            description = "The broker's HTTP address (default: SLUICEMQ_URL, or " + AccessSource.DEFAULT_URL + ").")
+            description = "HTTP API URL (default: SLUICEMQ_URL, or " + AccessSource.DEFAULT_URL + ").")
     private String url;
 
     @Option(names = "--user", paramLabel = "NAME", order = FIRST + 1,
-            description = "Who asks (default: SLUICEMQ_USER, or guest).")
+            description = "User name (default: SLUICEMQ_USER, or guest).")
     private String user;
 
     @Option(names = "--password-file", paramLabel = "FILE", order = FIRST + 2,
-            description = "A file with the password (default: SLUICEMQ_PASSWORD, or asked for).")
+            description = "File containing the password (default: SLUICEMQ_PASSWORD, or a prompt).")
     private Path passwordFile;
 
     @Option(names = "--vhost", paramLabel = "VHOST", order = FIRST + 3,
-            description = "The virtual host (default: SLUICEMQ_VHOST, or /).")
+            description = "Virtual host (default: SLUICEMQ_VHOST, or /).")
     private String virtualHost;
 
     @Option(names = "--ca", paramLabel = "FILE", order = FIRST + 4,
-            description = "Who may have issued the broker's certificate, in PEM form (default: SLUICEMQ_CA, or whom Java trusts).")
+            description = "PEM file of trusted CA certificates (default: SLUICEMQ_CA, or the JVM trust store).")
     private Path ca;
 
     @Option(names = "--context", paramLabel = "FILE", order = FIRST + 5,
-            description = {"A file that says all that (default:", "~/.config/sluicemq/cli.yaml)."})
+            description = {"File with connection settings (default:", "~/.config/sluicemq/cli.yaml)."})
     private Path context;
 
-    /** Whether an option is one of these, which are alike in all commands. */
+    /** Returns whether the option belongs to this mixin. */
     public static boolean isOne(OptionSpec option) {
         return option.order() >= FIRST && option.order() < FIRST + OPTIONS;
     }
 
-    /** Whether the command line says which broker is meant. */
+    /** Returns whether the command line selects a broker. */
     public boolean isSaid() {
         return url != null || context != null;
     }
 
-    /**
-     * Asks the broker.
-     *
-     * @param work does it, and returns the exit code
-     * @return the exit code
-     */
+    /** Runs {@code work} with a client, reports any failure, and returns the exit code. */
     public int ask(ToIntFunction<Api> work) {
         PrintWriter err = spec.commandLine().getErr();
         try (Api api = new Api(access())) {
@@ -103,7 +93,7 @@ public final class BrokerAccess {
         if (console == null || !console.isTerminal()) {
             return null;
         }
-        char[] typed = console.readPassword("Password of %s: ", Printable.text(name));
+        char[] typed = console.readPassword("Password for %s: ", Printable.text(name));
         return typed == null ? null : new String(typed);
     }
 }

@@ -13,7 +13,7 @@ import org.snakeyaml.engine.v2.api.Load;
 import org.snakeyaml.engine.v2.api.LoadSettings;
 import org.snakeyaml.engine.v2.exceptions.YamlEngineException;
 
-/** The file that says which broker is meant, and what else a user would have to say each time. Stateless. */
+/** Reads the context file ({@code cli.yaml}), which stores connection settings. */
 final class ContextFile {
 
     private static final List<String> KEYS = List.of("url", "user", "password", "password-file", "vhost", "ca");
@@ -23,11 +23,7 @@ final class ContextFile {
 
     private ContextFile() {}
 
-    /**
-     * What a file says.
-     *
-     * @throws WrongAccess if it can't be read, or others could read it, or it says something else
-     */
+    /** @throws WrongAccess if the file is unreadable, invalid or accessible to other users */
     static Map<String, String> read(Path file) throws WrongAccess {
         requireOwn(file);
         Object read;
@@ -35,16 +31,16 @@ final class ContextFile {
             read = new Load(LoadSettings.builder().setLabel(file.toString()).build())
                     .loadFromString(Files.readString(file));
         } catch (YamlEngineException e) {
-            throw new WrongAccess(file + " is not YAML: " + e.getMessage().lines().findFirst().orElse(""));
+            throw new WrongAccess(file + " is not valid YAML: " + e.getMessage().lines().findFirst().orElse(""));
         } catch (IOException e) {
-            throw new WrongAccess(file + " can't be read: " + FileFailure.words(e));
+            throw new WrongAccess("cannot read " + file + ": " + FileFailure.words(e));
         }
         Map<String, String> said = new LinkedHashMap<>();
         if (read == null) {
             return said;
         }
         if (!(read instanceof Map<?, ?> map)) {
-            throw new WrongAccess(file + ": expected keys and values: " + String.join(", ", KEYS));
+            throw new WrongAccess(file + ": expected a mapping with the keys " + String.join(", ", KEYS));
         }
         for (Map.Entry<?, ?> each : map.entrySet()) {
             String key = String.valueOf(each.getKey());
@@ -52,24 +48,24 @@ final class ContextFile {
                 throw new WrongAccess(file + ": unknown key '" + key + "': expected one of " + String.join(", ", KEYS));
             }
             if (each.getValue() == null || each.getValue() instanceof Map || each.getValue() instanceof List) {
-                throw new WrongAccess(file + ": " + key + " has no single value");
+                throw new WrongAccess(file + ": " + key + " must be a single value");
             }
             said.put(key, each.getValue().toString());
         }
         return said;
     }
 
-    /** What may have a secret in it is its owner's alone, wherever the file system knows of owners. */
+    /** Protects files that may contain a password. Does nothing without POSIX permissions. */
     static void requireOwn(Path file) throws WrongAccess {
         try {
             if (!Files.getFileStore(file).supportsFileAttributeView("posix")) {
                 return;
             }
             if (Files.getPosixFilePermissions(file).stream().anyMatch(OTHERS::contains)) {
-                throw new WrongAccess("others may read or change " + file + ": chmod 600 " + file);
+                throw new WrongAccess(file + " is accessible to other users; run chmod 600 " + file);
             }
         } catch (IOException e) {
-            throw new WrongAccess(file + " can't be read: " + FileFailure.words(e));
+            throw new WrongAccess("cannot read " + file + ": " + FileFailure.words(e));
         }
     }
 }

@@ -15,22 +15,21 @@ import java.util.Collection;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
 
-/** Whose certificates are believed, if a file says so in place of Java. Stateless. */
+/** Loads trusted certificates to use instead of the JVM trust store. */
 public final class Trust {
 
     private Trust() {}
 
     /**
-     * What speaks TLS with brokers whose certificate somebody of the file has issued, or that stands in it itself; with no other.
+     * Returns a TLS context that trusts only the certificates in a PEM file.
      *
-     * @param file certificates in PEM form
-     * @throws WrongAccess if it has none, or can't be read
+     * @throws WrongAccess if the file is unreadable or contains no certificate
      */
     public static SSLContext of(Path file) throws WrongAccess {
         try (InputStream in = Files.newInputStream(file)) {
             Collection<? extends Certificate> found = CertificateFactory.getInstance("X.509").generateCertificates(in);
             if (found.isEmpty()) {
-                throw new WrongAccess(file + " has no certificate in it: expected some in PEM form");
+                throw new WrongAccess(file + " contains no PEM certificate");
             }
             KeyStore store = KeyStore.getInstance(KeyStore.getDefaultType());
             store.load(null, null);
@@ -43,13 +42,13 @@ public final class Trust {
             context.init(null, managers.getTrustManagers(), null);
             return context;
         } catch (NoSuchFileException e) {
-            throw new WrongAccess("there is no file " + file + " with certificates of issuers");
+            throw new WrongAccess("CA certificate file not found: " + file);
         } catch (IOException e) {
-            throw new WrongAccess(file + " can't be read: " + FileFailure.words(e));
+            throw new WrongAccess("cannot read " + file + ": " + FileFailure.words(e));
         } catch (CertificateException e) {
-            throw new WrongAccess(file + " holds something else than certificates in PEM form");
+            throw new WrongAccess(file + " is not a valid PEM certificate file");
         } catch (GeneralSecurityException e) {
-            throw new IllegalStateException("every JVM has X.509 and TLS", e);
+            throw new IllegalStateException("X.509 or TLS is not available in this JVM", e);
         }
     }
 }

@@ -1,6 +1,6 @@
 package io.sluicemq.cli.http;
 
-/** What was said about where a broker is and who asks makes no sense; the message says what. */
+/** Thrown when the broker URL, credentials or context file are invalid. */
 public final class WrongAccess extends Exception {
 
     private static final long serialVersionUID = 1L;

@@ -1,2 +1,2 @@
-/** A broker's HTTP API as commands ask it: where it is, who asks, what is wrong if there is no answer. */
+/** The CLI's HTTP API client, its connection settings and its error reporting. */
 package io.sluicemq.cli.http;

@@ -30,24 +30,16 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
 import tools.jackson.databind.JsonNode;
 
-/**
- * Where AMQP is spoken, how it is reached, and what is wrong if it isn't. Immutable; used by the thread of the command line.
- *
- * @param tls whether it is within TLS
- */
+/** The address of a broker's AMQP listener. Opens connections and diagnoses connection failures. */
 record AmqpListener(String host, int port, boolean tls) {
 
     private static final int CONNECT_MILLIS = 5_000;
     private static final int USUAL_PORT = 5672;
     private static final int USUAL_TLS_PORT = 5671;
     private static final String OTHER =
-            "another AMQP listener is said by --amqp HOST:PORT, or with TLS by --amqp amqps://HOST:PORT";
+            "set the AMQP endpoint with --amqp HOST:PORT, or --amqp amqps://HOST:PORT for TLS";
 
-    /**
-     * Reads {@code HOST:PORT}, {@code amqp://HOST:PORT} or {@code amqps://HOST:PORT}; after a scheme the port may be left out.
-     *
-     * @throws InvalidValue if it is none of that
-     */
+    /** Parses {@code HOST:PORT}, {@code amqp://HOST[:PORT]} or {@code amqps://HOST[:PORT]}. */
     static AmqpListener parse(String text) throws InvalidValue {
         boolean tls = text.regionMatches(true, 0, "amqps://", 0, 8);
         boolean scheme = tls || text.regionMatches(true, 0, "amqp://", 0, 7);
@@ -65,7 +57,7 @@ record AmqpListener(String host, int port, boolean tls) {
         return new AmqpListener(at.host(), at.port(), tls);
     }
 
-    /** The one that a broker names; with TLS, if it is asked so, and there is one. */
+    /** Queries the broker's listeners, preferring TLS if the API URL uses HTTPS. */
     static AmqpListener of(Api api) {
         boolean secure = "https".equals(api.access().url().getScheme());
         Comparator<JsonNode> byName = Comparator.comparing(each -> each.path("protocol").asString());
@@ -83,7 +75,7 @@ record AmqpListener(String host, int port, boolean tls) {
                 all.getFirst().path("protocol").asString().equals("amqps"));
     }
 
-    /** Whether it listens where HTTP is: everywhere, or at the address that the URL's name stands for, which a certificate may have. */
+    /** Returns whether the API host name also reaches the listener. Certificates usually list the name, not the IP. */
     private static boolean isReachedAs(String host, String url) {
         if (host.isEmpty() || host.equals("0.0.0.0") || host.equals("::") || host.equals("[::]")) {
             return true;
@@ -91,7 +83,7 @@ record AmqpListener(String host, int port, boolean tls) {
         try {
             return Arrays.stream(InetAddress.getAllByName(url)).anyMatch(each -> each.getHostAddress().equals(host));
         } catch (UnknownHostException e) {
-            return false; // then its address has to do
+            return false; // fall back to the listener's IP address
         }
     }
 
@@ -99,17 +91,14 @@ record AmqpListener(String host, int port, boolean tls) {
         return host.startsWith("[") ? host.substring(1, host.length() - 1) : host;
     }
 
-    /** {@code 127.0.0.1:5672}. */
     @Override
     public String toString() {
         return new HostPort(host, port).toString();
     }
 
     /**
-     * Connects.
-     *
-     * @throws ApiUnreachable if nobody is there, or not one who speaks AMQP
-     * @throws ApiRefused if the broker doesn't let the user in
+     * @throws ApiUnreachable if no AMQP connection can be established
+     * @throws ApiRefused if the broker rejects the login
      */
     Connection connect(Access access, String name) {
         ConnectionFactory factory = new ConnectionFactory();
@@ -125,21 +114,22 @@ record AmqpListener(String host, int port, boolean tls) {
                 factory.useSslProtocol(access.trust() == null ? SSLContext.getDefault() : access.trust());
                 factory.enableHostnameVerification();
             } catch (NoSuchAlgorithmException e) {
-                throw new IllegalStateException("every JVM has TLS", e);
+                throw new IllegalStateException("TLS is not available in this JVM", e);
             }
         }
         try {
             return factory.newConnection(name);
         } catch (PossibleAuthenticationFailureException e) {
-            throw new ApiRefused(401, this + " has not let '" + access.user() + "' in: " + e.getMessage());
+            throw new ApiRefused(
+                    401, "authentication failed for user '" + access.user() + "' at " + this + ": " + e.getMessage());
         } catch (IOException | TimeoutException | ShutdownSignalException e) {
             throw failure(access, e);
         }
     }
 
-    /** What has failed, in words; also if the connection was there before. */
+    /** Translates a failure of a new or established connection into an error for the user. */
     RuntimeException failure(Access access, Throwable failure) {
-        String where = "can't receive from " + this;
+        String where = "cannot receive from " + this;
         for (Throwable each = failure; each != null; each = each.getCause()) {
             switch (each) {
                 case ShutdownSignalException closed when said(closed) != null -> {
@@ -153,32 +143,31 @@ record AmqpListener(String host, int port, boolean tls) {
                 }
                 case CertificateException wrong when wrong.getCause() == null -> {
                     return new ApiUnreachable(
-                            where + ": the broker's certificate is for somebody else, or at another time: "
-                                    + wrong.getMessage(),
-                            List.of("say the name by which the certificate knows the broker: --amqp amqps://HOST:PORT"));
+                            where + ": certificate is not valid for this host or date: " + wrong.getMessage(),
+                            List.of("use a host name listed in the certificate: --amqp amqps://HOST:PORT"));
                 }
                 case SSLException wrong when wrong.getCause() == null -> {
                     return new ApiUnreachable(
-                            where + ": it doesn't speak TLS there, or not as it should",
-                            List.of("is it a port without TLS? then --amqp amqp://" + this, OTHER));
+                            where + ": TLS handshake failed",
+                            List.of("if the port does not use TLS, try --amqp amqp://" + this, OTHER));
                 }
                 case MalformedFrameException _ -> {
-                    return new ApiUnreachable(where + ": what answers there does not speak AMQP", notAmqp());
+                    return new ApiUnreachable(where + ": invalid AMQP response", notAmqp());
                 }
                 case ConnectException _ -> {
-                    return new ApiUnreachable(where + ": nothing listens there", List.of(OTHER));
+                    return new ApiUnreachable(where + ": connection refused", List.of(OTHER));
                 }
                 case UnknownHostException _ -> {
-                    return new ApiUnreachable(where + ": no host is called " + host, List.of(OTHER));
+                    return new ApiUnreachable(where + ": unknown host " + host, List.of(OTHER));
                 }
                 case SocketTimeoutException _,TimeoutException _ -> {
-                    return new ApiUnreachable(where + ": nothing has answered in time", notAmqp());
+                    return new ApiUnreachable(where + ": connection timeout", notAmqp());
                 }
                 case EOFException _,SocketException _ -> {
-                    return new ApiUnreachable(where + ": it has broken off", notAmqp());
+                    return new ApiUnreachable(where + ": connection closed by the peer", notAmqp());
                 }
                 default -> {
-                    continue; // what it comes from says more
+                    continue; // inspect the cause
                 }
             }
         }
@@ -192,12 +181,12 @@ record AmqpListener(String host, int port, boolean tls) {
 
     private List<String> notAmqp() {
         return tls
-                ? List.of("is it the port of AMQP with TLS, often 5671?", OTHER)
-                : List.of("is it the port of AMQP, usually 5672? that of HTTP, usually 15672, is another",
-                        "if it speaks TLS there: --amqp amqps://" + this, OTHER);
+                ? List.of("use the AMQP TLS port (usually 5671)", OTHER)
+                        : List.of("use the AMQP port (default 5672), not the HTTP port (default 15672)",
+                "if the port uses TLS, try --amqp amqps://" + this, OTHER);
     }
 
-    /** What the broker said when it closed a channel or a connection; null if it said nothing. */
+    /** Returns null unless the broker closed the channel or connection. */
     private static String said(ShutdownSignalException closed) {
         return switch (closed.getReason()) {
             case com.rabbitmq.client.AMQP.Channel.Close close when !closed.isInitiatedByApplication() ->

@@ -2,7 +2,7 @@ package io.sluicemq.cli.operate;
 
 import io.sluicemq.cli.http.Api;
 
-/** Where the API has the bindings between two. Stateless. */
+/** Builds the HTTP API path of the bindings between an exchange and a destination. */
 final class Bindings {
 
     private Bindings() {}

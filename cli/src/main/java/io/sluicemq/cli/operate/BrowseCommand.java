@@ -18,36 +18,35 @@ import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 import tools.jackson.databind.JsonNode;
 
-/** {@code sluicemq browse}: shows a queue's messages and leaves them where they are. Runs on the thread of the command line. */
+/** {@code sluicemq browse}: shows messages without consuming them. */
 @Command(
         name = "browse",
         mixinStandardHelpOptions = true,
         sortOptions = false,
-        description = "Show a queue's first messages and leave them where they are.",
+        description = "Show the first messages of a queue without consuming them.",
         footer = {
             "",
-            "It counts as no delivery. -o json has all of each message, up to --body-size of its body.",
+            "Browsing does not count as a delivery. -o json shows all properties and up to --body-size bytes.",
             "",
             "  sluicemq browse orders --count 3",
             "  sluicemq browse orders.dead -o yaml"
         })
 public final class BrowseCommand implements Callable<Integer> {
 
-    /** So much of a body stands in a table. */
     private static final int SHOWN = 60;
 
     @Spec
     private CommandSpec spec;
 
-    @Parameters(paramLabel = "QUEUE", description = "Which one.")
+    @Parameters(paramLabel = "QUEUE", description = "Queue name.")
     private String queue;
 
     @Option(names = "--count", paramLabel = "N", defaultValue = "10",
-            description = "How many, 1 to 1000 (default: ${DEFAULT-VALUE}).")
+            description = "Number of messages, 1 to 1000 (default: ${DEFAULT-VALUE}).")
     private int count;
 
     @Option(names = "--body-size", paramLabel = "BYTES", defaultValue = "50000",
-            description = "How much of each body, 0 to 1048576 (default: ${DEFAULT-VALUE}).")
+            description = "Maximum bytes per body, 0 to 1048576 (default: ${DEFAULT-VALUE}).")
     private int bodySize;
 
     @Mixin
@@ -70,7 +69,7 @@ public final class BrowseCommand implements Callable<Integer> {
                     Structured.object().put("count", count).put("truncate", bodySize));
             output.print(messages, table(messages));
             if (messages.isEmpty() && !output.isStructured()) {
-                spec.commandLine().getErr().println("There are no ready messages.");
+                spec.commandLine().getErr().println("No ready messages.");
             }
             return 0;
         });
@@ -104,7 +103,7 @@ public final class BrowseCommand implements Callable<Integer> {
 
     private static String body(JsonNode message) {
         if (message.path("payload_encoding").asString().equals("base64")) {
-            return "(not text)";
+            return "(binary)";
         }
         String text = message.path("payload").asString();
         return text.codePointCount(0, text.length()) > SHOWN

@@ -9,7 +9,7 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 import tools.jackson.databind.JsonNode;
 
-/** What of an answer stands in a column, as people read it; a hyphen if the answer doesn't know. Stateless. */
+/** Formats JSON fields as table cells. A missing value is shown as a hyphen. */
 final class Cell {
 
     private static final String NOTHING = "-";
@@ -18,7 +18,7 @@ final class Cell {
 
     private Cell() {}
 
-    /** A value of an object, or, by a path with dots, of one within. */
+    /** Resolves a dot-separated field path. */
     static JsonNode at(JsonNode json, String path) {
         JsonNode at = json;
         for (String name : path.split("\\.")) {
@@ -31,7 +31,6 @@ final class Cell {
         return json -> text(at(json, path));
     }
 
-    /** A value by itself. */
     static String text(JsonNode value) {
         if (value.isMissingNode() || value.isNull()) {
             return NOTHING;
@@ -76,7 +75,6 @@ final class Cell {
         return TIME.format(Instant.ofEpochMilli(millis));
     }
 
-    /** {@code yes} or {@code no}. */
     static Function<JsonNode, String> flag(String path) {
         return json -> at(json, path).asBoolean(false) ? "yes" : "no";
     }

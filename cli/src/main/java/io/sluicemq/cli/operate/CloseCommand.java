@@ -12,7 +12,7 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code sluicemq close connection}: closes a client's connection. Runs on the thread of the command line. */
+/** {@code sluicemq close connection}: disconnects a client. */
 @Command(
         name = "close",
         mixinStandardHelpOptions = true,
@@ -23,33 +23,32 @@ public final class CloseCommand implements Runnable {
     @Spec
     private CommandSpec spec;
 
-    /** Without a subcommand there is nothing to do. */
     @Override
     public void run() {
-        throw new ParameterException(spec.commandLine(), "a command is missing: connection");
+        throw new ParameterException(spec.commandLine(), "missing command: connection");
     }
 
     @Command(
             name = "connection",
             mixinStandardHelpOptions = true,
             sortOptions = false,
-            description = "Close a client's connection. It may come back at once.",
+            description = "Close a client connection. The client may reconnect.",
             footer = {
                 "",
                 "  sluicemq close connection 10.1.2.3:59118 --reason 'please upgrade'"
             })
     int connection(
-            @Parameters(paramLabel = "NAME", description = "Its name, or a part of it that no other has.") String name,
-            @Option(names = "--reason", paramLabel = "TEXT", description = "What its client is told.") String reason,
+            @Parameters(paramLabel = "NAME", description = "Connection name, or a unique part of it.") String name,
+            @Option(names = "--reason", paramLabel = "TEXT", description = "Reason sent to the client.") String reason,
             @Mixin BrokerAccess broker) {
         if (reason != null && !reason.matches("[\\x20-\\x7e]{1,200}")) {
             throw new ParameterException(
-                    spec.subcommands().get("connection"), "--reason: expected 1 to 200 characters of ASCII");
+                    spec.subcommands().get("connection"), "--reason: expected 1 to 200 ASCII characters");
         }
         return broker.ask(api -> {
             String full = ConnectionName.find(api, name).path("name").asString();
             api.delete(Api.path("connections", full), Map.of(), reason == null ? Map.of() : Map.of("X-Reason", reason));
-            spec.commandLine().getErr().println(Printable.text("connection " + full + " is closed"));
+            spec.commandLine().getErr().println(Printable.text("connection " + full + " closed"));
             return 0;
         });
     }

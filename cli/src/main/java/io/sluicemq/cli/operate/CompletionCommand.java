@@ -8,11 +8,11 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code sluicemq completion}: prints a script that has a shell complete commands and options. Runs on the thread of the command line. */
+/** {@code sluicemq completion}: prints a shell completion script. */
 @Command(
         name = "completion",
         mixinStandardHelpOptions = true,
-        description = "Print a script for completion in bash or zsh.",
+        description = "Print a completion script for bash or zsh.",
         footer = {
             "",
             "  . <(sluicemq completion bash)                   for this shell",
@@ -20,7 +20,7 @@ import picocli.CommandLine.Spec;
         })
 public final class CompletionCommand implements Callable<Integer> {
 
-    /** One script serves both. */
+    /** The same script works in both shells. */
     enum Shell {
         BASH, ZSH;
 

@@ -7,14 +7,14 @@ import java.util.Map;
 import java.util.stream.Collectors;
 import tools.jackson.databind.JsonNode;
 
-/** Finds a connection by its name or, since such names are long, by a part of it that no other has. Stateless. */
+/** Finds a connection by its full name or a unique substring. */
 final class ConnectionName {
 
     private static final int NAMED = 5;
 
     private ConnectionName() {}
 
-    /** @throws ApiRefused if there is none, or more than one */
+    /** @throws ApiRefused unless exactly one connection matches */
     static JsonNode find(Api api, String name) {
         try {
             return api.get(Api.path("connections", name));
@@ -26,10 +26,10 @@ final class ConnectionName {
         Api.Listed found = api.list(Api.path("connections"), Map.of("name", name, "columns", "name"), NAMED + 1);
         List<String> names = found.items().stream().map(each -> each.path("name").asString()).toList();
         if (names.isEmpty()) {
-            throw new ApiRefused(404, "no connection has '" + name + "' in its name");
+            throw new ApiRefused(404, "no connection matches '" + name + "'");
         }
         if (names.size() > 1) {
-            throw new ApiRefused(400, found.all() + " connections have '" + name + "' in their names: "
+            throw new ApiRefused(400, found.all() + " connections match '" + name + "': "
                     + names.stream().limit(NAMED).collect(Collectors.joining(", "))
                     + (names.size() > NAMED ? ", …" : ""));
         }

@@ -17,15 +17,15 @@ import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 import tools.jackson.databind.node.ObjectNode;
 
-/** {@code sluicemq declare}: makes queues, exchanges and bindings. Runs on the thread of the command line. */
+/** {@code sluicemq declare}: creates queues, exchanges and bindings. */
 @Command(
         name = "declare",
         mixinStandardHelpOptions = true,
-        description = "Make a queue, an exchange or a binding.",
+        description = "Create a queue, an exchange or a binding.",
         synopsisSubcommandLabel = "COMMAND",
         footer = {
             "",
-            "What is there already and is the same is left as it is; what is different is refused.",
+            "Succeeds if an identical resource exists; fails if it exists with different properties.",
             "",
             "  sluicemq declare queue orders -a x-dead-letter-exchange=rejected -a x-max-length=10000",
             "  sluicemq declare exchange events --type topic",
@@ -34,28 +34,27 @@ import tools.jackson.databind.node.ObjectNode;
 public final class DeclareCommand implements Runnable {
 
     private static final List<String> TYPES = List.of("direct", "fanout", "topic", "headers");
-    private static final String ARGUMENT = "An argument, a number if it reads as one; may be given again.";
+    private static final String ARGUMENT = "Optional argument; numeric values are sent as numbers. Repeatable.";
 
     @Spec
     private CommandSpec spec;
 
-    /** Without a subcommand there is nothing to do. */
     @Override
     public void run() {
-        throw new ParameterException(spec.commandLine(), "a command is missing: queue, exchange or binding");
+        throw new ParameterException(spec.commandLine(), "missing command: queue, exchange or binding");
     }
 
     @Command(name = "queue", mixinStandardHelpOptions = true, sortOptions = false,
-            description = "Make a queue, durable unless told otherwise.",
+            description = "Create a queue (durable by default).",
             footer = {
                 "",
                 "  sluicemq declare queue orders",
                 "  sluicemq declare queue orders.old --transient -a x-max-length=10000"
             })
     int queue(
-            @Parameters(paramLabel = "NAME", description = "What it is called.") String name,
-            @Option(names = "--transient", description = "It goes when the broker stops.") boolean goes,
-            @Option(names = "--auto-delete", description = "It goes with its last consumer.") boolean autoDelete,
+            @Parameters(paramLabel = "NAME", description = "Queue name.") String name,
+            @Option(names = "--transient", description = "Do not keep the queue across restarts.") boolean goes,
+            @Option(names = "--auto-delete", description = "Delete when the last consumer leaves.") boolean autoDelete,
             @Option(names = {"-a", "--argument"}, paramLabel = "NAME=VALUE", description = ARGUMENT) Map<String,
                     String> arguments,
             @Mixin BrokerAccess broker) {
@@ -63,20 +62,20 @@ public final class DeclareCommand implements Runnable {
             ObjectNode body = Structured.object().put("durable", !goes).put("auto_delete", autoDelete);
             body.set("arguments", TypedValue.object(arguments));
             boolean made = api.make(Api.path("queues", api.virtualHost(), name), body);
-            return say("queue " + name + (made ? " is made" : " was there"));
+            return say("queue " + name + (made ? " created" : " already exists"));
         });
     }
 
     @Command(name = "exchange", mixinStandardHelpOptions = true, sortOptions = false,
-            description = "Make an exchange, durable unless told otherwise.",
+            description = "Create an exchange (durable by default).",
             footer = {"", "  sluicemq declare exchange events --type topic"})
     int exchange(
-            @Parameters(paramLabel = "NAME", description = "What it is called.") String name,
+            @Parameters(paramLabel = "NAME", description = "Exchange name.") String name,
             @Option(names = "--type", defaultValue = "direct", paramLabel = "TYPE",
                     description = "direct, fanout, topic or headers (default: ${DEFAULT-VALUE}).") String type,
-            @Option(names = "--transient", description = "It goes when the broker stops.") boolean goes,
-            @Option(names = "--auto-delete", description = "It goes with its last binding.") boolean autoDelete,
-            @Option(names = "--internal", description = "Only other exchanges reach it.") boolean internal,
+            @Option(names = "--transient", description = "Do not keep the exchange across restarts.") boolean goes,
+            @Option(names = "--auto-delete", description = "Delete with the last binding.") boolean autoDelete,
+            @Option(names = "--internal", description = "Accept messages only from other exchanges.") boolean internal,
             @Option(names = {"-a", "--argument"}, paramLabel = "NAME=VALUE", description = ARGUMENT) Map<String,
                     String> arguments,
             @Mixin BrokerAccess broker) {
@@ -96,23 +95,23 @@ public final class DeclareCommand implements Runnable {
                                 + Nearest.of(type, TYPES).map(nearest -> ", did you mean " + nearest + "?").orElse(""))
                         : e;
             }
-            return say("exchange " + name + (made ? " is made" : " was there"));
+            return say("exchange " + name + (made ? " created" : " already exists"));
         });
     }
 
     @Command(name = "binding", mixinStandardHelpOptions = true, sortOptions = false,
-            description = "Have an exchange send to a queue or another exchange.",
+            description = "Bind a queue or an exchange to an exchange.",
             footer = {
                 "",
                 "  sluicemq declare binding events orders --key 'orders.#'",
                 "  sluicemq declare binding events audit --to-exchange"
             })
     int binding(
-            @Parameters(index = "0", paramLabel = "EXCHANGE", description = "Where it begins.") String source,
-            @Parameters(index = "1", paramLabel = "QUEUE", description = "Where it leads.") String destination,
+            @Parameters(index = "0", paramLabel = "EXCHANGE", description = "Source exchange.") String source,
+            @Parameters(index = "1", paramLabel = "QUEUE", description = "Destination.") String destination,
             @Option(names = "--key", defaultValue = "", paramLabel = "KEY",
-                    description = "The routing key, or a pattern for those of a topic (default: none).") String key,
-            @Option(names = "--to-exchange", description = "It leads to an exchange.") boolean toExchange,
+                    description = "Routing key or topic pattern (default: empty).") String key,
+                    @Option(names = "--to-exchange", description = "The destination is an exchange.") boolean toExchange,
             @Option(names = {"-a", "--argument"}, paramLabel = "NAME=VALUE", description = ARGUMENT) Map<String,
                     String> arguments,
             @Mixin BrokerAccess broker) {
@@ -120,7 +119,7 @@ public final class DeclareCommand implements Runnable {
             ObjectNode body = Structured.object().put("routing_key", key);
             body.set("arguments", TypedValue.object(arguments));
             api.post(Bindings.path(api, source, destination, toExchange), body);
-            return say("the binding from " + source + " to " + destination + " is there");
+            return say("binding from " + source + " to " + destination + " declared");
         });
     }
 

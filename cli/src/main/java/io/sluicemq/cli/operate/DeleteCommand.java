@@ -16,7 +16,7 @@ import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 import tools.jackson.databind.JsonNode;
 
-/** {@code sluicemq delete}: deletes queues, exchanges and bindings. Runs on the thread of the command line. */
+/** {@code sluicemq delete}: deletes queues, exchanges and bindings. */
 @Command(
         name = "delete",
         mixinStandardHelpOptions = true,
@@ -24,7 +24,7 @@ import tools.jackson.databind.JsonNode;
         synopsisSubcommandLabel = "COMMAND",
         footer = {
             "",
-            "Nothing is asked before: a queue's messages go with it.",
+            "Does not ask for confirmation. Deleting a queue also deletes its messages.",
             "",
             "  sluicemq delete queue orders --if-empty",
             "  sluicemq delete exchange events --if-unused",
@@ -35,19 +35,18 @@ public final class DeleteCommand implements Runnable {
     @Spec
     private CommandSpec spec;
 
-    /** Without a subcommand there is nothing to do. */
     @Override
     public void run() {
-        throw new ParameterException(spec.commandLine(), "a command is missing: queue, exchange or binding");
+        throw new ParameterException(spec.commandLine(), "missing command: queue, exchange or binding");
     }
 
     @Command(name = "queue", mixinStandardHelpOptions = true, sortOptions = false,
-            description = "Delete a queue with its messages.",
+            description = "Delete a queue and its messages.",
             footer = {"", "  sluicemq delete queue orders --if-empty --if-unused"})
     int queue(
-            @Parameters(paramLabel = "NAME", description = "Which one.") String name,
-            @Option(names = "--if-empty", description = "Only if it has no messages.") boolean ifEmpty,
-            @Option(names = "--if-unused", description = "Only if it has no consumers.") boolean ifUnused,
+            @Parameters(paramLabel = "NAME", description = "Queue name.") String name,
+            @Option(names = "--if-empty", description = "Fail if the queue has messages.") boolean ifEmpty,
+            @Option(names = "--if-unused", description = "Fail if the queue has consumers.") boolean ifUnused,
             @Mixin BrokerAccess broker) {
         return broker.ask(api -> {
             Map<String, String> query = new LinkedHashMap<>();
@@ -58,7 +57,7 @@ public final class DeleteCommand implements Runnable {
                 query.put("if-unused", "true");
             }
             api.delete(Api.path("queues", api.virtualHost(), name), query, Map.of());
-            return say("queue " + name + " is deleted");
+            return say("queue " + name + " deleted");
         });
     }
 
@@ -66,14 +65,14 @@ public final class DeleteCommand implements Runnable {
             description = "Delete an exchange and its bindings.",
             footer = {"", "  sluicemq delete exchange events --if-unused"})
     int exchange(
-            @Parameters(paramLabel = "NAME", description = "Which one.") String name,
-            @Option(names = "--if-unused", description = "Only if no binding leads away from it.") boolean ifUnused,
+            @Parameters(paramLabel = "NAME", description = "Exchange name.") String name,
+            @Option(names = "--if-unused", description = "Fail if it is the source of a binding.") boolean ifUnused,
             @Mixin BrokerAccess broker) {
         return broker.ask(api -> {
             api.delete(
                     Api.path("exchanges", api.virtualHost(), name),
                     ifUnused ? Map.of("if-unused", "true") : Map.of(), Map.of());
-            return say("exchange " + name + " is deleted");
+            return say("exchange " + name + " deleted");
         });
     }
 
@@ -81,14 +80,14 @@ public final class DeleteCommand implements Runnable {
             description = "Delete a binding.",
             footer = {"", "  sluicemq delete binding events orders --key 'orders.#'"})
     int binding(
-            @Parameters(index = "0", paramLabel = "EXCHANGE", description = "Where it begins.") String source,
-            @Parameters(index = "1", paramLabel = "QUEUE", description = "Where it leads.") String destination,
+            @Parameters(index = "0", paramLabel = "EXCHANGE", description = "Source exchange.") String source,
+            @Parameters(index = "1", paramLabel = "QUEUE", description = "Destination.") String destination,
             @Option(names = "--key", defaultValue = "", paramLabel = "KEY",
-                    description = "Its routing key (default: none).") String key,
-            @Option(names = "--to-exchange", description = "It leads to an exchange.") boolean toExchange,
+                    description = "Routing key (default: empty).") String key,
+                    @Option(names = "--to-exchange", description = "The destination is an exchange.") boolean toExchange,
             @Option(names = {"-a", "--argument"}, paramLabel = "NAME=VALUE",
-                    description = "Its arguments, needed if others have the same key; may be given again.") Map<String,
-                            String> arguments,
+                    description = "Selects among bindings with the same key. Repeatable.") Map<String,
+                    String> arguments,
             @Mixin BrokerAccess broker) {
         return broker.ask(api -> {
             String path = Bindings.path(api, source, destination, toExchange);
@@ -100,11 +99,11 @@ public final class DeleteCommand implements Runnable {
                 throw new ApiRefused(404, "no such binding from '" + source + "' to '" + destination + "'");
             }
             if (found.size() > 1) {
-                throw new ApiRefused(400, found.size() + " bindings have this key: say the arguments of the one by -a");
+                throw new ApiRefused(400, found.size() + " bindings have this key; select one with -a");
             }
             String id = found.getFirst().path("properties_key").asString();
             api.delete(path + Api.path(id).substring("/api".length()), Map.of(), Map.of());
-            return say("the binding from " + source + " to " + destination + " is deleted");
+            return say("binding from " + source + " to " + destination + " deleted");
         });
     }
 

@@ -12,23 +12,23 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.TypeConversionException;
 
-/** {@code sluicemq describe}: says all that is known of one thing. Runs on the thread of the command line. */
+/** {@code sluicemq describe}: shows the details of one resource. */
 @Command(
         name = "describe",
         mixinStandardHelpOptions = true,
         sortOptions = false,
-        description = "Say all that is known of a queue, an exchange, a connection or an address.",
+        description = "Show the details of a queue, an exchange, a connection or an address.",
         footer = {
             "",
-            "Who waits for it and why, and how near each consumer is to what counts as too slow, is part of it.",
+            "Includes blocked producers and each consumer's slow-consumer thresholds.",
             "",
             "  sluicemq describe queue orders",
-            "  sluicemq describe connection 10.1.2.3:59118     a part of its name that no other has",
+            "  sluicemq describe connection 10.1.2.3:59118     a unique part of the name",
             "  sluicemq describe address orders -o json"
         })
 public final class DescribeCommand implements Callable<Integer> {
 
-    /** Reads the word for a kind of things that are described, and offers those there are. */
+    /** Parses and completes the resource kinds that this command supports. */
     static final class DescribedKind implements ITypeConverter<Kind>, Iterable<String> {
 
         private static final List<Kind> DESCRIBED =
@@ -39,15 +39,15 @@ public final class DescribeCommand implements Callable<Integer> {
             Optional<Kind> kind = Kind.called(word);
             if (kind.isEmpty()) {
                 List<String> known = DESCRIBED.stream().map(Kind::one).toList();
-                throw new TypeConversionException("'" + word + "' is none: expected " + EXPECTED
+                throw new TypeConversionException("unknown kind '" + word + "': expected " + EXPECTED
                         + Nearest.of(word, known)
                                 .map(nearest -> ", did you mean " + nearest + "?")
                                 .orElse(", such as 'sluicemq describe queue " + word + "'"));
             }
             if (!DESCRIBED.contains(kind.get())) {
                 String many = kind.get().many();
-                throw new TypeConversionException(many + " are not described: expected " + EXPECTED
-                        + "; 'sluicemq get " + many + " -o yaml' has all that is known of them");
+                throw new TypeConversionException("cannot describe " + many + ": expected " + EXPECTED
+                        + "; use 'sluicemq get " + many + " -o yaml'");
             }
             return kind.get();
         }
@@ -64,7 +64,7 @@ public final class DescribeCommand implements Callable<Integer> {
             completionCandidates = DescribedKind.class, description = "${COMPLETION-CANDIDATES}.")
     private Kind kind;
 
-    @Parameters(index = "1", paramLabel = "NAME", description = "Which one.")
+    @Parameters(index = "1", paramLabel = "NAME", description = "Resource name.")
     private String name;
 
     @Mixin
@@ -82,7 +82,7 @@ public final class DescribeCommand implements Callable<Integer> {
                 case CONNECTIONS -> Description.connection(api, name);
                 case ADDRESSES -> Description.address(api, name);
                 case BINDINGS, CHANNELS, CONSUMERS, VHOSTS, USERS, EVENTS ->
-                    throw new IllegalStateException("the word for " + kind.many() + " has been refused");
+                    throw new IllegalStateException("unsupported resource kind: " + kind.many());
             };
             output.print(description.json(), description::lines);
             return 0;

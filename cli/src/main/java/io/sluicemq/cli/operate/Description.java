@@ -14,7 +14,7 @@ import java.util.function.Function;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** All that a broker knows of one thing, in sections: for people as lines, for programs as the answers that it was made of. For one thread. */
+/** The output of {@code sluicemq describe}: text sections and the API responses they were built from. */
 final class Description {
 
     private static final int KEY_WIDTH = 20;
@@ -55,13 +55,13 @@ final class Description {
         all.fact("Delayed", Cell.text("messages_delayed"), queue);
         all.fact("In memory", json -> json.path("messages_ram").asLong() + ", "
                 + Cell.bytes("memory").apply(json), queue);
-        all.fact("In the log only", Cell.text("messages_in_log_only"), queue);
+        all.fact("Paged out", Cell.text("messages_in_log_only"), queue);
         all.fact("Oldest", Cell.millis("oldest_message_age_ms"), queue);
         all.fact("Dropped", Cell.text("dropped_messages"), queue);
-        all.fact("Refused", Cell.text("refused_messages"), queue);
+        all.fact("Rejected", Cell.text("refused_messages"), queue);
         all.rates(queue);
         all.consumers(queue.path("consumer_details"));
-        all.bindings("Bindings that lead to it", bindings);
+        all.bindings("Incoming bindings", bindings);
         all.address(api, name, "queue");
         return all;
     }
@@ -81,8 +81,8 @@ final class Description {
         all.fact("Auto-delete", Cell.flag("auto_delete"), exchange);
         all.fact("Internal", Cell.flag("internal"), exchange);
         all.fact("Arguments", Cell.text("arguments"), exchange);
-        all.bindings("Bindings that lead away", from);
-        all.bindings("Bindings that lead to it", to);
+        all.bindings("Outgoing bindings", from);
+        all.bindings("Incoming bindings", to);
         all.address(api, called, "exchange");
         return all;
     }
@@ -96,15 +96,15 @@ final class Description {
         all.fact("User", Cell.text("user"), connection);
         all.fact("Protocol", Cell.text("protocol"), connection);
         all.fact("Product", Cell.text("product"), connection);
-        all.fact("Id", Cell.text("container_id"), connection);
+        all.fact("Client ID", Cell.text("container_id"), connection);
         all.fact("State", Cell.text("state"), connection);
-        all.fact("Waits for", Cell.text("waits_for"), connection);
-        all.fact("Since", Cell.time("connected_at"), connection);
+        all.fact("Blocked by", Cell.text("waits_for"), connection);
+        all.fact("Connected at", Cell.time("connected_at"), connection);
         all.fact("Received", Cell.bytes("recv_oct"), connection);
         all.fact("Sent", Cell.bytes("send_oct"), connection);
         all.fact("Heartbeat", json -> json.path("timeout").asLong() + " s", connection);
-        all.fact("Frames up to", Cell.bytes("frame_max"), connection);
-        all.fact("Told by the client", Cell.text("client_properties"), connection);
+        all.fact("Max frame size", Cell.bytes("frame_max"), connection);
+        all.fact("Client properties", Cell.text("client_properties"), connection);
         all.section("Channels");
         all.table(Kind.CHANNELS, connection.path("channel_details").valueStream().toList());
         all.links(connection.path("channel_details"));
@@ -117,9 +117,9 @@ final class Description {
         all.section("Consumers");
         all.table(Kind.CONSUMERS, consumers);
         JsonNode why = all.ask(api, "why", Api.path("why"), Map.of("subject", full));
-        all.section("What it waits for");
+        all.section("Flow control");
         if (why.path("addresses").isEmpty() && why.path("shortage").isNull()) {
-            all.lines.add("  nothing");
+            all.lines.add("  not blocked");
         } else {
             WhyText.lines(AddressAnswer.overHttp(why), full).forEach(line -> all.lines.add("  " + line));
         }
@@ -164,8 +164,8 @@ final class Description {
     }
 
     private static Function<JsonNode, String> stat(String name) {
-        return json -> Cell.rate("message_stats." + name + "_details.rate").apply(json) + " a second, "
-                + Cell.text("message_stats." + name).apply(json) + " since its start";
+        return json -> Cell.rate("message_stats." + name + "_details.rate").apply(json) + " per second, "
+                + Cell.text("message_stats." + name).apply(json) + " total";
     }
 
     private void consumers(JsonNode consumers) {
@@ -204,7 +204,7 @@ final class Description {
         table.lines().forEach(line -> lines.add("  " + line));
     }
 
-    /** Who waits for it and why, what it may hold, and how near its consumers are to thresholds. */
+    /** Adds the limits, blocked producers and slow-consumer thresholds of the resource's address. */
     private void address(Api api, String name, String kind) {
         List<JsonNode> found;
         try {
@@ -215,11 +215,11 @@ final class Description {
             if (e.status() != 404) {
                 throw e;
             }
-            found = List.of(); // nothing was ever counted for it
+            found = List.of(); // the resource has no account
         }
         found.forEach(json.putArray("address")::add);
         if (!found.isEmpty()) {
-            section("As an address");
+            section("Flow control");
             WhyText.lines(AddressAnswer.overHttp(found), name).forEach(line -> lines.add("  " + line));
         }
     }

@@ -26,7 +26,7 @@ import picocli.CommandLine.Spec;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 
-/** {@code sluicemq get}: lists what there is. Runs on the thread of the command line. */
+/** {@code sluicemq get}: lists resources. */
 @Command(
         name = "get",
         mixinStandardHelpOptions = true,
@@ -37,7 +37,7 @@ import tools.jackson.databind.node.ArrayNode;
             "  sluicemq get queues --sort depth --reverse --limit 10",
             "  sluicemq get queue orders -o yaml",
             "  sluicemq get connections --filter 10.1.2. -o wide",
-            "  sluicemq get bindings orders             those that lead to a queue",
+            "  sluicemq get bindings orders             the bindings of a queue",
             "  sluicemq get events slow_consumer"
         })
 public final class GetCommand implements Callable<Integer> {
@@ -47,7 +47,6 @@ public final class GetCommand implements Callable<Integer> {
             "reloaded", "act");
     private static final String EXPECTED = "expected one of ";
 
-    /** Short words for columns that one often sorts by. */
     private static final Map<String, String> COLUMNS = Map.of(
             "depth", "messages",
             "bytes", "message_bytes",
@@ -56,7 +55,6 @@ public final class GetCommand implements Callable<Integer> {
             "out", "message_stats.deliver_get_details.rate",
             "waiting", "waiting_producers");
 
-    /** Offers the short words, and the column that all kinds have. */
     static final class SortWords implements Iterable<String> {
 
         @Override
@@ -73,26 +71,26 @@ public final class GetCommand implements Callable<Integer> {
     private Kind kind;
 
     @Parameters(index = "1", arity = "0..1", paramLabel = "NAME",
-            description = "One alone; for bindings and consumers a queue, for events their kind.")
+            description = "Resource name; a queue name for bindings and consumers; an event kind for events.")
     private String name;
 
-    @Option(names = "--filter", paramLabel = "TEXT", description = "Only those with this in their name.")
+    @Option(names = "--filter", paramLabel = "TEXT", description = "Show only names that contain this text.")
     private String filter;
 
-    @Option(names = "--regex", description = "The filter is a regular expression.")
+    @Option(names = "--regex", description = "Treat the filter as a regular expression (RE2 syntax).")
     private boolean regex;
 
     @Option(names = "--sort", paramLabel = "COLUMN", completionCandidates = SortWords.class,
-            description = "By a column as -o json has it; also depth, bytes, age, in, out, waiting.")
+            description = "Sort by a JSON field, or by depth, bytes, age, in, out or waiting (blocked producers).")
     private String sort;
 
-    @Option(names = "--reverse", description = "The largest first.")
+    @Option(names = "--reverse", description = "Sort in descending order.")
     private boolean reverse;
 
-    @Option(names = "--limit", paramLabel = "N", description = "No more than so many (default: all).")
+    @Option(names = "--limit", paramLabel = "N", description = "Maximum number of rows (default: all).")
     private Long limit;
 
-    @Option(names = {"-A", "--all-vhosts"}, description = "Those of all virtual hosts.")
+    @Option(names = {"-A", "--all-vhosts"}, description = "Include all virtual hosts.")
     private boolean allHosts;
 
     @Mixin
@@ -107,10 +105,10 @@ public final class GetCommand implements Callable<Integer> {
             throw new ParameterException(spec.commandLine(), "--limit is " + limit + ": expected at least 1");
         }
         if (regex && filter == null) {
-            throw new ParameterException(spec.commandLine(), "--regex says how --filter is meant, which is missing");
+            throw new ParameterException(spec.commandLine(), "--regex requires --filter");
         }
         if (reverse && sort == null && kind.isPaged()) {
-            throw new ParameterException(spec.commandLine(), "--reverse says how to sort, but --sort is missing");
+            throw new ParameterException(spec.commandLine(), "--reverse requires --sort");
         }
         return broker.ask(this::get);
     }
@@ -118,7 +116,7 @@ public final class GetCommand implements Callable<Integer> {
     private int get(Api api) {
         if (name != null) {
             List<JsonNode> found = named(api);
-            // One thing by its name is an object for programs, what there may be many of is a list.
+            // Structured output is an object if the name identifies one resource, otherwise an array.
             boolean single = kind != Kind.BINDINGS && kind != Kind.CONSUMERS && kind != Kind.EVENTS
                     && kind != Kind.ADDRESSES;
             output.print(single ? found.getFirst() : array(found), table(found));
@@ -129,10 +127,9 @@ public final class GetCommand implements Callable<Integer> {
         output.print(array(found.items()), table(found.items()));
         if (found.all() > found.items().size()) {
             spec.commandLine().getErr().println(
-                    found.items().size() + " of " + found.all() + " " + kind.many() + " are shown.");
+                    "Showing " + found.items().size() + " of " + found.all() + " " + kind.many() + ".");
         } else if (found.items().isEmpty() && !output.isStructured()) {
-            spec.commandLine().getErr().println("There are no " + kind.many()
-                    + (filter == null ? "" : " with that in their names")
+            spec.commandLine().getErr().println("No " + kind.many() + (filter == null ? " found" : " match the filter")
                     + (allHosts || !kind.isPaged() ? "." : " in virtual host " + api.virtualHost() + "."));
         }
         return 0;
@@ -157,7 +154,7 @@ public final class GetCommand implements Callable<Integer> {
         }
     }
 
-    /** The same refusal of a column to sort by, with the one that was probably meant. */
+    /** Adds the sort aliases and a suggestion to the broker's error. */
     private ApiRefused noSuchColumn(ApiRefused refused) {
         List<String> known =
                 new ArrayList<>(kind == Kind.QUEUES ? COLUMNS.keySet().stream().sorted().toList() : List.of());
@@ -173,7 +170,6 @@ public final class GetCommand implements Callable<Integer> {
                 + Nearest.of(sort, known).map(nearest -> "; did you mean " + nearest + "?").orElse(""));
     }
 
-    /** Those of a kind that is named; a wrong one is answered with those there are. */
     private List<JsonNode> named(Api api) {
         try {
             return kind.named(api, name);
@@ -186,10 +182,10 @@ public final class GetCommand implements Callable<Integer> {
         }
     }
 
-    /** Things of which the broker gives all at a time. */
+    /** Filters and sorts locally, for kinds that the API does not paginate. */
     private Api.Listed few(Api api, long most) {
         if (regex) {
-            throw new ParameterException(spec.commandLine(), kind.many() + " are not found by regular expressions");
+            throw new ParameterException(spec.commandLine(), "--regex is not supported for " + kind.many());
         }
         Map<String, String> query = kind == Kind.EVENTS ? Map.of("count", "10000") : Map.of();
         List<JsonNode> found = new ArrayList<>(Kind.list(api.get(kind.listPath(), query)));

@@ -11,7 +11,7 @@ import java.util.Optional;
 import java.util.function.Function;
 import tools.jackson.databind.JsonNode;
 
-/** The kinds of things that a broker lists: what they are called, where the API has them, and their columns. Immutable. */
+/** The resource kinds that the CLI can list, with their names, API paths and table columns. */
 enum Kind {
 
     QUEUES("queue", "q") {
@@ -23,7 +23,7 @@ enum Kind {
             number("UNACKED", Cell.text("messages_unacknowledged"));
             number("BYTES", Cell.bytes("message_bytes"));
             number("CONSUMERS", Cell.text("consumers"));
-            number("WAITING", Cell.text("waiting_producers"));
+            number("BLOCKED", Cell.text("waiting_producers"));
             number("IN/S", Cell.rate("message_stats.publish_details.rate"));
             number("OUT/S", Cell.rate("message_stats.deliver_get_details.rate"));
             number("OLDEST", Cell.millis("oldest_message_age_ms"));
@@ -34,7 +34,7 @@ enum Kind {
             wideNumber("MAX BYTES", Cell.bytes("limits.max_size_bytes"));
             wideNumber("MAX MESSAGES", Cell.text("limits.max_messages"));
             wideNumber("DROPPED", Cell.text("dropped_messages"));
-            wideNumber("REFUSED", Cell.text("refused_messages"));
+            wideNumber("REJECTED", Cell.text("refused_messages"));
             wideText("DURABLE", Cell.flag("durable"));
             wideText("ARGUMENTS", Cell.text("arguments"));
         }
@@ -79,7 +79,7 @@ enum Kind {
             text("STATE", Cell.text("state"));
             number("CHANNELS", Cell.text("channels"));
             number("CONSUMERS", Cell.text("consumers"));
-            text("WAITS FOR", Cell.text("waits_for"));
+            text("BLOCKED BY", Cell.text("waits_for"));
             wideText("PRODUCT", Cell.text("product"));
             wideText("ID", Cell.text("container_id"));
             wideNumber("RECEIVED", Cell.bytes("recv_oct"));
@@ -108,7 +108,7 @@ enum Kind {
             number("UNACKED", Cell.text("messages_unacknowledged"));
             number("UNCONFIRMED", Cell.text("messages_unconfirmed"));
             number("PREFETCH", Cell.text("prefetch_count"));
-            text("WAITS FOR", Cell.text("waits_for"));
+            text("BLOCKED BY", Cell.text("waits_for"));
             wideText("CONFIRMS", Cell.flag("confirm"));
             wideText("TRANSACTIONAL", Cell.flag("transactional"));
             wideNumber("PARKED", Cell.bytes("parked_bytes"));
@@ -161,15 +161,15 @@ enum Kind {
             number("MESSAGES", Cell.text("used_messages"));
             number("LIMIT", json -> isPaging(json) ? "-" : Cell.text("limits.max_messages").apply(json));
             text("POLICY", Cell.text("limits.policy"));
-            number("WAITING", json -> Integer.toString(json.path("waiting").size()));
+            number("BLOCKED", json -> Integer.toString(json.path("waiting").size()));
             number("DROPPED", Cell.text("dropped_messages"));
-            number("REFUSED", Cell.text("refused_messages"));
-            wideNumber("HIGHEST", Cell.bytes("highest_bytes"));
+            number("REJECTED", Cell.text("refused_messages"));
+            wideNumber("PEAK", Cell.bytes("highest_bytes"));
             wideNumber("CREDIT", Cell.bytes("credit_bytes"));
             wideNumber("MEMORY LIMIT", json -> isPaging(json) ? Cell.bytes("limits.max_size_bytes").apply(json) : "-");
         }
 
-        /** With page the other limits are of what is in memory, and the address may hold more. */
+        /** With policy page, the size limits apply to memory only. */
         private static boolean isPaging(JsonNode json) {
             return json.path("limits").path("policy").asString("").equals("page");
         }
@@ -199,7 +199,7 @@ enum Kind {
         void columns() {
             text("NAME", Cell.text("name"));
             text("ROLE", Cell.text("tags"));
-            text("FROM", json -> json.path("loopback_only").asBoolean() ? "this machine" : "anywhere");
+            text("FROM", json -> json.path("loopback_only").asBoolean() ? "localhost" : "anywhere");
         }
     },
 
@@ -210,7 +210,7 @@ enum Kind {
             text("KIND", Cell.text("kind"));
             text("VHOST", Cell.text("vhost"));
             text("SUBJECT", Cell.text("subject"));
-            text("WHAT", Cell.text("text"));
+            text("MESSAGE", Cell.text("text"));
         }
 
         @Override
@@ -219,7 +219,7 @@ enum Kind {
         }
     };
 
-    /** A column: its heading, whether it is shown only if there is room for all, and what stands in it. */
+    /** @param wide whether the column appears only with {@code -o wide} */
     record Shown(Column column, boolean wide, Function<JsonNode, String> value) {}
 
     private final String one;
@@ -232,7 +232,6 @@ enum Kind {
         columns();
     }
 
-    /** Says which columns there are; called once. */
     abstract void columns();
 
     void text(String title, Function<JsonNode, String> value) {
@@ -255,17 +254,14 @@ enum Kind {
         return shown.stream().filter(each -> wide || !each.wide()).toList();
     }
 
-    /** The word for many of them. */
     String many() {
         return name().toLowerCase(Locale.ROOT);
     }
 
-    /** The word for one of them. */
     String one() {
         return one;
     }
 
-    /** By any of its words. */
     static Optional<Kind> called(String word) {
         String lower = word.toLowerCase(Locale.ROOT);
         return Arrays.stream(values())
@@ -273,7 +269,7 @@ enum Kind {
                 .findFirst();
     }
 
-    /** Whether the broker sorts, filters and pages them; it has only a few of the others. */
+    /** Returns whether the API sorts, filters and paginates this kind. */
     boolean isPaged() {
         return switch (this) {
             case QUEUES, EXCHANGES, BINDINGS, CONNECTIONS, CHANNELS, CONSUMERS, ADDRESSES -> true;
@@ -281,22 +277,21 @@ enum Kind {
         };
     }
 
-    /** Where those of all virtual hosts are. */
+    /** Returns the API path that lists all virtual hosts' resources. */
     String listPath() {
         return Api.path(many());
     }
 
-    /** Where those of a virtual host are. */
     String listPath(String host) {
         return isPaged() ? Api.path(many(), host) : listPath();
     }
 
-    /** Those of a name; for bindings and consumers of a queue's. */
+    /** For bindings and consumers, {@code name} is a queue name. */
     List<JsonNode> named(Api api, String name) {
         if (!isPaged()) {
             return list(api.get(Api.path(many(), name)));
         }
-        // The default exchange has no name, which a path can't have.
+        // The default exchange's empty name cannot be a path segment.
         String called = this == EXCHANGES && name.isEmpty() ? "amq.default" : name;
         return list(api.get(Api.path(many(), api.virtualHost(), called)));
     }

@@ -7,18 +7,17 @@ import java.util.List;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
-/** Reads the word for a kind of things, and offers those there are. Stateless. */
+/** Parses and completes resource kinds on the command line. */
 final class KindWord implements ITypeConverter<Kind>, Iterable<String> {
 
     @Override
     public Kind convert(String word) {
         List<String> known = Arrays.stream(Kind.values()).map(Kind::many).toList();
         return Kind.called(word).orElseThrow(() -> new TypeConversionException(
-                "there are no '" + word + "': expected one of " + String.join(", ", known)
+                "unknown kind '" + word + "': expected one of " + String.join(", ", known)
                         + Nearest.of(word, known)
                                 .map(nearest -> ", did you mean " + nearest + "?")
-                                .orElse("; of one thing the kind comes first, such as 'sluicemq get queue " + word
-                                        + "'")));
+                                .orElse("; put the kind before the name, as in 'sluicemq get queue " + word + "'")));
     }
 
     @Override

@@ -14,15 +14,15 @@ import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 import tools.jackson.databind.node.ObjectNode;
 
-/** {@code sluicemq limit}: sets limits of addresses while the broker runs. Runs on the thread of the command line. */
+/** {@code sluicemq limit}: overrides address limits at run time. */
 @Command(
         name = "limit",
         mixinStandardHelpOptions = true,
         sortOptions = false,
-        description = "Set limits of addresses, at once, until the broker reads its configuration again.",
+        description = "Override address limits until the next reload or restart.",
         footer = {
             "",
-            "Names and values are those of address-settings in the configuration. What is not named stays.",
+            "Accepts the keys and values of address-settings. Other limits are unchanged.",
             "",
             "  sluicemq limit orders max-size-bytes=20MiB address-full-policy=block",
             "  sluicemq limit 'orders.#' max-messages=100000"
@@ -32,7 +32,7 @@ public final class LimitCommand implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
 
-    @Parameters(index = "0", paramLabel = "PATTERN", description = "An address, or a pattern of addresses.")
+    @Parameters(index = "0", paramLabel = "PATTERN", description = "Address name or pattern.")
     private String match;
 
     @Parameters(index = "1..*", arity = "1..*", paramLabel = "NAME=VALUE", description = "A limit and its value.")
@@ -47,7 +47,7 @@ public final class LimitCommand implements Callable<Integer> {
             ObjectNode body = Structured.object();
             limits.forEach(body::put);
             api.put(Api.path("address-settings", match), body);
-            spec.commandLine().getErr().println(Printable.text("for " + match + ": " + limits.entrySet().stream()
+            spec.commandLine().getErr().println(Printable.text("limits set for " + match + ": " + limits.entrySet().stream()
                     .map(each -> each.getKey() + "=" + each.getValue())
                     .collect(Collectors.joining(" "))));
             return 0;

@@ -15,7 +15,7 @@ import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 import tools.jackson.databind.node.ObjectNode;
 
-/** {@code sluicemq move}: moves a queue's messages elsewhere. Runs on the thread of the command line. */
+/** {@code sluicemq move}: moves messages to another queue or an exchange. */
 @Command(
         name = "move",
         mixinStandardHelpOptions = true,
@@ -23,8 +23,8 @@ import tools.jackson.databind.node.ObjectNode;
         description = "Move a queue's ready messages to another queue or an exchange.",
         footer = {
             "",
-            "A message is always in exactly one of both. Those are moved that are there at the beginning; it says",
-            "how far it is. It ends with 1 if something has stopped it.",
+            "Each message is moved atomically. Moves at most the number of messages that were ready at the start.",
+            "Exits with 1 if the move stops early.",
             "",
             "  sluicemq move orders --to orders.old",
             "  sluicemq move orders --exchange events --key orders.again --count 100"
@@ -36,19 +36,19 @@ public final class MoveCommand implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
 
-    @Parameters(paramLabel = "QUEUE", description = "Where they are.")
+    @Parameters(paramLabel = "QUEUE", description = "Source queue.")
     private String queue;
 
-    @Option(names = "--to", paramLabel = "QUEUE", description = "The queue they go to.")
+    @Option(names = "--to", paramLabel = "QUEUE", description = "Destination queue.")
     private String to;
 
-    @Option(names = "--exchange", paramLabel = "EXCHANGE", description = "Or the exchange they go to.")
+    @Option(names = "--exchange", paramLabel = "EXCHANGE", description = "Destination exchange, instead of --to.")
     private String exchange;
 
-    @Option(names = "--key", paramLabel = "KEY", description = "With this routing key (default: none).")
+    @Option(names = "--key", paramLabel = "KEY", description = "Routing key for --exchange (default: empty).")
     private String key;
 
-    @Option(names = "--count", paramLabel = "N", description = "No more than so many (default: all).")
+    @Option(names = "--count", paramLabel = "N", description = "Maximum number of messages (default: all).")
     private Long count;
 
     @Mixin
@@ -67,13 +67,12 @@ public final class MoveCommand implements Callable<Integer> {
             throw new ParameterException(spec.commandLine(), "--count is " + count + ": expected at least 1");
         }
         if (queue.equals(to)) {
-            throw new ParameterException(
-                    spec.commandLine(), "the messages are in " + to + " already: expected another queue");
+            throw new ParameterException(spec.commandLine(), "source and destination are the same queue: " + to);
         }
         return broker.ask(api -> {
             ObjectNode body = Structured.object();
             if (to != null) {
-                api.get(Api.path("queues", api.virtualHost(), to)); // a wrong name is told as such
+                api.get(Api.path("queues", api.virtualHost(), to)); // fails if the destination does not exist
                 body.put("queue", to);
             } else {
                 body.put("exchange", exchange).put("routing_key", key == null ? "" : key);
@@ -87,9 +86,9 @@ public final class MoveCommand implements Callable<Integer> {
                 watch.end();
                 return moved.finish(spec, output, "moved");
             } catch (ApiRefused e) {
-                throw e.getMessage().contains(" room") || e.status() == TIMEOUT
+                throw e.getMessage().contains(" capacity") || e.status() == TIMEOUT
                         ? new ApiRefused(e.status(), e.getMessage()
-                                + ": if not all fit in there, --count N moves no more than so many")
+                                + "; use --count N to move only as many messages as fit")
                         : e;
             }
         });

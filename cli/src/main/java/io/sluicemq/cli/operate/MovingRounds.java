@@ -11,21 +11,19 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * Has messages moved a part at a time, so that one can see how far it has come: as many as were there at its start, or fewer. A queue that is
- * filled meanwhile, be it by what was moved, doesn't keep it busy for ever. For one thread.
+ * Moves messages in batches so that progress can be reported. The total is capped at the initial queue depth, so the
+ * move terminates even if the queue is refilled.
  */
 final class MovingRounds {
 
-    /** So many at a time; the broker moves them in smaller batches. */
+    /** Messages per request; the broker splits them further. */
     private static final long ROUND = 5_000;
 
     private MovingRounds() {}
 
     /**
-     * What it has come to.
-     *
-     * @param remaining how many are ready in the queue
-     * @param stopped why not all have moved; empty if nothing was wrong
+     * @param remaining ready messages left in the source queue
+     * @param stopped the reason the move stopped early; empty on success
      */
     record Moved(long moved, long remaining, String stopped) {
 
@@ -33,21 +31,17 @@ final class MovingRounds {
             return Structured.object().put("moved", moved).put("remaining", remaining).put("stopped", stopped);
         }
 
-        /** Says so, and returns the exit code. */
+        /** Prints the result and returns the exit code. */
         int finish(CommandSpec spec, OutputForm output, String verb) {
             output.print(json(), List::of);
             spec.commandLine().getErr().println(Printable.text(
-                    Units.count(moved, "message") + " " + verb + ", " + remaining + " left"
+                    Units.count(moved, "message") + " " + verb + ", " + remaining + " remaining"
                             + (stopped.isEmpty() ? "" : ": " + stopped)));
             return stopped.isEmpty() ? 0 : BrokerAccess.EXIT_REFUSED;
         }
     }
 
-    /**
-     * @param path what is asked
-     * @param body what is asked for, without a count
-     * @param most how many at most
-     */
+    /** Posts {@code body} to {@code path} once per batch, adding the batch's {@code count}. */
     static Moved run(Api api, String queue, String path, ObjectNode body, long most, Progress progress) {
         long there = api.get(Api.path("queues", api.virtualHost(), queue)).path("messages_ready").asLong();
         long wanted = Math.min(there, most);
@@ -59,7 +53,7 @@ final class MovingRounds {
             moved += part;
             String stopped = answer.path("stopped").asString("");
             so = new Moved(moved, answer.path("remaining").asLong(), stopped);
-            // One that has only taken its time has moved some: the rest is asked for again.
+            // Continue after a batch that timed out but made progress.
             if (part == 0 || !stopped.isEmpty() && part < ROUND && !isTimeOver(stopped)) {
                 break;
             }
@@ -70,6 +64,6 @@ final class MovingRounds {
     }
 
     private static boolean isTimeOver(String stopped) {
-        return stopped.contains("ask again");
+        return stopped.contains("repeat the request");
     }
 }

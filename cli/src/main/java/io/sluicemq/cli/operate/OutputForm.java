@@ -11,7 +11,7 @@ import picocli.CommandLine.Spec;
 import picocli.CommandLine.Spec.Target;
 import tools.jackson.databind.JsonNode;
 
-/** In what form a command prints what it has found. Used by the thread of the command line. */
+/** A picocli mixin for {@code --output}. */
 final class OutputForm {
 
     enum Form {
@@ -26,7 +26,7 @@ final class OutputForm {
     @Spec(Target.MIXEE)
     private CommandSpec spec;
 
-    @Option(names = {"-o", "--output"}, paramLabel = "FORM", defaultValue = "table", order = 90,
+    @Option(names = {"-o", "--output"}, paramLabel = "FORMAT", defaultValue = "table", order = 90,
             description = "${COMPLETION-CANDIDATES} (default: ${DEFAULT-VALUE}).")
     private Form form;
 
@@ -34,7 +34,6 @@ final class OutputForm {
         return form == Form.WIDE;
     }
 
-    /** Whether programs are to read it. */
     boolean isStructured() {
         return form == Form.JSON || form == Form.YAML;
     }
@@ -43,7 +42,6 @@ final class OutputForm {
         out().println(form == Form.YAML ? Structured.yaml(json) : Structured.json(json));
     }
 
-    /** Prints for programs or for people, as was asked for. */
     void print(JsonNode json, Supplier<List<String>> lines) {
         if (isStructured()) {
             print(json);

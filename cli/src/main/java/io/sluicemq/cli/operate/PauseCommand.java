@@ -11,15 +11,15 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code sluicemq pause}. Runs on the thread of the command line. */
+/** {@code sluicemq pause}: suspends delivery from a queue. */
 @Command(
         name = "pause",
         mixinStandardHelpOptions = true,
         sortOptions = false,
-        description = "Stop a queue's deliveries.",
+        description = "Pause delivery from a queue.",
         footer = {
             "",
-            "Publishing goes on. 'sluicemq resume' ends it, and so does a restart of the broker.",
+            "Publishing continues. The pause lasts until 'sluicemq resume' or a broker restart.",
             "",
             "  sluicemq pause orders"
         })
@@ -28,7 +28,7 @@ public final class PauseCommand implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
 
-    @Parameters(paramLabel = "QUEUE", description = "Which one.")
+    @Parameters(paramLabel = "QUEUE", description = "Queue name.")
     private String queue;
 
     @Mixin
@@ -38,7 +38,7 @@ public final class PauseCommand implements Callable<Integer> {
     public Integer call() {
         return broker.ask(api -> {
             api.post(Api.path("queues", api.virtualHost(), queue, "pause"), Structured.object());
-            spec.commandLine().getErr().println(Printable.text("queue " + queue + " is paused"));
+            spec.commandLine().getErr().println(Printable.text("queue " + queue + " paused"));
             return 0;
         });
     }

@@ -4,7 +4,7 @@ import io.sluicemq.cli.text.Printable;
 import java.io.PrintWriter;
 import java.util.concurrent.TimeUnit;
 
-/** Says now and then how far long work has come, so that nobody wonders: over one line of a terminal, else a line now and then. For one thread. */
+/** Reports progress by rewriting one line on a terminal, or with periodic lines elsewhere. Not thread-safe. */
 final class Progress {
 
     private static final long TERMINAL_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
@@ -22,7 +22,6 @@ final class Progress {
         this.every = terminal ? TERMINAL_NANOS : LINE_NANOS;
     }
 
-    /** @param what of what, such as {@code messages moved} */
     void at(long done, long all, String what) {
         long now = System.nanoTime();
         if (now - last < every) {
@@ -39,7 +38,6 @@ final class Progress {
         }
     }
 
-    /** Makes room for what is said next. */
     void end() {
         if (shown) {
             err.print("\r\u001b[K");

@@ -12,15 +12,15 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code sluicemq purge}. Runs on the thread of the command line. */
+/** {@code sluicemq purge}: deletes a queue's ready messages. */
 @Command(
         name = "purge",
         mixinStandardHelpOptions = true,
         sortOptions = false,
-        description = "Drop a queue's ready messages.",
+        description = "Delete the ready messages of a queue.",
         footer = {
             "",
-            "Those that consumers hold stay. It can't be undone; 'sluicemq browse' shows them before.",
+            "Unacknowledged messages are kept. A purge cannot be undone; preview with 'sluicemq browse'.",
             "",
             "  sluicemq purge orders.old"
         })
@@ -29,7 +29,7 @@ public final class PurgeCommand implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
 
-    @Parameters(paramLabel = "QUEUE", description = "Which one.")
+    @Parameters(paramLabel = "QUEUE", description = "Queue name.")
     private String queue;
 
     @Mixin
@@ -42,7 +42,7 @@ public final class PurgeCommand implements Callable<Integer> {
             long ready = api.get(path).path("messages_ready").asLong();
             api.delete(path + "/contents", Map.of(), Map.of());
             spec.commandLine().getErr().println(Printable.text(
-                    "queue " + queue + " is purged; it had " + Units.count(ready, "ready message")));
+                    "queue " + queue + " purged; it had " + Units.count(ready, "ready message")));
             return 0;
         });
     }

@@ -32,23 +32,19 @@ import picocli.CommandLine.Spec;
 import picocli.CommandLine.TypeConversionException;
 
 /**
- * {@code sluicemq receive}: takes messages from a queue. Runs on the thread of the command line; a thread of the client hands over what a
- * consumer is given.
- *
- * <p>By AMQP, since only there a message can be acknowledged when it has been written, and whatever its size: over HTTP it is gone once it was
- * answered. So each message is written at least once, or stays in its queue.
+ * {@code sluicemq receive}: consumes and prints messages. It uses AMQP so that a message of any size is acknowledged
+ * only after it is printed (at least once); the HTTP API removes a message when it responds.
  */
 @Command(
         name = "receive",
         mixinStandardHelpOptions = true,
         sortOptions = false,
-        description = "Take messages from a queue, and print them.",
+        description = "Consume and print messages from a queue.",
         footer = {
             "",
-            "Bodies go to standard output, each with a line break behind it; -o json prints an object a line.",
-            "A message is acknowledged when it has been written. It ends when the queue is empty, or not with",
-            "--follow, and with 1 if there was no message at all.",
-            "By AMQP: the listener that the broker names over HTTP, or that of --amqp.",
+            "Prints each body and a newline (with -o json, one object per line), then acknowledges the message.",
+            "Stops when the queue is empty unless --follow is given. Exits with 1 if no message was received.",
+            "Connects over AMQP to --amqp, or to the listener reported by the HTTP API.",
             "",
             "  sluicemq receive orders",
             "  sluicemq receive orders --count 10 -o json",
@@ -60,7 +56,6 @@ public final class ReceiveCommand implements Callable<Integer> {
     private static final int AHEAD = 100;
     private static final int NOTHING = 1;
 
-    /** What becomes of a message that was written. */
     enum Fate {
         ACCEPT, REQUEUE, REJECT;
 
@@ -79,7 +74,6 @@ public final class ReceiveCommand implements Callable<Integer> {
         }
     }
 
-    /** Reads where AMQP is spoken. */
     static final class ListenerWord implements ITypeConverter<AmqpListener> {
 
         @Override
@@ -96,26 +90,26 @@ public final class ReceiveCommand implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
 
-    @Parameters(paramLabel = "QUEUE", description = "Which one.")
+    @Parameters(paramLabel = "QUEUE", description = "Queue name.")
     private String queue;
 
     @Option(names = "--count", paramLabel = "N",
-            description = "No more than so many (default: 1; with --follow no end).")
+            description = "Maximum number of messages (default: 1; unlimited with --follow).")
     private Long count;
 
-    @Option(names = "--follow", description = "Wait for more.")
+    @Option(names = "--follow", description = "Keep waiting for new messages.")
     private boolean follow;
 
-    @Option(names = "--outcome", paramLabel = "WHAT", defaultValue = "accept",
-            description = "What becomes of them: ${COMPLETION-CANDIDATES} (default: ${DEFAULT-VALUE}).")
+    @Option(names = "--outcome", paramLabel = "OUTCOME", defaultValue = "accept",
+    description = "How to settle messages: ${COMPLETION-CANDIDATES} (default: ${DEFAULT-VALUE}).")
     private Fate outcome;
 
-    @Option(names = {"-o", "--output"}, paramLabel = "FORM", defaultValue = "body",
+    @Option(names = {"-o", "--output"}, paramLabel = "FORMAT", defaultValue = "body",
             description = "${COMPLETION-CANDIDATES} (default: ${DEFAULT-VALUE}).")
     private Form form;
 
     @Option(names = "--amqp", paramLabel = "HOST:PORT", converter = ListenerWord.class,
-            description = "The broker's AMQP listener (default: as it says); with TLS amqps://HOST:PORT.")
+            description = "AMQP endpoint; amqps://HOST:PORT for TLS (default: discovered over HTTP).")
     private AmqpListener amqp;
 
     @Mixin
@@ -138,8 +132,8 @@ public final class ReceiveCommand implements Callable<Integer> {
         }
         if (follow && outcome == Fate.REQUEUE) {
             throw new ParameterException(
-                    spec.commandLine(), "--follow with --outcome requeue would print the same again and again:"
-                            + " 'sluicemq browse' leaves messages where they are");
+                    spec.commandLine(), "--follow with --outcome requeue would redeliver forever;"
+                            + " use 'sluicemq browse' to view messages without consuming them");
         }
         return broker.ask(this::receive);
     }
@@ -165,22 +159,20 @@ public final class ReceiveCommand implements Callable<Integer> {
         }
     }
 
-    /** Says why there is no message, as far as the user may know. */
     private void sayNothing(Api api) {
         spec.commandLine().getErr().println(Printable.text(isPaused(api)
-                ? queue + " is paused: 'sluicemq resume " + queue + "' lets it deliver again"
-                : "There are no messages to be had from " + queue + "."));
+                ? queue + " is paused; run 'sluicemq resume " + queue + "' to resume delivery"
+                        : "No messages available in " + queue + "."));
     }
 
     private boolean isPaused(Api api) {
         try {
             return api.get(Api.path("queues", api.virtualHost(), queue)).path("paused").asBoolean(false);
         } catch (ApiRefused | ApiUnreachable e) {
-            return false; // with --amqp one needs neither a role nor HTTP, and AMQP has worked
+            return false; // with --amqp, neither HTTP nor a role is required
         }
     }
 
-    /** What is there. */
     private long take(Channel channel) throws IOException {
         long most = count == null ? 1 : count;
         long received = 0;
@@ -194,7 +186,7 @@ public final class ReceiveCommand implements Callable<Integer> {
             settle(channel, message.getEnvelope());
         }
         if (outcome == Fate.REQUEUE && received > 0) {
-            channel.basicNack(0, true, true); // all of them now, or they would have come again
+            channel.basicNack(0, true, true); // requeuing earlier would redeliver the same message
         }
         return received;
     }
@@ -204,12 +196,12 @@ public final class ReceiveCommand implements Callable<Integer> {
             case ACCEPT -> channel.basicAck(envelope.getDeliveryTag(), false);
             case REJECT -> channel.basicReject(envelope.getDeliveryTag(), false);
             case REQUEUE -> {
-                return; // at the end
+                return; // requeued after the last message
             }
         }
     }
 
-    /** What a consumer was given, or, without an envelope, that it gets nothing any more. */
+    /** A delivery passed from the client thread; a null envelope means that the consumer has ended. */
     private record Given(
             Envelope envelope, com.rabbitmq.client.AMQP.BasicProperties properties, byte[] body,
             ShutdownSignalException closed) {}
@@ -244,13 +236,13 @@ public final class ReceiveCommand implements Callable<Integer> {
                     sayNothing(api);
                 }
                 wondered = true;
-                continue; // it waits for as long as it takes
+                continue;
             }
             if (next.envelope() == null) {
                 if (next.closed() != null) {
                     throw next.closed();
                 }
-                throw new ApiRefused(404, "queue '" + queue + "' is gone");
+                throw new ApiRefused(404, "queue '" + queue + "' was deleted");
             }
             write(next.envelope(), next.properties(), next.body());
             received++;
@@ -272,7 +264,7 @@ public final class ReceiveCommand implements Callable<Integer> {
         out.write('\n');
         out.flush();
         if (out instanceof java.io.PrintStream stream && stream.checkError()) {
-            throw new IOException("nobody reads what is printed any more");
+            throw new IOException("standard output is closed");
         }
     }
 }

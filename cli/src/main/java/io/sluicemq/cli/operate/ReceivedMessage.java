@@ -14,7 +14,7 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** A message that came by AMQP 0-9-1, in the shape in which the HTTP API has messages. Stateless. */
+/** Converts an AMQP 0-9-1 delivery to the HTTP API's JSON message format. */
 final class ReceivedMessage {
 
     private ReceivedMessage() {}

@@ -11,19 +11,19 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code sluicemq resume}. Runs on the thread of the command line. */
+/** {@code sluicemq resume}: resumes delivery from a paused queue. */
 @Command(
         name = "resume",
         mixinStandardHelpOptions = true,
         sortOptions = false,
-        description = "Let a paused queue deliver again.",
-        footer = {"", "What 'sluicemq pause' has stopped.", "", "  sluicemq resume orders"})
+        description = "Resume delivery from a paused queue.",
+        footer = {"", "Reverses 'sluicemq pause'.", "", "  sluicemq resume orders"})
 public final class ResumeCommand implements Callable<Integer> {
 
     @Spec
     private CommandSpec spec;
 
-    @Parameters(paramLabel = "QUEUE", description = "Which one.")
+    @Parameters(paramLabel = "QUEUE", description = "Queue name.")
     private String queue;
 
     @Mixin
@@ -33,7 +33,7 @@ public final class ResumeCommand implements Callable<Integer> {
     public Integer call() {
         return broker.ask(api -> {
             api.post(Api.path("queues", api.virtualHost(), queue, "resume"), Structured.object());
-            spec.commandLine().getErr().println(Printable.text("queue " + queue + " delivers again"));
+            spec.commandLine().getErr().println(Printable.text("queue " + queue + " resumed"));
             return 0;
         });
     }

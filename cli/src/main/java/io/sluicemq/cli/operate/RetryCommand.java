@@ -12,15 +12,15 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code sluicemq retry}: sends dead letters back. Runs on the thread of the command line. */
+/** {@code sluicemq retry}: returns dead-lettered messages to their original queues. */
 @Command(
         name = "retry",
         mixinStandardHelpOptions = true,
         sortOptions = false,
-        description = "Send a queue's dead letters back to where they died.",
+        description = "Return dead-lettered messages to their original queues.",
         footer = {
             "",
-            "Messages that never died stay where they are.",
+            "Messages that were never dead-lettered stay in the queue.",
             "",
             "  sluicemq retry orders.dead --count 10"
         })
@@ -29,10 +29,10 @@ public final class RetryCommand implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
 
-    @Parameters(paramLabel = "QUEUE", description = "Where the dead letters are.")
+    @Parameters(paramLabel = "QUEUE", description = "Dead-letter queue.")
     private String queue;
 
-    @Option(names = "--count", paramLabel = "N", description = "No more than so many (default: all).")
+    @Option(names = "--count", paramLabel = "N", description = "Maximum number of messages (default: all).")
     private Long count;
 
     @Mixin
@@ -49,6 +49,6 @@ public final class RetryCommand implements Callable<Integer> {
         return broker.ask(api -> MovingRounds.run(
                 api, queue, Api.path("queues", api.virtualHost(), queue, "retry"), Structured.object(),
                 count == null ? Long.MAX_VALUE : count, new Progress(spec.commandLine().getErr()))
-                .finish(spec, output, "sent back"));
+                .finish(spec, output, "retried"));
     }
 }

@@ -31,9 +31,7 @@ import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 import tools.jackson.databind.node.ObjectNode;
 
-/**
- * {@code sluicemq send}: publishes messages over HTTP, each when the one before is stored. Runs on the thread of the command line.
- */
+/** {@code sluicemq send}: publishes messages over HTTP, waiting for each to be stored. */
 @Command(
         name = "send",
         mixinStandardHelpOptions = true,
@@ -41,7 +39,7 @@ import tools.jackson.databind.node.ObjectNode;
         description = "Send messages to a queue or an exchange.",
         footer = {
             "",
-            "It ends with 0 when all are stored, and with 1 if one has reached no queue.",
+            "Exits with 0 when all messages are stored, or with 1 if any was unroutable.",
             "Properties: content_type, content_encoding, correlation_id, reply_to, message_id, type, app_id,",
             "user_id, priority, expiration (ms), timestamp (s).",
             "",
@@ -61,33 +59,33 @@ public final class SendCommand implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
 
-    @Parameters(index = "0", paramLabel = "KEY", description = "The queue; with --exchange the routing key.")
+    @Parameters(index = "0", paramLabel = "KEY", description = "Queue name, or routing key with --exchange.")
     private String key;
 
-    @Parameters(index = "1", arity = "0..1", paramLabel = "BODY", description = "Its body (default: standard input).")
+    @Parameters(index = "1", arity = "0..1", paramLabel = "BODY", description = "Body (default: standard input).")
     private String text;
 
     @Option(names = "--exchange", paramLabel = "EXCHANGE", defaultValue = "amq.default",
-            description = "The exchange (default: that which sends to the queue of the name).")
+            description = "Exchange (default: the default exchange, which routes by queue name).")
     private String exchange;
 
-    @Option(names = "--file", paramLabel = "FILE", description = "A file with its body.")
+    @Option(names = "--file", paramLabel = "FILE", description = "Read the body from a file.")
     private Path file;
 
-    @Option(names = "--lines", description = "Each line of the file, or of standard input, is a message.")
+    @Option(names = "--lines", description = "Send each input line as a separate message.")
     private boolean lines;
 
-    @Option(names = "--persistent", description = "It outlives the broker, in a durable queue.")
+    @Option(names = "--persistent", description = "Send persistent messages, which survive a restart if durably queued.")
     private boolean persistent;
 
-    @Option(names = {"-p", "--property"}, paramLabel = "NAME=VALUE", description = "A property; may be given again.")
+    @Option(names = {"-p", "--property"}, paramLabel = "NAME=VALUE", description = "Message property. Repeatable.")
     private Map<String, String> properties = Map.of();
 
     @Option(names = {"-H", "--header"}, paramLabel = "NAME=VALUE",
-            description = "A header, a number if it reads as one; may be given again.")
+            description = "Message header; numeric values are sent as numbers. Repeatable.")
     private Map<String, String> headers;
 
-    @Option(names = "--count", paramLabel = "N", defaultValue = "1", description = "So often (default: once).")
+    @Option(names = "--count", paramLabel = "N", defaultValue = "1", description = "Copies to send (default: 1).")
     private long count;
 
     @Mixin
@@ -101,10 +99,7 @@ public final class SendCommand implements Callable<Integer> {
         this(System.in, Terminal.isThere(), WaitWatch.PATIENCE);
     }
 
-    /**
-     * @param typed whether somebody at a terminal is what is read from
-     * @param patience after this time it is said that a message waits
-     */
+    /** @param patience how long a publish may take before it is reported as blocked */
     SendCommand(InputStream in, boolean typed, Duration patience) {
         this.in = in;
         this.typed = typed;
@@ -114,15 +109,14 @@ public final class SendCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         if (text != null && (file != null || lines)) {
-            throw new ParameterException(spec.commandLine(),
-                    "the body is said twice: expected BODY, --file or neither");
+            throw new ParameterException(spec.commandLine(), "BODY cannot be combined with --file or --lines");
         }
         if (count < 1) {
             throw new ParameterException(spec.commandLine(), "--count is " + count + ": expected at least 1");
         }
         for (String name : properties.keySet()) {
             if (!PROPERTIES.contains(name)) {
-                throw new ParameterException(spec.commandLine(), "there is no property " + name
+                throw new ParameterException(spec.commandLine(), "unknown message property " + name
                         + Nearest.of(name, PROPERTIES)
                                 .map(nearest -> ", did you mean " + nearest + "?")
                                 .orElse(": expected one of " + String.join(", ", PROPERTIES)));
@@ -132,7 +126,7 @@ public final class SendCommand implements Callable<Integer> {
         try {
             bodies = bodies();
         } catch (IOException e) {
-            spec.commandLine().getErr().println(spec.qualifiedName() + ": the body can't be read: "
+            spec.commandLine().getErr().println(spec.qualifiedName() + ": cannot read the message body: "
                     + Printable.text(FileFailure.words(e)));
             return BrokerAccess.EXIT_REFUSED;
         }
@@ -142,8 +136,8 @@ public final class SendCommand implements Callable<Integer> {
     private List<byte[]> bodies() throws IOException {
         if (typed && text == null && file == null) {
             spec.commandLine().getErr().println(lines
-                    ? "Each line of standard input is a message; Ctrl-D ends it."
-                    : "The body is read from standard input until Ctrl-D.");
+                    ? "Enter one message per line; press Ctrl-D to finish."
+                            : "Enter the message body; press Ctrl-D to finish.");
         }
         byte[] all = text != null
                 ? text.getBytes(StandardCharsets.UTF_8)
@@ -175,7 +169,7 @@ public final class SendCommand implements Callable<Integer> {
         PrintWriter err = spec.commandLine().getErr();
         Progress progress = new Progress(err);
         WaitWatch watch = new WaitWatch(
-                api.access(), isByQueue() ? key : null, "the broker has not taken the next message yet", err, patience);
+                api.access(), isByQueue() ? key : null, "the broker has not accepted the message yet", err, patience);
         long all = count * bodies.size();
         long sent = 0;
         long lost = 0;
@@ -202,14 +196,13 @@ public final class SendCommand implements Callable<Integer> {
         }
         err.println(Printable.text(lost == 0
                 ? Units.count(sent, "message") + " stored"
-                : lost + " of " + Units.count(sent, "message") + " reached no queue" + (isByQueue() && isMissing(api)
-                        ? ": there is no queue '" + key + "' in virtual host '" + api.virtualHost()
-                                + "', which 'sluicemq declare queue " + key + "' makes"
+                : lost + " of " + Units.count(sent, "message") + " unroutable" + (isByQueue() && isMissing(api)
+                        ? ": no queue '" + key + "' in virtual host '" + api.virtualHost()
+                        + "'; create it with 'sluicemq declare queue " + key + "'"
                         : "")));
         return lost == 0 ? 0 : BrokerAccess.EXIT_REFUSED;
     }
 
-    /** Whether the key is a queue's name. */
     private boolean isByQueue() {
         return exchange.isEmpty() || exchange.equals("amq.default");
     }
@@ -219,7 +212,7 @@ public final class SendCommand implements Callable<Integer> {
             api.get(Api.path("queues", api.virtualHost(), key));
             return false;
         } catch (ApiRefused e) {
-            return e.status() == NOT_FOUND; // who may send need not be one who may look
+            return e.status() == NOT_FOUND; // the user may be allowed to publish but not to inspect
         }
     }
 

@@ -14,28 +14,28 @@ import picocli.CommandLine.Option;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** {@code sluicemq status}: says whether a broker is well, and how much it has to do. Runs on the thread of the command line. */
+/** {@code sluicemq status}: reports broker health and load. */
 @Command(
         name = "status",
         mixinStandardHelpOptions = true,
         sortOptions = false,
-        description = "Say whether a broker is well, and what it is short of.",
+        description = "Show broker health, resource alarms and load.",
         footer = {
             "",
-            "Exit codes: 0 it is well, 1 it is not or has refused to answer, 3 nobody has answered.",
+            "Exit codes: 0 healthy, 1 unhealthy or request rejected, 3 unreachable.",
             "",
             "  sluicemq status",
-            "  sluicemq status --quiet && echo well"
+            "  sluicemq status --quiet && echo healthy"
         })
 public final class StatusCommand implements Callable<Integer> {
 
     private static final String ALWAYS_THERE = "/";
     private static final int UNWELL = 1;
 
-    /** A loop that takes longer to get round to a question has too much to do. */
+    /** An event loop with more lag is reported as overloaded. */
     private static final long MOST_LAG_NANOS = 1_000_000_000L;
 
-    @Option(names = {"-q", "--quiet"}, description = "Nothing but the exit code.")
+    @Option(names = {"-q", "--quiet"}, description = "Report health only through the exit code.")
     private boolean quiet;
 
     @Mixin
@@ -50,12 +50,12 @@ public final class StatusCommand implements Callable<Integer> {
             List<String> wrong = new ArrayList<>();
             JsonNode ready = api.state("/health/ready").orElseGet(Structured::object);
             ready.path("reasons").forEach(reason -> wrong.add(reason.path("text").asString()));
-            // One whose loops don't answer has no numbers to tell, and asking would take long.
+            // The overview request would time out if the event loops are stalled.
             boolean stuck = ready.path("reasons").valueStream()
                     .anyMatch(reason -> reason.path("reason").asString().equals("loops-stuck"));
             JsonNode overview = stuck ? Structured.object() : api.get(Api.path("overview"));
             if (!stuck && !api.virtualHost().equals(ALWAYS_THERE)) {
-                api.get(Api.path("vhosts", api.virtualHost())); // a wrong name is told as such
+                api.get(Api.path("vhosts", api.virtualHost())); // fails if the virtual host does not exist
             }
             addWrong(overview, wrong);
             if (!quiet) {
@@ -65,21 +65,20 @@ public final class StatusCommand implements Callable<Integer> {
         });
     }
 
-    /** What is wrong with it by its numbers, in sentences. */
     private static void addWrong(JsonNode overview, List<String> wrong) {
         JsonNode shortage = overview.path("shortage");
         if (shortage.isObject()) {
-            wrong.add("whoever publishes waits, for " + Units.millis(shortage.path("sinceMillis").asLong()) + " now: "
-                    + shortage.path("reason").asString());
+            wrong.add("resource alarm: all producers blocked for "
+                    + Units.millis(shortage.path("sinceMillis").asLong()) + ": " + shortage.path("reason").asString());
         }
         overview.path("loops").forEach(loop -> {
             if (loop.path("lagNanos").asLong() > MOST_LAG_NANOS) {
-                wrong.add("loop " + loop.path("index").asLong() + " has taken "
-                        + Units.millis(loop.path("lagNanos").asLong() / 1_000_000) + " to answer");
+                wrong.add("event loop " + loop.path("index").asLong() + " is lagging by "
+                        + Units.millis(loop.path("lagNanos").asLong() / 1_000_000));
             }
         });
         if (overview.path("counters").path("failedChecks").asLong() > 0) {
-            wrong.add("checks have failed by a defect of the broker: its log says more");
+            wrong.add("internal checks failed because of a broker bug; see the broker log");
         }
     }
 
@@ -102,7 +101,7 @@ public final class StatusCommand implements Callable<Integer> {
         List<String> lines = new ArrayList<>();
         JsonNode counters = overview.path("counters");
         lines.add("SluiceMQ " + Cell.text("product_version").apply(overview) + " at " + api.access().url() + ": "
-                + (wrong.isEmpty() ? "well" : "not well"));
+                + (wrong.isEmpty() ? "healthy" : "unhealthy"));
         wrong.forEach(each -> lines.add("  " + each));
         if (overview.isEmpty()) {
             return lines.stream().map(Printable::text).toList();
@@ -114,19 +113,18 @@ public final class StatusCommand implements Callable<Integer> {
         lines.add("  " + Units.count(total(overview, "queues"), "queue") + " with "
                 + Units.count(overview.path("queue_totals").path("messages_ready").asLong(), "ready message") + ", "
                 + overview.path("queue_totals").path("messages_unacknowledged").asLong() + " unacknowledged");
-        lines.add("  in " + Cell.rate("message_stats.publish_details.rate").apply(overview) + " a second, out "
-                + Cell.rate("message_stats.deliver_get_details.rate").apply(overview) + " a second");
-        lines.add("  memory of messages: " + Cell.bytes("memory.message_bytes").apply(overview) + " of "
+        lines.add("  in " + Cell.rate("message_stats.publish_details.rate").apply(overview) + "/s, out "
+                + Cell.rate("message_stats.deliver_get_details.rate").apply(overview) + "/s");
+        lines.add("  message memory: " + Cell.bytes("memory.message_bytes").apply(overview) + " of "
                 + Cell.bytes("memory.message_limit_bytes").apply(overview));
         long parked = counters.path("parkedMessages").asLong();
         if (parked > 0) {
-            lines.add("  " + Units.count(parked, "message")
-                    + " wait for room in their addresses: 'sluicemq why' says more");
+            lines.add("  " + Units.count(parked, "message") + " blocked by address limits; see 'sluicemq why'");
         }
         long slow = counters.path("slowConsumers").asLong();
         if (slow > 0) {
-            lines.add("  " + Units.count(slow, "consumer")
-                    + " too slow: 'sluicemq get consumers --sort slow_ms --reverse'");
+            lines.add("  " + Units.count(slow, "slow consumer")
+                    + "; see 'sluicemq get consumers --sort slow_ms --reverse'");
         }
         return lines.stream().map(Printable::text).toList();
     }

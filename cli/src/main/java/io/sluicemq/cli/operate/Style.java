@@ -1,10 +1,6 @@
 package io.sluicemq.cli.operate;
 
-/**
- * Emphasis on a terminal, and nothing elsewhere or where {@code NO_COLOR} is set. Immutable.
- *
- * @param on whether there is any
- */
+/** ANSI text styles; disabled without a terminal or if {@code NO_COLOR} is set. */
 record Style(boolean on) {
 
     static Style ofTerminal() {

@@ -18,10 +18,7 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/**
- * {@code sluicemq top}: shows what is busiest, again and again, until it is told to end. Runs on the thread of the command line; a thread of its
- * own waits for keys.
- */
+/** {@code sluicemq top}: a periodically refreshed view of the busiest queues or connections. */
 @Command(
         name = "top",
         mixinStandardHelpOptions = true,
@@ -29,7 +26,7 @@ import picocli.CommandLine.Spec;
         description = "Show the busiest queues or connections, live.",
         footer = {
             "",
-            "On a terminal it fills the screen until q or Ctrl-C; elsewhere it prints a table each time.",
+            "Runs full-screen until q or Ctrl-C. Without a terminal, prints one table per interval.",
             "",
             "  sluicemq top",
             "  sluicemq top queues --by depth",
@@ -50,18 +47,18 @@ public final class TopCommand implements Callable<Integer> {
             description = "queues or connections (default: ${DEFAULT-VALUE}).")
     private String kind;
 
-    @Option(names = "--by", paramLabel = "WHAT",
-            description = "What is largest: in (default), out, depth, bytes, age or waiting; of connections in or out.")
+    @Option(names = "--by", paramLabel = "KEY",
+    description = "Sort key: in (default) or out; for queues also depth, bytes, age or waiting.")
     private String by = "in";
 
-    @Option(names = "--limit", paramLabel = "N", description = "So many (default: as the screen has room, or 20).")
+    @Option(names = "--limit", paramLabel = "N", description = "Number of rows (default: screen height, or 20).")
     private Integer limit;
 
     @Option(names = "--interval", paramLabel = "SECONDS", defaultValue = "2",
-            description = "How long until it looks again (default: ${DEFAULT-VALUE}).")
+            description = "Refresh interval (default: ${DEFAULT-VALUE}).")
     private double interval;
 
-    @Option(names = "--once", description = "Look once, and end.")
+    @Option(names = "--once", description = "Print one table and exit.")
     private boolean once;
 
     @Mixin
@@ -72,11 +69,10 @@ public final class TopCommand implements Callable<Integer> {
         TopView view = switch (kind) {
             case "queues", "queue", "q" -> TopView.queues(by);
             case "connections", "connection", "conn" -> TopView.connections(by);
-            default -> throw wrong("there is no top of '" + kind + "': expected queues or connections");
+            default -> throw wrong("unknown kind '" + kind + "': expected queues or connections");
         };
         if (view == null) {
-            throw wrong(
-                    "--by is '" + by + "': expected in, out, depth, bytes, age or waiting; of connections in or out");
+            throw wrong("--by is '" + by + "': expected in or out; for queues also depth, bytes, age, waiting");
         }
         if (!(interval >= 0.1 && interval <= 3600)) {
             throw wrong("--interval is " + interval + ": expected 0.1 to 3600 seconds");
@@ -91,7 +87,6 @@ public final class TopCommand implements Callable<Integer> {
         return new ParameterException(spec.commandLine(), message);
     }
 
-    /** For what is no terminal: lines, again and again. */
     private int plain(Api api, TopView view) {
         PrintWriter out = spec.commandLine().getOut();
         try {
@@ -103,7 +98,7 @@ public final class TopCommand implements Callable<Integer> {
                 view.look(api, rows(TopView.USUAL_ROWS)).forEach(out::println);
                 out.flush();
                 if (once || out.checkError()) {
-                    return 0; // nobody reads it any more
+                    return 0; // done, or the pipe is closed
                 }
                 TimeUnit.MILLISECONDS.sleep(millis());
                 out.println();
@@ -113,7 +108,7 @@ public final class TopCommand implements Callable<Integer> {
             return 0;
         } catch (ApiUnreachable e) {
             if (Thread.currentThread().isInterrupted()) {
-                return 0; // told to end while it looked
+                return 0; // interrupted during a request
             }
             throw e;
         }
@@ -127,7 +122,6 @@ public final class TopCommand implements Callable<Integer> {
         return limit == null ? Math.max(1, room) : limit;
     }
 
-    /** For a terminal: a screen that is written over. */
     private int live(Api api, TopView view) {
         PrintWriter out = spec.commandLine().getOut();
         Style style = Style.ofTerminal();
@@ -163,16 +157,16 @@ public final class TopCommand implements Callable<Integer> {
         }
     }
 
-    /** A broker that restarts is no reason to end. */
+    /** Tolerates an unreachable broker, which may be restarting. */
     private List<String> frame(Api api, TopView view, Terminal.Size size) {
         try {
             return view.look(api, rows(size.rows() - TopView.HEADING_LINES - 1));
         } catch (ApiUnreachable e) {
-            return List.of(e.getMessage(), "trying again; q ends");
+            return List.of(e.getMessage(), "retrying; press q to quit");
         }
     }
 
-    /** Lines cut to the size of a screen. */
+    /** Clips the lines to the screen size. */
     static String screen(List<String> lines, Terminal.Size size, Style style) {
         StringBuilder screen = new StringBuilder();
         for (int i = 0; i < Math.min(lines.size(), size.rows() - 1); i++) {

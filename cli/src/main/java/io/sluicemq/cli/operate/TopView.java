@@ -17,7 +17,7 @@ import java.util.function.Function;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** What {@code top} shows: two lines about the broker, and a table of what is busiest. Remembers what it has seen before. For one thread. */
+/** Renders {@code sluicemq top}: two summary lines and a table. Not thread-safe. */
 final class TopView {
 
     /** Lines before the first row. */
@@ -41,7 +41,7 @@ final class TopView {
     private final String by;
     private final String column;
 
-    /** What each connection had received and sent when it was seen last. */
+    /** The previous sample, by connection name. */
     private Map<String, Seen> before = new HashMap<>();
 
     private record Seen(long received, long sent, long nanos) {}
@@ -52,22 +52,21 @@ final class TopView {
         this.column = column;
     }
 
-    /** Null if they can't be sorted by that. */
+    /** Returns null for an unknown sort key. */
     static TopView queues(String by) {
         return QUEUE_COLUMNS.containsKey(by) ? new TopView(true, by, QUEUE_COLUMNS.get(by)) : null;
     }
 
-    /** Null if they can't be sorted by that. */
+    /** Returns null for an unknown sort key. */
     static TopView connections(String by) {
         return CONNECTION_COLUMNS.containsKey(by) ? new TopView(false, by, CONNECTION_COLUMNS.get(by)) : null;
     }
 
-    /** Whether its rates are what has changed since the look before. */
+    /** Connection rates are computed from the difference between two samples. */
     boolean needsTwoLooks() {
         return !ofQueues;
     }
 
-    /** Looks, and tells what it sees. */
     List<String> look(Api api, int rows) {
         JsonNode overview = api.get(Api.path("overview"));
         List<String> lines = new ArrayList<>();
@@ -81,7 +80,7 @@ final class TopView {
                 + Cell.text("queue_totals.messages_ready").apply(overview) + ", memory "
                 + Cell.bytes("memory.message_bytes").apply(overview) + " of "
                 + Cell.bytes("memory.message_limit_bytes").apply(overview)
-                + (shortage.isObject() ? "; publishers wait: " + shortage.path("reason").asString() : ""));
+                + (shortage.isObject() ? "; resource alarm: " + shortage.path("reason").asString() : ""));
         lines.addAll((ofQueues ? queues(api, rows) : connections(api, rows)).lines());
         return lines.stream().map(Printable::text).toList();
     }
@@ -99,7 +98,7 @@ final class TopView {
                 cell(Column.number("UNACKED"), Cell.text("messages_unacknowledged")),
                 cell(Column.number("BYTES"), Cell.bytes("message_bytes")),
                 cell(Column.number("CONSUMERS"), Cell.text("consumers")),
-                cell(Column.number("WAITING"), Cell.text("waiting_producers")),
+                cell(Column.number("BLOCKED"), Cell.text("waiting_producers")),
                 cell(Column.number("OLDEST"), Cell.millis("oldest_message_age_ms")),
                 cell(Column.text("STATE"), Cell.text("state"))));
     }
@@ -136,10 +135,10 @@ final class TopView {
                 cell(Column.number("CHANNELS"), Cell.text("channels")),
                 cell(Column.number("CONSUMERS"), Cell.text("consumers")),
                 cell(Column.text("STATE"), Cell.text("state")),
-                cell(Column.text("WAITS FOR"), Cell.text("waits_for"))));
+                cell(Column.text("BLOCKED BY"), Cell.text("waits_for"))));
     }
 
-    /** All of them by one question if the broker tells so many at once; else those that have received most. */
+    /** Fetches all connections, or the top 500 by received bytes if there are too many for one response. */
     private static List<JsonNode> all(Api api) {
         String columns = "name,user,protocol,state,waits_for,channels,consumers,recv_oct,send_oct";
         try {

@@ -6,7 +6,7 @@ import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** Values of headers and arguments on a command line: what reads as JSON is that, such as a number, all else is a text. Stateless. */
+/** Parses header and argument values from the command line as JSON, falling back to a string. */
 final class TypedValue {
 
     private TypedValue() {}
@@ -24,7 +24,7 @@ final class TypedValue {
             try {
                 return Structured.read(text);
             } catch (JacksonException e) {
-                return Structured.text(text); // as with 007, or a brace that means itself
+                return Structured.text(text); // for example 007, or a literal brace
             }
         }
         return Structured.text(text);

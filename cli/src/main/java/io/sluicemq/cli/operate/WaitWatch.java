@@ -15,12 +15,11 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Says once, while messages have to wait, that they do and for what: the broker holds its answer until there is room. The thread of the command
- * line tells when a request begins and ends; a thread of its own looks whether that takes long, and asks the broker why.
+ * Tells the user, once, why a request is blocked by flow control. The command thread marks the start and end of each
+ * request; a background thread detects the delay and queries {@code /api/why}.
  */
 final class WaitWatch implements AutoCloseable {
 
-    /** After this time people wonder. */
     static final Duration PATIENCE = Duration.ofMillis(1_500);
 
     private static final long NOTHING_UNDER_WAY = 0;
@@ -36,9 +35,8 @@ final class WaitWatch implements AutoCloseable {
     private volatile String known;
 
     /**
-     * @param queue the queue that messages are for; null if an exchange says which
-     * @param otherwise what is said if the broker doesn't say what is full; empty for nothing, as such requests take long anyway
-     * @param patience so long nobody wonders
+     * @param queue the target queue; null when publishing to an exchange
+     * @param otherwise printed if the broker reports no reason; empty to print nothing
      */
     WaitWatch(Access access, String queue, String otherwise, PrintWriter err, Duration patience) {
         this.access = access;
@@ -50,13 +48,11 @@ final class WaitWatch implements AutoCloseable {
         looking.scheduleWithFixedDelay(this::look, every, every, TimeUnit.NANOSECONDS);
     }
 
-    /** A request is under way. */
     void begin() {
         long now = System.nanoTime();
         sinceNanos = now == NOTHING_UNDER_WAY ? 1 : now;
     }
 
-    /** It has been answered. */
     void end() {
         sinceNanos = NOTHING_UNDER_WAY;
     }
@@ -68,15 +64,15 @@ final class WaitWatch implements AutoCloseable {
         }
         String reason = asked();
         if (looking.isShutdown() || reason.isEmpty() && otherwise.isEmpty()) {
-            return; // there is nothing to wait for any more and the question was cut short, or it is looked again
+            return; // closed during the query, or nothing to report yet
         }
         known = reason;
         err.println((Terminal.isThere() ? "\r\u001b[K" : "") + Printable.text(reason.isEmpty()
                 ? "waiting: " + otherwise
-                : "waiting: " + reason + "; see 'sluicemq why'"));
+                        : "blocked: " + reason + "; see 'sluicemq why'"));
     }
 
-    /** What it has waited for; empty if the broker doesn't say. */
+    /** Returns why the request was blocked; empty if unknown. */
     String reason() {
         String reason = known;
         return reason == null || reason.isEmpty() ? asked() : reason;
@@ -88,7 +84,7 @@ final class WaitWatch implements AutoCloseable {
                     AddressAnswer.overHttp(api.get(Api.path("why"), subject)), api.virtualHost(),
                     subject.get("subject"));
         } catch (ApiRefused | ApiUnreachable e) {
-            return ""; // it takes a role to ask, and the message itself tells what comes of it
+            return ""; // best effort: the query needs a role, and the request reports its own failure
         }
     }
 

@@ -1,19 +1,19 @@
 package io.sluicemq.cli.text;
 
 /**
- * Text with names and messages in it that clients chose. What a terminal would obey, or what would hide or turn around what stands beside it
- * (controls, marks of direction, lone surrogates), is written as its code: {@code \}{@code u001b}. Stateless.
+ * Prevents terminal injection through client-supplied text. Control characters, bidirectional marks and lone surrogates
+ * are written as Unicode escapes, such as {@code \}{@code u001b}.
  */
 public final class Printable {
 
     private Printable() {}
 
-    /** A line that shows {@code text} and does nothing else. */
+    /** Escapes all unsafe characters, including newlines. */
     public static String text(String text) {
         return escaped(text, false);
     }
 
-    /** A document whose line breaks are its own, such as JSON, in which nothing else is left that a terminal would obey. */
+    /** Preserves newlines, for documents such as JSON. */
     static String document(String text) {
         return escaped(text, true);
     }

@@ -9,20 +9,17 @@ import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/**
- * JSON and YAML for programs that read what a command prints. What a terminal would obey is written by its code here, too: in both that means the
- * same character. Stateless.
- */
+/** Reads JSON and writes JSON or YAML. Text output escapes control characters, which is lossless in both formats. */
 public final class Structured {
 
     private static final JsonMapper LINES = JsonMapper.builder().build();
     private static final JsonMapper INDENTED =
             JsonMapper.builder().enable(SerializationFeature.INDENT_OUTPUT).build();
 
-    /** What YAML takes for a text and nothing else, without quotes. */
+    /** Strings that need no quotes in YAML. */
     private static final Pattern PLAIN = Pattern.compile("[A-Za-z_/][A-Za-z0-9_./@-]*");
 
-    /** Words that YAML, of one version or another, takes for something else. */
+    /** Words that YAML 1.1 or 1.2 does not parse as strings. */
     private static final Set<String> TAKEN =
             Set.of("true", "false", "null", "yes", "no", "on", "off", "y", "n", "_");
 
@@ -40,32 +37,32 @@ public final class Structured {
         return LINES.getNodeFactory().stringNode(text);
     }
 
-    /** @throws tools.jackson.core.JacksonException if it is no JSON */
+    /** @throws tools.jackson.core.JacksonException if the input is not valid JSON */
     public static JsonNode read(byte[] json) {
         return LINES.readTree(json);
     }
 
-    /** @throws tools.jackson.core.JacksonException if it is no JSON */
+    /** @throws tools.jackson.core.JacksonException if the input is not valid JSON */
     public static JsonNode read(String json) {
         return LINES.readTree(json);
     }
 
-    /** JSON in one line, as it is sent. */
+    /** Returns compact JSON for a request body. */
     public static byte[] bytes(JsonNode json) {
         return LINES.writeValueAsBytes(json);
     }
 
-    /** JSON in one line. */
+    /** Returns single-line JSON. */
     public static String line(JsonNode json) {
         return Printable.document(LINES.writeValueAsString(json));
     }
 
-    /** JSON over many lines. */
+    /** Returns indented JSON. */
     public static String json(JsonNode json) {
         return Printable.document(INDENTED.writeValueAsString(json));
     }
 
-    /** YAML, without a line break at its end. */
+    /** Returns YAML without a trailing newline. */
     public static String yaml(JsonNode json) {
         StringBuilder yaml = new StringBuilder();
         if (json.isContainer() && !json.isEmpty()) {
@@ -92,7 +89,7 @@ public final class Structured {
                 first = false;
                 if (each.isContainer() && !each.isEmpty()) {
                     yaml.append(' ');
-                    block(each, depth + 1, yaml); // its first line stands behind the hyphen
+                    block(each, depth + 1, yaml); // starts on the hyphen's line
                 } else {
                     yaml.append(' ').append(scalar(each)).append('\n');
                 }
@@ -113,7 +110,7 @@ public final class Structured {
         return json.isString() ? quoted(json.asString()) : LINES.writeValueAsString(json);
     }
 
-    /** A text; one that YAML could take for something else stands in quotes as in JSON, which mean the same there. */
+    /** Quotes ambiguous strings with JSON syntax, which is valid YAML. */
     private static String quoted(String text) {
         return PLAIN.matcher(text).matches() && !TAKEN.contains(text.toLowerCase(java.util.Locale.ROOT))
                 ? text

@@ -3,10 +3,7 @@ package io.sluicemq.cli.text;
 import java.util.ArrayList;
 import java.util.List;
 
-/**
- * Rows in columns as wide as what is in them; those of numbers stand at their right. What is put in is made {@linkplain Printable
- * printable}. For one thread.
- */
+/** A table with auto-sized columns and {@linkplain Printable escaped} cells. Not thread-safe. */
 public final class Table {
 
     private static final String GAP = "  ";
@@ -14,7 +11,7 @@ public final class Table {
     private final List<Column> columns;
     private final List<List<String>> rows = new ArrayList<>();
 
-    /** A column's heading, and whether numbers are in it. */
+    /** @param number whether the column is numeric and therefore right-aligned */
     public record Column(String title, boolean number) {
 
         public static Column text(String title) {
@@ -31,15 +28,14 @@ public final class Table {
         this.rows.add(this.columns.stream().map(Column::title).toList());
     }
 
-    /** @param cells one for each column */
     public void add(List<String> cells) {
         if (cells.size() != columns.size()) {
-            throw new IllegalArgumentException(cells.size() + " cells for " + columns.size() + " columns");
+            throw new IllegalArgumentException("row has " + cells.size() + " cells, expected " + columns.size());
         }
         rows.add(cells.stream().map(Printable::text).toList());
     }
 
-    /** The heading and a line for each row. */
+    /** Returns the header followed by the rows. */
     public List<String> lines() {
         int[] widths = new int[columns.size()];
         for (List<String> row : rows) {

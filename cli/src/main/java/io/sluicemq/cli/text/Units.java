@@ -2,7 +2,7 @@ package io.sluicemq.cli.text;
 
 import java.util.Locale;
 
-/** Writes sizes, times and counts for people. Stateless. */
+/** Formats sizes, durations and counts in human-readable form. */
 public final class Units {
 
     private static final String[] SIZES = {"B", "KiB", "MiB", "GiB", "TiB"};
@@ -50,7 +50,7 @@ public final class Units {
         return limit < 0 ? "-" : Long.toString(limit);
     }
 
-    /** {@code 1,234}: what is done a second, as rounded as it is large. */
+    /** {@code 12.3}, {@code 1,234}. */
     public static String rate(double perSecond) {
         return perSecond < 100
                 ? String.format(Locale.ROOT, "%.1f", perSecond)

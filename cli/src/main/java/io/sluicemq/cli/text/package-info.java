@@ -1,2 +1,2 @@
-/** How things are written for people and for programs: columns, units, JSON, YAML, and names that could steer a terminal. */
+/** Output formatting: tables, units, JSON, YAML and terminal escaping. */
 package io.sluicemq.cli.text;

@@ -29,7 +29,7 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
-/** The commands by a real socket, with a broker's answers as they may be. */
+/** Runs the commands against a real admin socket with stubbed responses. */
 class AdminCommandsTest {
 
     private static final JsonMapper JSON = JsonMapper.builder().build();
@@ -57,7 +57,7 @@ class AdminCommandsTest {
     }
 
     @Test
-    void shouldSayWhoWaitsAndWhoCouldMakeRoom() {
+    void shouldReportBlockedProducersAndConsumers() {
         answer(
                 new AddressState(
                         "/", "orders", "queue",
@@ -83,41 +83,41 @@ class AdminCommandsTest {
         assertThat(run(new WhyCommand())).isZero();
 
         assertThat(out.toString().lines()).containsExactly(
-                "queue orders in virtual host /: 3 producers wait",
-                "  holds 970.0 KiB of 976.6 KiB, 97 messages; policy block",
-                "  2 messages and 2.0 KiB of that are reserved for producers with credit",
-                "  3 messages refused so far",
-                "  1. channel 2 of 10.0.0.1:5000 -> 10.0.0.2:5672 has waited 4.2 s for max-size-bytes 1000000, with"
+                "queue orders in virtual host /: 3 producers blocked",
+                "  usage: 970.0 KiB of 976.6 KiB, 97 messages; policy block",
+                "  2 messages and 2.0 KiB of that are reserved as producer credit",
+                "  3 messages rejected so far",
+                "  1. channel 2 of 10.0.0.1:5000 -> 10.0.0.2:5672 blocked for 4.2 s by max-size-bytes 1000000, with"
                         + " 12 messages, 120.0 KiB",
-                "  2. channel 1 of 10.0.0.3:6000 -> 10.0.0.2:5672 has waited 3 min 20 s for max-size-bytes 1000000, with"
+                "  2. channel 1 of 10.0.0.3:6000 -> 10.0.0.2:5672 blocked for 3 min 20 s by max-size-bytes 1000000, with"
                         + " 1 message, 1.0 KiB",
-                "  3. credit of link 'l' of 10.0.0.5:6000 -> 10.0.0.2:5672 has waited 1.0 s for max-size-bytes 1000000",
-                "  who could make room:",
+                "  3. credit of link 'l' of 10.0.0.5:6000 -> 10.0.0.2:5672 blocked for 1.0 s by max-size-bytes 1000000",
+                "  consumers that can free capacity:",
                 "    queue orders: 90 ready, 7 unacknowledged",
-                "      consumer ctag1 of 10.0.0.4:7000 -> 10.0.0.2:5672: 7 unacknowledged, acknowledges 12.5 a second",
-                "    queue audit\\u001b[31m: 97 ready, 3 delayed, 0 unacknowledged, and no consumer",
+                "      consumer ctag1 of 10.0.0.4:7000 -> 10.0.0.2:5672: 7 unacknowledged, acknowledges 12.5 per second",
+                "    queue audit\\u001b[31m: 97 ready, 3 delayed, 0 unacknowledged, no consumers",
                 "",
-                "exchange news in virtual host /: nobody waits",
-                "  holds 2.0 KiB, 10 of 10 messages; policy ring",
+                "exchange news in virtual host /: no producers blocked",
+                "  usage: 2.0 KiB, 10 of 10 messages; policy ring",
                 "  1 message dropped so far");
         assertThat(asked).containsExactly(BrokerQuestion.command("why"));
     }
 
     @Test
-    void shouldSayThatNobodyWaits() {
+    void shouldReportNoBlockedProducers() {
         answer();
 
         assertThat(run(new WhyCommand())).isZero();
         assertThat(run(new WhyCommand(), "orders")).isZero();
 
         assertThat(out.toString().lines()).containsExactly(
-                "Nobody waits, and no address is full.",
-                "There is no address 'orders', and no connection with that in its name waits.");
+                "No producer is blocked and no address is full.",
+                "No address or blocked connection matches 'orders'.");
         assertThat(asked.getLast().get("subject").asString()).isEqualTo("orders");
     }
 
     @Test
-    void shouldSayThatEverybodyWaits() {
+    void shouldReportResourceAlarm() {
         ObjectNode node = JSON.createObjectNode().put("leftOff", 0);
         node.withArray("addresses");
         node.set("shortage",
@@ -128,17 +128,17 @@ class AdminCommandsTest {
         assertThat(run(new WhyCommand(), "orders")).isZero();
 
         String shortage =
-                "Whoever publishes waits, wherever to, for 4.2 s now: messages take more memory than the budget of"
+                "Resource alarm: all producers blocked for 4.2 s: messages take more memory than the budget of"
                         + " 19 MiB";
         assertThat(out.toString().lines()).containsExactly(
                 shortage,
                 "No address is full.",
                 shortage,
-                "There is no address 'orders', and no connection with that in its name waits.");
+                "No address or blocked connection matches 'orders'.");
     }
 
     @Test
-    void shouldListNoLimitOfMemoryAsOneOfTheAddress() {
+    void shouldNotListMemoryLimitAsAddressLimit() {
         answer(
                 new AddressState("/", "a", "queue", new AddressLimits(1 << 20, 5, FullPolicy.PAGE, 80, -1, -1, false),
                         2 << 20, 10, 2 << 20, 0, 0, 0, 0, List.of(), List.of()),
@@ -155,7 +155,7 @@ class AdminCommandsTest {
     }
 
     @Test
-    void shouldTellLimitsOfMemoryFromThoseOfAll() {
+    void shouldDistinguishMemoryLimitFromPageLimit() {
         AddressLimits all = new AddressLimits(1 << 20, 5, FullPolicy.PAGE, 80, 1 << 30, -1, false);
         answer(
                 new AddressState("/", "a", "queue", all, 2 << 20, 10, 2 << 20, 0, 0, 0, 0, List.of(), List.of()),
@@ -166,15 +166,15 @@ class AdminCommandsTest {
         assertThat(run(new WhyCommand(), "a")).isZero();
 
         assertThat(out.toString().lines()).containsExactly(
-                "queue a in virtual host /: nobody waits",
-                "  holds 2.0 MiB of 1.0 GiB, 10 messages, in memory at most 1.0 MiB and 5 messages; policy page",
+                "queue a in virtual host /: no producers blocked",
+                "  usage: 2.0 MiB of 1.0 GiB, 10 messages, memory limit 1.0 MiB and 5 messages; policy page",
                 "",
-                "queue b in virtual host /: nobody waits",
-                "  holds 2.0 MiB, 1 message; policy page");
+                "queue b in virtual host /: no producers blocked",
+                "  usage: 2.0 MiB, 1 message; policy page");
     }
 
     @Test
-    void shouldNameOnlyTheFirstOfMany() {
+    void shouldTruncateLongLists() {
         List<AddressState.Waiting> many = Stream.iterate(1, i -> i + 1)
                 .limit(50)
                 .map(i -> new AddressState.Waiting("c" + i, "channel 1", "max-messages 1", 5, i, 1, 10))
@@ -186,14 +186,14 @@ class AdminCommandsTest {
         assertThat(run(new WhyCommand())).isZero();
 
         assertThat(out.toString().lines())
-                .startsWith("virtual host orders: 50 producers wait")
+                .startsWith("virtual host orders: 50 producers blocked")
                 .contains("  … and 30 more producers")
-                .endsWith("  no queue holds its messages: room comes as soon as those under way are done")
+                .endsWith("  no messages are queued; capacity is released when in-flight messages complete")
                 .hasSize(24);
     }
 
     @Test
-    void shouldPrintWhatProgramsRead() {
+    void shouldPrintJson() {
         answer(new AddressState(
                 "/", "a", "queue", AddressLimits.UNLIMITED, 5, 1, 5, 0, 0, 0, 0, List.of(), List.of()));
 
@@ -222,7 +222,7 @@ class AdminCommandsTest {
     }
 
     @Test
-    void shouldSayThatThereAreNoAddresses() {
+    void shouldReportNoAddresses() {
         answer();
 
         assertThat(run(new AddressesCommand())).isZero();
@@ -231,7 +231,7 @@ class AdminCommandsTest {
     }
 
     @Test
-    void shouldSayWhatAReloadHasChanged() {
+    void shouldReportReloadedSettings() {
         ObjectNode node = JSON.createObjectNode().put("file", "a.yaml");
         node.putArray("applied").add("address-settings");
         node.putArray("needRestart").add("limits.heartbeat").add("users");
@@ -240,12 +240,12 @@ class AdminCommandsTest {
         assertThat(run(new ReloadCommand())).isZero();
 
         assertThat(out.toString().lines()).containsExactly(
-                "Read a.yaml again: changed address-settings.",
-                "Needs a restart: limits.heartbeat, users.");
+                "Reloaded a.yaml: changed address-settings.",
+                "Restart required for: limits.heartbeat, users.");
     }
 
     @Test
-    void shouldTellTheMistakesOfAFileAndEndWithTwo() {
+    void shouldExitWith2OnInvalidConfiguration() {
         ObjectNode node = JSON.createObjectNode();
         node.putArray("problems").add("a.yaml:1:1: unknown key 'x'").add("a.yaml:2:1: unknown key 'y'");
         answer.complete(node);
@@ -256,12 +256,12 @@ class AdminCommandsTest {
         assertThat(err.toString().lines()).containsExactly(
                 "a.yaml:1:1: unknown key 'x'",
                 "a.yaml:2:1: unknown key 'y'",
-                "reload: the file is not valid, so nothing has changed");
+                "reload: invalid configuration; no changes were applied");
         assertThat(run(new ReloadCommand(), "-o", "json")).isEqualTo(2);
     }
 
     @Test
-    void shouldEndWithOneWhenTheBrokerRefusesOrIsNotThere() {
+    void shouldExitWith1WhenRequestFailsOrBrokerIsDown() {
         answer.completeExceptionally(new IllegalStateException("this broker was started without a configuration file"));
         assertThat(run(new ReloadCommand())).isEqualTo(1);
         socket.close();
@@ -270,13 +270,13 @@ class AdminCommandsTest {
 
         assertThat(err.toString().lines()).containsExactly(
                 "reload: this broker was started without a configuration file",
-                "why: no broker runs on " + folder + ": there is no " + folder.resolve("admin.sock"),
-                "why: there is no folder " + folder + "/none: name the broker's data folder by --data");
+                "why: no broker is running: " + folder.resolve("admin.sock") + " not found",
+                "why: data directory " + folder + "/none not found; set it with --data");
         assertThat(out.toString()).isEmpty();
     }
 
     @Test
-    void shouldEndWithTwoForAWrongCommandLine() {
+    void shouldExitWith2OnUsageError() {
         assertThat(run(new WhyCommand(), "a", "b")).isEqualTo(2);
         assertThat(run(new WhyCommand(), "-o", "xml")).isEqualTo(2);
         assertThat(run(new AddressesCommand(), "--all")).isEqualTo(2);
@@ -286,14 +286,14 @@ class AdminCommandsTest {
     @ParameterizedTest
     @CsvSource({"0, 0 B", "1023, 1023 B", "1024, 1.0 KiB", "1048523, 1023.9 KiB", "1048525, 1.0 MiB",
         "12897485, 12.3 MiB", "1610612736, 1.5 GiB", "9223372036854775807, 8388608.0 TiB"})
-    void shouldWriteSizes(long bytes, String text) {
+    void shouldFormatSizes(long bytes, String text) {
         assertThat(Units.bytes(bytes)).isEqualTo(text);
     }
 
     @ParameterizedTest
     @CsvSource({"0, 0 ms", "999, 999 ms", "4230, 4.2 s", "59949, 59.9 s", "59950, 1 min 0 s", "200000, 3 min 20 s",
         "3599499, 59 min 59 s", "3599500, 1 h 0 min", "7500000, 2 h 5 min"})
-    void shouldWriteTimes(long millis, String text) {
+    void shouldFormatDurations(long millis, String text) {
         assertThat(Units.millis(millis)).isEqualTo(text);
     }
 

@@ -13,7 +13,6 @@ import io.sluicemq.broker.flow.ConsumerRule;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** How near consumers are to being too slow, in words. */
 class WhyTextTest {
 
     private static List<String> lines(ConsumerRule rule, ConsumerMeasure measure) {
@@ -26,25 +25,25 @@ class WhyTextTest {
     }
 
     @Test
-    void shouldSayHowNearAConsumerIsToEachThreshold() {
+    void shouldShowEachSlowConsumerThreshold() {
         ConsumerRule rule = new ConsumerRule(
                 10_240, 50, 600_000, 10, ConsumerRule.DEFAULT_PERIOD_NANOS, ConsumerPolicy.DELETE, false, Cut.CHANNEL);
         assertThat(lines(rule, new ConsumerMeasure(22, 5_120, 4_200, 12.25, -1)))
                 .contains("    queue orders: 12 ready, 10 unacknowledged")
                 .endsWith("        message-count 22 of 50, depth 5.0 KiB of 10.0 KiB, message-age 4.2 s of 10 min 0 s,"
-                        + " rate 12.3, at least 10 a second: not too slow");
+                        + " rate 12.3, minimum 10 per second: not slow");
     }
 
     @Test
-    void shouldSayForHowLongOneIsTooSlow() {
+    void shouldShowHowLongConsumerHasBeenSlow() {
         ConsumerRule rule = new ConsumerRule(
                 -1, 5, -1, -1, ConsumerRule.DEFAULT_PERIOD_NANOS, ConsumerPolicy.NOTIFY, false, Cut.CHANNEL);
         assertThat(lines(rule, new ConsumerMeasure(22, 5_120, 0, -1, 7_000)))
-                .endsWith("        message-count 22 of 5: too slow for 7.0 s (policy notify)");
+                .endsWith("        message-count 22 of 5: slow for 7.0 s (policy notify)");
     }
 
     @Test
-    void shouldSayNothingWhereNothingIsConfigured() {
-        assertThat(lines(null, null)).noneMatch(line -> line.contains("too slow"));
+    void shouldOmitThresholdsIfNoneAreConfigured() {
+        assertThat(lines(null, null)).noneMatch(line -> line.contains("slow"));
     }
 }

@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** The run and its checks, by a client whose broker is a method call. */
+/** Runs benchmarks against an in-memory client. */
 class BenchTest {
 
     private static final int LOST = 500;
@@ -43,7 +43,7 @@ class BenchTest {
                 false);
     }
 
-    /** Delivers and confirms at once what the producer sends, but for one message that may be lost or come twice. */
+    /** Delivers and confirms synchronously; one message can be dropped or duplicated. */
     private class Loopback implements LoadClient {
         private final int deliveriesOfOne;
         private Subscriber subscriber;
@@ -130,12 +130,12 @@ class BenchTest {
     }
 
     @Test
-    void shouldFailIfAMessageComesTwice() throws Exception {
-        assertThat(run(plan(0, 2000), 2).problem()).startsWith("1 deliveries were out of order or repeated");
+    void shouldFailOnDuplicateDelivery() throws Exception {
+        assertThat(run(plan(0, 2000), 2).problem()).startsWith("1 deliveries were out of order or duplicated");
     }
 
     @Test
-    void shouldDeleteAndCloseWhereAConsumerIsRefused() {
+    void shouldCleanUpWhenConsumerSetupFails() {
         Bench bench = new Bench(plan(0, 2000), (same, failure) -> new Loopback(1) {
             @Override
             public void receive(int consumer, Subscriber toBeTold) throws BenchFailure {

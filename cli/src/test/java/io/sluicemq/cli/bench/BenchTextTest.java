@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 class BenchTextTest {
 
     @Test
-    void shouldPutTheFiguresOfASecondUnderTheHeading() {
+    void shouldAlignSampleWithHeading() {
         Percentiles latency = new Percentiles(1000, 1.234, 5.678, 9.1, 12);
         String line = BenchText.line(new Sample(4, false, 60_000.4, 0, 59_000, 1234, latency, 87.6, 1L << 20, 0));
 
@@ -18,7 +18,7 @@ class BenchTextTest {
     }
 
     @Test
-    void shouldSayWhenConnectionsAreBlockedAndWhenItIsWarmUp() {
+    void shouldMarkBlockedConnectionsAndWarmUp() {
         Percentiles none = Percentiles.of(Latency.histogram());
         String line = BenchText.line(new Sample(1, true, 0, 0, 0, 0, none, null, null, 2));
 
@@ -26,7 +26,7 @@ class BenchTextTest {
     }
 
     @Test
-    void shouldTakePercentilesInMilliseconds() {
+    void shouldReportPercentilesInMilliseconds() {
         Histogram micros = Latency.histogram();
         for (int i = 1; i <= 1000; i++) {
             micros.recordValue(i);
@@ -42,7 +42,7 @@ class BenchTextTest {
     }
 
     @Test
-    void shouldBoundWhatItRecords() {
+    void shouldClampLatencies() {
         assertThat(Latency.micros(-5)).isZero();
         assertThat(Latency.micros(2_500)).isEqualTo(2);
         assertThat(Latency.micros(Long.MAX_VALUE)).isEqualTo(3_600_000_000L);

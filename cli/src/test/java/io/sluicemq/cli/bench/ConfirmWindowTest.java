@@ -44,7 +44,7 @@ class ConfirmWindowTest {
     }
 
     @Test
-    void shouldMeasureFromSendToAnswer() {
+    void shouldMeasureFromSendToConfirm() {
         ConfirmWindow confirms = new ConfirmWindow(2, latency);
         confirms.sending(5_000);
 
@@ -54,7 +54,7 @@ class ConfirmWindowTest {
     }
 
     @Test
-    void shouldHoldTheProducerUntilTheOldestIsAnswered() throws Exception {
+    void shouldBlockProducerUntilOldestIsConfirmed() throws Exception {
         ConfirmWindow confirms = filled(3);
         CompletableFuture<Boolean> room = new CompletableFuture<>();
         Thread producer = Thread.ofPlatform().daemon().start(() -> room.complete(confirms.awaitRoom()));
@@ -68,7 +68,7 @@ class ConfirmWindowTest {
     }
 
     @Test
-    void shouldLetTheProducerGoWhenStopped() throws Exception {
+    void shouldUnblockProducerOnStop() throws Exception {
         ConfirmWindow confirms = filled(1);
         CompletableFuture<Boolean> room = new CompletableFuture<>();
         Thread producer = Thread.ofPlatform().daemon().start(() -> room.complete(confirms.awaitRoom()));
@@ -80,7 +80,7 @@ class ConfirmWindowTest {
     }
 
     @Property(tries = 200)
-    void shouldComeToZeroWhateverTheOrderOfAnswers(
+    void shouldCountConfirmsInAnyOrder(
             @ForAll @IntRange(min = 1, max = 70) int window, @ForAll @LongRange(min = 1) long seed) {
         ConfirmWindow confirms = new ConfirmWindow(window, Latency.recorder());
         Random random = new Random(seed);

@@ -10,7 +10,7 @@ import net.jqwik.api.constraints.LongRange;
 class MessageStampTest {
 
     @Property
-    void shouldReadWhatItWrote(
+    void shouldRoundTrip(
             @ForAll long nanos,
             @ForAll @IntRange(min = 0, max = 65_535) int producer,
             @ForAll @LongRange(min = 0, max = (1L << 48) - 1) long sequence) {

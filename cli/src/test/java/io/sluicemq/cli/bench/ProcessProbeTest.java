@@ -37,7 +37,7 @@ class ProcessProbeTest {
     }
 
     @Test
-    void shouldNameTheProcessThatIsGone() throws Exception {
+    void shouldReportMissingProcess() throws Exception {
         process(17, 100);
 
         assertThatThrownBy(() -> new ProcessProbe(proc, List.of(17L, 19L)).read())

@@ -23,7 +23,7 @@ class SendScheduleTest {
     }
 
     @Property
-    void shouldSendTheRateInEverySecondByAllProducersTogether(
+    void shouldMatchTotalRateEverySecond(
             @ForAll @LongRange(min = 1, max = 2000) long rate, @ForAll @IntRange(min = 1, max = 7) int producers) {
         int[] sent = new int[3];
         for (int producer = 0; producer < producers; producer++) {
@@ -37,7 +37,7 @@ class SendScheduleTest {
     }
 
     @Test
-    void shouldLetProducersTakeTurns() {
+    void shouldInterleaveProducers() {
         TreeSet<Long> times = new TreeSet<>();
         for (int producer = 0; producer < 4; producer++) {
             SendSchedule schedule = new SendSchedule(1000, 0, producer, 4);
@@ -51,7 +51,7 @@ class SendScheduleTest {
     }
 
     @Test
-    void shouldStayExactOverAWeekAtAMillionASecond() {
+    void shouldNotDriftOverAWeekAtHighRate() {
         SendSchedule schedule = new SendSchedule(1_000_000, 0, 0, 1);
         long week = 7 * 24 * 3600L;
 

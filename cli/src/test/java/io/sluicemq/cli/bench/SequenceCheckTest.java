@@ -15,7 +15,7 @@ class SequenceCheckTest {
     }
 
     @Test
-    void shouldBeContentWithAllInOrder() {
+    void shouldAcceptOrderedSequence() {
         SequenceCheck check = observing(true, 0, 1, 2, 3);
 
         assertThat(check.missing()).isZero();
@@ -23,7 +23,7 @@ class SequenceCheckTest {
     }
 
     @Test
-    void shouldCountWhatIsMissingAtTheBeginningAndInBetween() {
+    void shouldCountLeadingAndInnerGaps() {
         assertThat(observing(true, 2, 3, 7).missing()).isEqualTo(5);
     }
 
@@ -35,7 +35,7 @@ class SequenceCheckTest {
     }
 
     @Test
-    void shouldNotMissWhatAnotherConsumerOfTheQueueHas() {
+    void shouldIgnoreGapsOnSharedQueue() {
         SequenceCheck check = observing(false, 1, 3, 9);
 
         assertThat(check.missing()).isZero();
@@ -43,7 +43,7 @@ class SequenceCheckTest {
     }
 
     @Test
-    void shouldKeepProducersApart() {
+    void shouldTrackProducersSeparately() {
         SequenceCheck check = new SequenceCheck(2, true);
         check.observe(0, 0);
         check.observe(1, 0);

@@ -40,7 +40,7 @@ class AccessSourceTest {
     }
 
     @Test
-    void shouldBeGuestOnThisMachineIfNothingIsSaid() throws Exception {
+    void shouldDefaultToGuestOnLocalhost() throws Exception {
         Access access = source.find(NOTHING);
 
         assertThat(access.url()).hasToString("http://127.0.0.1:15672");
@@ -51,7 +51,7 @@ class AccessSourceTest {
     }
 
     @Test
-    void shouldGoByTheCommandLineThenTheEnvironmentThenTheFile() throws Exception {
+    void shouldPreferArgumentsThenEnvironmentThenFile() throws Exception {
         own(".config/sluicemq/cli.yaml", "url: http://c:1/\nuser: carl\npassword: sugar\nvhost: c\n");
         assertThat(source.find(NOTHING))
                 .isEqualTo(new Access(java.net.URI.create("http://c:1"), "carl", "sugar", "c", null));
@@ -67,18 +67,18 @@ class AccessSourceTest {
     }
 
     @Test
-    void shouldNotSendTheFilesPasswordElsewhere() throws Exception {
+    void shouldUseStoredPasswordOnlyForItsUserAndUrl() throws Exception {
         Path file = own("c.yaml", "url: http://c:1\nuser: carl\npassword: sugar\n");
 
         assertThatThrownBy(() -> source.find(new Said("http://evil:1", null, null, null, file, null)))
-                .isInstanceOf(WrongAccess.class).hasMessageContaining("password of 'carl' is missing");
+                .isInstanceOf(WrongAccess.class).hasMessageContaining("no password for user 'carl'");
         assertThatThrownBy(() -> source.find(new Said(null, "eve", null, null, file, null)))
-                .isInstanceOf(WrongAccess.class).hasMessageContaining("password of 'eve' is missing");
+                .isInstanceOf(WrongAccess.class).hasMessageContaining("no password for user 'eve'");
         assertThat(source.find(new Said("http://c:1", "carl", null, null, file, null)).password()).isEqualTo("sugar");
     }
 
     @Test
-    void shouldTakeThePasswordFromAFileThatTheFileNames() throws Exception {
+    void shouldReadPasswordFileFromContext() throws Exception {
         Path secret = own("secret", "sugar\n");
         Path file = own("c.yaml", "user: carl\npassword-file: " + secret + "\n");
 
@@ -86,7 +86,7 @@ class AccessSourceTest {
     }
 
     @Test
-    void shouldAskForAPasswordThatNothingSays() throws Exception {
+    void shouldPromptForMissingPassword() throws Exception {
         typed = "typed";
         assertThat(source.find(new Said(null, "ann", null, null, null, null)).password()).isEqualTo("typed");
         assertThat(source.find(new Said("http://elsewhere", "guest", null, null, null, null)).password())
@@ -94,7 +94,7 @@ class AccessSourceTest {
     }
 
     @Test
-    void shouldRefuseFilesThatOthersCouldRead() throws Exception {
+    void shouldRejectFilesReadableByOthers() throws Exception {
         Path file = own("c.yaml", "user: carl\n");
         Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw----r--"));
 
@@ -103,12 +103,12 @@ class AccessSourceTest {
         assertThatThrownBy(() -> source.find(new Said(null, null, file, null, null, null)))
                 .isInstanceOf(WrongAccess.class).hasMessageContaining("chmod 600 " + file);
         assertThatThrownBy(() -> source.find(new Said(null, null, home.resolve("none"), null, null, null)))
-                .isInstanceOf(WrongAccess.class).hasMessageContaining("can't be read");
+                .isInstanceOf(WrongAccess.class).hasMessageContaining("cannot read");
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"- a", "a", "uri: x", "url: [x]", "url: {a: b}", "user:", "a: b: c"})
-    void shouldRefuseAFileThatSaysSomethingElse(String text) throws Exception {
+    void shouldRejectInvalidContextFile(String text) throws Exception {
         Path file = own("c.yaml", text);
 
         assertThatThrownBy(() -> source.find(new Said(null, null, null, null, file, null)))
@@ -116,20 +116,20 @@ class AccessSourceTest {
     }
 
     @Test
-    void shouldRefuseAUserWhomHttpCannotName() {
+    void shouldRejectColonInUserName() {
         assertThatThrownBy(() -> source.find(new Said(null, "a:b", null, null, null, null)))
                 .isInstanceOf(WrongAccess.class).hasMessageContaining("colon");
     }
 
     @Test
-    void shouldWantCertificatesInTheFileOfIssuers() throws Exception {
+    void shouldRejectInvalidCaFile() throws Exception {
         Path text = own("text", "no certificate");
 
         assertThatThrownBy(() -> source.find(new Said(null, null, null, null, null, text)))
-                .isInstanceOf(WrongAccess.class).hasMessageContaining(text + " h").hasMessageContaining("PEM");
+                .isInstanceOf(WrongAccess.class).hasMessageContaining(text + " is not a valid").hasMessageContaining("PEM");
         Path file = own("c.yaml", "ca: /nowhere\n");
         assertThatThrownBy(() -> source.find(new Said(null, null, null, null, file, null)))
-                .isInstanceOf(WrongAccess.class).hasMessageContaining("there is no file /nowhere");
+                .isInstanceOf(WrongAccess.class).hasMessageContaining("file not found: /nowhere");
         environment.put("SLUICEMQ_CA", home.resolve("gone").toString());
         assertThatThrownBy(() -> source.find(new Said(null, null, null, null, file, null)))
                 .isInstanceOf(WrongAccess.class).hasMessageContaining("gone");

@@ -31,7 +31,7 @@ class AmqpListenerTest {
         "AMQPS://broker.example, broker.example, 5671, true", "amqps://broker.example:1/, broker.example, 1, true",
         "amqps://[::1], ::1, 5671, true", "[::1]:7, ::1, 7, false"
     })
-    void shouldBeSaidWithAndWithoutTls(String text, String host, int port, boolean tls) throws InvalidValue {
+    void shouldParsePlainAndTlsEndpoints(String text, String host, int port, boolean tls) throws InvalidValue {
         assertThat(AmqpListener.parse(text)).isEqualTo(new AmqpListener(host, port, tls));
     }
 
@@ -39,52 +39,52 @@ class AmqpListenerTest {
     @ValueSource(strings = {"", "here", ":5672", "here:", "here:0", "here:70000", "amqp://", "http://here:1",
         "amqps://ann:x@here",
         "amqp://here/vhost"})
-    void shouldRefuseAllElse(String text) {
+    void shouldRejectInvalidEndpoints(String text) {
         assertThatThrownBy(() -> AmqpListener.parse(text)).isInstanceOf(InvalidValue.class);
     }
 
     @Test
-    void shouldSayWhoDoesNotSpeakAmqp() throws Exception {
+    void shouldReportNonAmqpServer() throws Exception {
         try (ServerSocket http = answering(new ServerSocket(0, 9, InetAddress.getLoopbackAddress()))) {
             int port = http.getLocalPort();
             ApiUnreachable plain = unreachable(port, false, null);
             assertThat(plain).hasMessage(
-                    "can't receive from 127.0.0.1:" + port + ": what answers there does not speak AMQP");
+                    "cannot receive from 127.0.0.1:" + port + ": invalid AMQP response");
             assertThat(plain.hints()).anyMatch(hint -> hint.contains("5672"))
-                    .contains("if it speaks TLS there: --amqp amqps://127.0.0.1:" + port);
+                    .contains("if the port uses TLS, try --amqp amqps://127.0.0.1:" + port);
 
             ApiUnreachable tls = unreachable(port, true, null);
-            assertThat(tls).hasMessageEndingWith("it doesn't speak TLS there, or not as it should");
+            assertThat(tls).hasMessageEndingWith("TLS handshake failed");
             assertThat(tls.hints()).anyMatch(hint -> hint.endsWith("--amqp amqp://127.0.0.1:" + port));
         }
     }
 
     @Test
-    void shouldSayWhoIsNotTrusted(@TempDir Path folder) throws Exception {
+    void shouldReportUntrustedCertificate(@TempDir Path folder) throws Exception {
         TestCertificates certificates = TestCertificates.in(folder).addIssuer("other");
         try (ServerSocket https = answering(certificates.client("server").getServerSocketFactory()
                 .createServerSocket(0, 9, InetAddress.getLoopbackAddress()))) {
             int port = https.getLocalPort();
             ApiUnreachable untrusted = unreachable(port, true, null);
-            assertThat(untrusted).hasMessage("can't receive from 127.0.0.1:" + port
+            assertThat(untrusted).hasMessage("cannot receive from 127.0.0.1:" + port
                     + ": the broker's certificate is not trusted: --ca FILE");
             assertThat(unreachable(port, true, Trust.of(certificates.certificate("other"))).hints())
-                    .singleElement().asString().contains("has not who issued it");
+                    .singleElement().asString().contains("the issuer is not in the --ca file");
             assertThat(unreachable(port, true, Trust.of(certificates.certificate("ca"))))
-                    .as("whom it trusts it talks to").hasMessageContaining("does not speak AMQP");
+                    .as("the handshake succeeds with a trusted CA").hasMessageContaining("invalid AMQP response");
         }
     }
 
     @Test
-    void shouldSayThatNothingListens() throws Exception {
+    void shouldReportConnectionRefused() throws Exception {
         int free;
         try (ServerSocket socket = new ServerSocket(0)) {
             free = socket.getLocalPort();
         }
-        assertThat(unreachable(free, false, null)).hasMessageEndingWith(": nothing listens there");
+        assertThat(unreachable(free, false, null)).hasMessageEndingWith(": connection refused");
     }
 
-    /** Has a server answer whatever it is told as one of HTTP would. */
+    /** Sends an HTTP 400 on every connection. */
     private static ServerSocket answering(ServerSocket server) {
         Thread.ofVirtual().start(() -> {
             while (!server.isClosed()) {
@@ -93,7 +93,7 @@ class AmqpListenerTest {
                             .write("HTTP/1.1 400 Bad Request\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
                     socket.getInputStream().readAllBytes();
                 } catch (IOException e) {
-                    continue; // a client that doesn't trust it, or its end
+                    continue; // the TLS handshake failed, or the server was closed
                 }
             }
         });

@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 
-/** What commands make of answers that no broker gives in a test of its own. */
+/** Runs commands against a stub server, for responses that are hard to provoke from a real broker. */
 class StrangeAnswersTest {
 
     private final StringWriter out = new StringWriter();
@@ -75,7 +75,7 @@ class StrangeAnswersTest {
     }
 
     @Test
-    void shouldSayWhatABrokerIsShortOf() {
+    void shouldReportUnhealthyBroker() {
         answers.add("{\"status\": \"not ready\", \"reasons\": [{\"reason\": \"log-full\", \"text\": \"no room\"}]}");
         answers.add("""
                 {"product_version": "1", "shortage": {"reason": "the disk is full", "sinceMillis": 4200},
@@ -86,12 +86,12 @@ class StrangeAnswersTest {
         assertThat(run(new StatusCommand())).isEqualTo(1);
 
         assertThat(out.toString())
-                .contains(": not well\n  no room\n")
-                .contains("whoever publishes waits, for 4.2 s now: the disk is full")
-                .contains("loop 1 has taken 3.0 s to answer")
-                .contains("checks have failed")
-                .contains("3 messages wait for room")
-                .contains("1 consumer too slow");
+                .contains(": unhealthy\n  no room\n")
+                .contains("resource alarm: all producers blocked for 4.2 s: the disk is full")
+                .contains("event loop 1 is lagging by 3.0 s")
+                .contains("internal checks failed")
+                .contains("3 messages blocked by address limits")
+                .contains("1 slow consumer");
         out.getBuffer().setLength(0);
         asked.clear();
         assertThat(run(new StatusCommand(), "-o", "json")).isEqualTo(1);
@@ -99,26 +99,26 @@ class StrangeAnswersTest {
     }
 
     @Test
-    void shouldNotWaitForTheNumbersOfABrokerWhoseLoopsDoNotAnswer() {
+    void shouldSkipOverviewWhenEventLoopsAreStalled() {
         answers.add("{\"reasons\": [{\"reason\": \"loops-stuck\", \"text\": \"a loop has not answered in time\"}]}");
 
         assertThat(run(new StatusCommand())).isEqualTo(1);
 
         assertThat(asked).containsExactly("GET /health/ready");
-        assertThat(out.toString()).endsWith(": not well\n  a loop has not answered in time\n");
+        assertThat(out.toString()).endsWith(": unhealthy\n  a loop has not answered in time\n");
     }
 
     @Test
-    void shouldSayThatItIsNoBrokerThatAnswers() {
+    void shouldReportNonBrokerServer() {
         answers.add("<html>It works!</html>");
 
         assertThat(run(new StatusCommand())).isEqualTo(1);
 
-        assertThat(err.toString()).contains("is no SluiceMQ: HTTP 200 and no JSON");
+        assertThat(err.toString()).contains("is not SluiceMQ: HTTP 200 response is not JSON");
     }
 
     @Test
-    void shouldSendNoPasswordToWhereItIsSentOn() {
+    void shouldNotFollowRedirects() {
         status = 302;
         answers.add("{\"reason\": \"go\\u001b there\"}");
 
@@ -129,22 +129,22 @@ class StrangeAnswersTest {
     }
 
     @Test
-    void shouldGoOnWhereAMoveHasTakenItsTimeAndEndWhereItHasStopped() {
+    void shouldContinueMoveAfterTimeoutAndStopOnError() {
         answers.add("{\"name\": \"a\"}");
         answers.add("{\"messages_ready\": 12000}");
         answers.add(
-                "{\"moved\": 4000, \"remaining\": 8000, \"stopped\": \"it has taken its time: ask again for the rest\"}");
+                "{\"moved\": 4000, \"remaining\": 8000, \"stopped\": \"the move timed out; repeat the request for the remaining messages\"}");
         answers.add("{\"moved\": 5000, \"remaining\": 3000, \"stopped\": \"\"}");
         answers.add("{\"moved\": 100, \"remaining\": 2900, \"stopped\": \"'b' is full\"}");
 
         assertThat(run(new MoveCommand(), "a", "--to", "b")).isEqualTo(1);
 
         assertThat(asked).hasSize(5);
-        assertThat(err.toString()).endsWith("9100 messages moved, 2900 left: 'b' is full\n");
+        assertThat(err.toString()).endsWith("9100 messages moved, 2900 remaining: 'b' is full\n");
     }
 
     @Test
-    void shouldSayWhatAMessageWaitsForWhileItDoes() throws Exception {
+    void shouldReportWhyPublishIsBlocked() throws Exception {
         server.stop(0);
         server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         server.setExecutor(Executors.newVirtualThreadPerTaskExecutor());
@@ -159,8 +159,8 @@ class StrangeAnswersTest {
             if (asked.size() == 1) {
                 answer(exchange, 200, "{\"routed\": true}");
             } else {
-                Awaitility.await().until(() -> err.toString().contains("waiting: "));
-                answer(exchange, 503, "{\"reason\": \"the broker has not answered in time\"}");
+                Awaitility.await().until(() -> err.toString().contains("blocked: "));
+                answer(exchange, 503, "{\"reason\": \"timeout waiting for the broker\"}");
             }
         });
         server.start();
@@ -171,8 +171,8 @@ class StrangeAnswersTest {
 
         assertThat(code).isEqualTo(1);
         String full = "queue orders is full: 20 of 20 messages, policy block; see 'sluicemq why'\n";
-        assertThat(err.toString()).isEqualTo("waiting: " + full
-                + "send: the broker has not answered in time (1 of 3 were sent); " + full);
+        assertThat(err.toString()).isEqualTo("blocked: " + full
+                + "send: timeout waiting for the broker (1 of 3 were sent); " + full);
     }
 
     private static void answer(HttpExchange exchange, int status, String json) throws IOException {
@@ -183,18 +183,18 @@ class StrangeAnswersTest {
     }
 
     @Test
-    void shouldSayHowToMoveAPartOfWhatDoesNotFit() {
+    void shouldSuggestCountWhenDestinationIsFull() {
         status = 503;
-        answers.add("{\"reason\": \"the client has gone while its commit waited for room\"}");
+        answers.add("{\"reason\": \"timeout waiting for capacity\"}");
 
         assertThat(run(new MoveCommand(), "a", "--exchange", "e", "--key", "k")).isEqualTo(1);
 
         assertThat(err.toString()).endsWith(
-                "waited for room: if not all fit in there, --count N moves no more than so many\n");
+                "waiting for capacity; use --count N to move only as many messages as fit\n");
     }
 
     @Test
-    void shouldSayThatItReadsWhatIsTyped() {
+    void shouldPromptForInteractiveInput() {
         answers.add("{\"routed\": true}");
 
         assertThat(run(new SendCommand(new ByteArrayInputStream("a\nb\n".getBytes(StandardCharsets.UTF_8)), true,
@@ -204,12 +204,12 @@ class StrangeAnswersTest {
         assertThat(run(new SendCommand(InputStream.nullInputStream(), true, Duration.ofMinutes(1)), "q", "x")).isZero();
 
         assertThat(err.toString().lines()).containsExactly(
-                "The body is read from standard input until Ctrl-D.", "1 message stored",
-                "Each line of standard input is a message; Ctrl-D ends it.", "2 messages stored", "1 message stored");
+                "Enter the message body; press Ctrl-D to finish.", "1 message stored",
+                "Enter one message per line; press Ctrl-D to finish.", "2 messages stored", "1 message stored");
     }
 
     @Test
-    void shouldCutAScreenToItsSize() {
+    void shouldClipOutputToScreenSize() {
         String screen = TopCommand.screen(
                 List.of("a😀bcd", "two", "heading", "row", "no more"), new Terminal.Size(5, 4), new Style(true));
 
@@ -220,7 +220,7 @@ class StrangeAnswersTest {
     }
 
     @Test
-    void shouldSayHowABrokerIsTrustedThatHasAnIssuerOfItsOwn(@TempDir Path folder) throws Exception {
+    void shouldExplainHowToTrustPrivateCa(@TempDir Path folder) throws Exception {
         TestCertificates certificates = TestCertificates.in(folder).addIssuer("other");
         server.stop(0);
         HttpsServer secure = HttpsServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
@@ -229,10 +229,10 @@ class StrangeAnswersTest {
         answers.add("{\"name\": \"ann\", \"tags\": [\"monitor\"]}");
 
         assertThat(run(new StatusCommand())).isEqualTo(3);
-        assertThat(err.toString()).contains("its certificate is not to be trusted").contains("--ca FILE");
+        assertThat(err.toString()).contains("certificate is not trusted").contains("--ca FILE");
         assertThat(run(new StatusCommand(), "--ca", certificates.certificate("other").toString())).isEqualTo(3);
-        assertThat(err.toString()).contains("has not who issued it");
-        assertThat(asked).as("nothing was said to whom nobody trusts").isEmpty();
+        assertThat(err.toString()).contains("the issuer is not in the --ca file");
+        assertThat(asked).as("requests sent to an untrusted server").isEmpty();
 
         run(new StatusCommand(), "--ca", certificates.certificate("ca").toString());
         assertThat(asked).contains("GET /health/ready");

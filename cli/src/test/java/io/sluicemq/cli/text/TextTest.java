@@ -19,7 +19,7 @@ class TextTest {
     private static final JsonMapper JSON = JsonMapper.builder().build();
 
     @Test
-    void shouldShowWhatATerminalWouldObey() {
+    void shouldEscapeControlCharacters() {
         assertThat(Printable.text("plain ünd 😀 \\")).isEqualTo("plain ünd 😀 \\");
         assertThat(Printable.text("a\u001b[31m\n\t\u007f\u009b")).isEqualTo("a\\u001b[31m\\u000a\\u0009\\u007f\\u009b");
         assertThat(Printable.text("\u202e\u200b\u2028\ufeff")).isEqualTo("\\u202e\\u200b\\u2028\\ufeff");
@@ -27,7 +27,7 @@ class TextTest {
     }
 
     @Test
-    void shouldMakeColumnsAsWideAsWhatIsInThem() {
+    void shouldSizeColumnsToContent() {
         Table table = new Table(List.of(Column.text("NAME"), Column.number("N"), Column.text("KIND")));
         table.add(List.of("a", "100", "x"));
         table.add(List.of("ünïcödé😀", "2", "yy"));
@@ -39,7 +39,6 @@ class TextTest {
         assertThatThrownBy(() -> table.add(List.of("a"))).isInstanceOf(IllegalArgumentException.class);
     }
 
-    /** What a reader of YAML makes of it is what was written, in whatever text. */
     @ParameterizedTest
     @CsvSource(value = {
         "{}", "[]", "5", "\"a\"", "[1,2.5,null,true,\"true\"]", "{\"a\":{},\"b\":[],\"c\":\"\"}",
@@ -48,7 +47,7 @@ class TextTest {
         "{\"k\":\"line\\nline\",\"t\":\"\\ttab\",\"e\":\"\\u001b[31m\",\"c\":\"\\u009b\",\"b\":\"\\u202e\",\"q\":\"\\\"'\\\\\"}",
         "{\"é\":\"ü\",\"/\":\"/\",\"@a\":\"%b\",\"time\":\"12:30\",\"date\":\"2026-01-01\",\"big\":12345678901}"
     }, delimiter = '\u0001', quoteCharacter = '\u0002')
-    void shouldWriteYamlThatIsRead(String json) {
+    void shouldRoundTripYaml(String json) {
         JsonNode written = JSON.readTree(json);
 
         String yaml = Structured.yaml(written);
@@ -59,7 +58,7 @@ class TextTest {
     }
 
     @Test
-    void shouldWriteJsonThatATerminalDoesNotObey() {
+    void shouldEscapeControlCharactersInJson() {
         JsonNode json = JSON.valueToTree(Map.of("a", "\u009b2J\u202e\u007f"));
 
         assertThat(Structured.json(json)).doesNotContain("\u009b", "\u202e", "\u007f");
@@ -69,7 +68,7 @@ class TextTest {
 
     @ParameterizedTest
     @CsvSource({"0, 0.0", "99.94, 99.9", "100.4, 100", "1234567.8, '1,234,568'"})
-    void shouldWriteRates(double rate, String text) {
+    void shouldFormatRates(double rate, String text) {
         assertThat(Units.rate(rate)).isEqualTo(text);
     }
 }

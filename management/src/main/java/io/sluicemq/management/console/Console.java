@@ -8,14 +8,12 @@ import java.util.Map;
 import java.util.stream.Stream;
 
 /**
- * The web console's files, each of them a route of its own. They say nothing about the broker, so whoever has no login gets them, too.
- * Stateless.
- *
- * <p>Invariant: what a request names is looked up among the routes and nowhere else, so no path leads to another file.
+ * Serves the web console's static files. They contain no broker data and need no authentication. Each file has its own
+ * route, which rules out path traversal.
  */
 public final class Console {
 
-    /** All files, as they are named in this package's resources, but {@code index.html}. */
+    /** Resource names relative to this package, excluding {@code index.html}. */
     static final List<String> FILES = List.of(
             "api.js",
             "app.js",
@@ -40,14 +38,14 @@ public final class Console {
 
     static final String INDEX = "index.html";
 
-    /** Nothing but files of this server is loaded, no script or style stands in a page, and no text becomes markup. */
+    /** Allows only same-origin resources; forbids inline scripts, inline styles and string-to-markup conversion. */
     private static final String POLICY = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self';"
             + " connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none';"
             + " require-trusted-types-for 'script'; trusted-types 'none'";
 
     private Console() {}
 
-    /** The page at {@code /}, and its files below {@code /console}. */
+    /** Returns routes for the page at {@code /} and its assets under {@code /console}. */
     public static List<Route> routes() {
         Route page = Route.open("/", "The web console", serve(INDEX));
         return Stream.concat(Stream.of(page), FILES.stream()
@@ -61,7 +59,7 @@ public final class Console {
         return call -> answer(file, call);
     }
 
-    /** A browser asks each time whether it has the file still, which costs next to nothing and never shows an old one. */
+    /** Browsers revalidate on every load, which is cheap and never shows a stale file. */
     private static Answer answer(StaticFile file, Call call) {
         Map<String, String> headers = Map.of(
                 "ETag", file.tag(),

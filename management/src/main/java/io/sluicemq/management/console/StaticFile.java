@@ -9,22 +9,22 @@ import java.util.Arrays;
 import java.util.Base64;
 
 /**
- * A file of this package's resources, read once. Immutable; the bytes are not copied.
+ * A console resource held in memory. The bytes must not be modified.
  *
- * @param tag its entity tag (RFC 9110 §8.8.3): as its content changes, so does this
+ * @param tag the content-derived entity tag (RFC 9110 §8.8.3)
  */
 record StaticFile(String contentType, byte[] bytes, String tag) {
 
-    /** @throws IllegalStateException if there is no such file: the product is not whole */
+    /** @throws IllegalStateException if the resource is missing from the build */
     static StaticFile read(String name) {
         try (InputStream in = StaticFile.class.getResourceAsStream(name)) {
             if (in == null) {
-                throw new IllegalStateException("the console's file " + name + " is missing");
+                throw new IllegalStateException("web console resource " + name + " is missing");
             }
             byte[] bytes = in.readAllBytes();
             return new StaticFile(contentType(name), bytes, tag(bytes));
         } catch (IOException e) {
-            throw new UncheckedIOException("the console's file " + name, e);
+            throw new UncheckedIOException("cannot read web console resource " + name, e);
         }
     }
 
@@ -34,7 +34,7 @@ record StaticFile(String contentType, byte[] bytes, String tag) {
             case "css" -> "text/css; charset=utf-8";
             case "js" -> "text/javascript; charset=utf-8";
             case "svg" -> "image/svg+xml";
-            default -> throw new IllegalStateException("a file of no known type: " + name);
+            default -> throw new IllegalStateException("unknown content type for " + name);
         };
     }
 
@@ -43,11 +43,11 @@ record StaticFile(String contentType, byte[] bytes, String tag) {
             byte[] digest = MessageDigest.getInstance("SHA-256").digest(bytes);
             return '"' + Base64.getUrlEncoder().withoutPadding().encodeToString(Arrays.copyOf(digest, 12)) + '"';
         } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("every JVM has SHA-256", e);
+            throw new IllegalStateException("SHA-256 is not available in this JVM", e);
         }
     }
 
-    /** Whether a list of tags, as {@code If-None-Match} has it, names this one (RFC 9110 §13.1.2, a weak comparison). */
+    /** Evaluates {@code If-None-Match} with weak comparison (RFC 9110 §13.1.2). */
     boolean isNamedBy(String list) {
         return list != null && Arrays.stream(list.split(","))
                 .map(String::strip)

@@ -2,7 +2,7 @@ package io.sluicemq.management.http;
 
 import io.sluicemq.api.BrokerError;
 
-/** A request can't be answered as it was meant: the status and the words of the answer that it gets instead. */
+/** Aborts an API request with an HTTP error status and reason. */
 public final class ApiError extends RuntimeException {
 
     private static final long serialVersionUID = 1L;
@@ -12,7 +12,7 @@ public final class ApiError extends RuntimeException {
     private final String header;
     private final String value;
 
-    /** @param error a word for programs, such as {@code bad_request} */
+    /** @param error a machine-readable code, such as {@code bad_request} */
     public ApiError(int status, String error, String reason) {
         this(status, error, reason, null, null);
     }
@@ -25,7 +25,6 @@ public final class ApiError extends RuntimeException {
         this.value = value;
     }
 
-    /** The answer has this header, too. */
     ApiError with(String name, String text) {
         return new ApiError(status, error, getMessage(), name, text);
     }
@@ -42,14 +41,13 @@ public final class ApiError extends RuntimeException {
         return new ApiError(403, "forbidden", reason);
     }
 
-    /** For a queue or exchange that isn't there and that nobody may make, in the words that clients of AMQP 0-9-1 are refused with. */
+    /** Uses the same error text as AMQP 0-9-1. */
     static void refuseReserved(BrokerError.Kind kind, String name) {
         if (name.startsWith("amq.")) {
             throw forbidden(kind.word() + " name '" + name + "' contains reserved prefix 'amq.*'");
         }
     }
 
-    /** What the broker refuses. */
     static ApiError of(BrokerError error) {
         return switch (error) {
             case BrokerError.NotFound e ->

@@ -16,7 +16,7 @@ import java.util.TreeMap;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** Bindings. One is told from others between the same two by its {@code properties_key}: its routing key, and a hash of its arguments. */
+/** HTTP routes for bindings. {@code properties_key} (routing key and argument hash) identifies a binding. */
 final class BindingRoutes {
 
     private static final String TO_QUEUE = "/api/bindings/{vhost}/e/{source}/q/{destination}";
@@ -25,7 +25,7 @@ final class BindingRoutes {
 
     private final Operations broker;
 
-    /** A binding and where it is; source and key are empty, and the destination a queue, for one of the default exchange. */
+    /** The source is empty for an implicit binding of the default exchange. */
     private record Placed(String virtualHost, BindingSpec binding) {}
 
     private final Listing<Placed> listing = new Listing<Placed>(
@@ -53,19 +53,19 @@ final class BindingRoutes {
                 Route.get(TO_QUEUE, Role.MONITOR, "The bindings from an exchange to a queue",
                         call -> between(call, false)),
                 Route.post(TO_QUEUE, Role.OPERATOR, "Binds a queue to an exchange", BODY, call -> bind(call, false)),
-                Route.get(TO_QUEUE + "/{properties_key}", Role.MONITOR, "One of them", call -> one(call, false)),
-                Route.delete(TO_QUEUE + "/{properties_key}", Role.OPERATOR, "Removes it",
+                Route.get(TO_QUEUE + "/{properties_key}", Role.MONITOR, "A queue binding", call -> one(call, false)),
+                Route.delete(TO_QUEUE + "/{properties_key}", Role.OPERATOR, "Deletes a queue binding",
                         call -> unbind(call, false)),
                 Route.get(TO_EXCHANGE, Role.MONITOR, "The bindings from an exchange to another",
                         call -> between(call, true)),
                 Route.post(TO_EXCHANGE, Role.OPERATOR, "Binds an exchange to another", BODY,
                         call -> bind(call, true)),
-                Route.get(TO_EXCHANGE + "/{properties_key}", Role.MONITOR, "One of them", call -> one(call, true)),
-                Route.delete(TO_EXCHANGE + "/{properties_key}", Role.OPERATOR, "Removes it",
+                Route.get(TO_EXCHANGE + "/{properties_key}", Role.MONITOR, "An exchange binding", call -> one(call, true)),
+                Route.delete(TO_EXCHANGE + "/{properties_key}", Role.OPERATOR, "Deletes an exchange binding",
                         call -> unbind(call, true)));
     }
 
-    // ---- shapes
+    // ---- JSON
 
     static ObjectNode json(String virtualHost, BindingSpec binding) {
         ObjectNode json = Json.object()
@@ -78,7 +78,6 @@ final class BindingRoutes {
         return json.put("properties_key", propertiesKey(binding));
     }
 
-    /** The binding that every queue has. */
     static ObjectNode ofDefaultExchange(String virtualHost, String queue) {
         return json(virtualHost, new BindingSpec("", queue, false, queue, Map.of()));
     }
@@ -97,7 +96,7 @@ final class BindingRoutes {
                     .digest(Json.bytes(Json.map(new TreeMap<>(arguments))));
             return Base64.getUrlEncoder().withoutPadding().encodeToString(digest).substring(0, 16);
         } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("every JVM has SHA-256", e);
+            throw new IllegalStateException("SHA-256 is not available in this JVM", e);
         }
     }
 
@@ -143,7 +142,7 @@ final class BindingRoutes {
     }
 
     private BindingSpec find(Call call, boolean toExchange) {
-        // The key is written as it is in a path, and may come encoded once more.
+        // The key is already percent-encoded; clients may or may not encode it again.
         String key = call.path("properties_key");
         return existing(call, toExchange).stream()
                 .filter(binding -> isCalled(binding, key))
@@ -162,7 +161,7 @@ final class BindingRoutes {
         return Answer.of(json(call.path("vhost"), find(call, toExchange)));
     }
 
-    // ---- acts
+    // ---- actions
 
     private Answer bind(Call call, boolean toExchange) {
         String host = call.virtualHost();

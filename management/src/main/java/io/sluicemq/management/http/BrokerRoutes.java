@@ -17,7 +17,7 @@ import java.util.concurrent.CompletableFuture;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** What there is to know of the broker as a whole: its numbers, virtual hosts, and what it would be made again from. */
+/** HTTP routes for broker statistics, virtual hosts and definition export. */
 final class BrokerRoutes {
 
     private final Operations broker;
@@ -30,20 +30,19 @@ final class BrokerRoutes {
 
     List<Route> routes() {
         return List.of(
-                Route.get("/api/overview", Role.MONITOR, "The broker's numbers", this::overview),
-                Route.get("/api/nodes", Role.MONITOR, "This broker, as the one node that there is", this::nodes),
+                Route.get("/api/overview", Role.MONITOR, "Broker statistics", this::overview),
+                Route.get("/api/nodes", Role.MONITOR, "All nodes (only this broker)", this::nodes),
                 Route.get("/api/nodes/{name}", Role.MONITOR, "This broker", this::node),
-                Route.get("/api/whoami", Role.MONITOR, "Who the user is that asks", this::whoami),
+                Route.get("/api/whoami", Role.MONITOR, "The authenticated user", this::whoami),
                 Route.get("/api/vhosts", Role.MONITOR, "All virtual hosts that the user may use", this::virtualHosts),
                 Route.get("/api/vhosts/{vhost}", Role.MONITOR, "A virtual host", this::virtualHost),
                 Route.get("/api/definitions", Role.ADMINISTRATOR,
-                        "What there is and outlives the broker: virtual hosts, exchanges, queues, bindings",
-                        this::definitions),
-                Route.get("/api/definitions/{vhost}", Role.ADMINISTRATOR, "The same of one virtual host",
+                        "Exports virtual hosts and durable exchanges, queues and bindings", this::definitions),
+                Route.get("/api/definitions/{vhost}", Role.ADMINISTRATOR, "Exports the definitions of a virtual host",
                         this::definitionsOfOne));
     }
 
-    // ---- numbers
+    // ---- statistics
 
     private Answer overview(Call call) {
         Overview overview = call.await(broker.overview());
@@ -90,7 +89,7 @@ final class BrokerRoutes {
         return Answer.of(json);
     }
 
-    /** With the predeclared ones, as RabbitMQ counts them. */
+    /** Includes predeclared exchanges, as RabbitMQ does. */
     private int exchanges(Call call) {
         return call.visible(broker.virtualHosts()).stream().mapToInt(broker::exchangeCount).sum();
     }
@@ -113,7 +112,7 @@ final class BrokerRoutes {
 
     private Answer node(Call call) {
         if (!call.path("name").equals(server.nodeName())) {
-            throw ApiError.notFound("no node '" + call.path("name") + "': there is " + server.nodeName());
+            throw ApiError.notFound("no node '" + call.path("name") + "': this node is " + server.nodeName());
         }
         return Answer.of(nodeJson());
     }

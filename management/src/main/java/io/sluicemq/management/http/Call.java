@@ -16,7 +16,7 @@ import java.util.function.Supplier;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** A request that is being answered; used by the one thread that does. */
+/** A routed API request with typed access to its parameters. Invalid values yield a 400. Not thread-safe. */
 public final class Call {
 
     private final Route route;
@@ -31,12 +31,8 @@ public final class Call {
     private ObjectNode json;
 
     /**
-     * @param path the values of the path's names
      * @param query the first value of each parameter
-     * @param headers by their names in lower case
-     * @param login null if the route needs none
-     * @param peer the remote address, for people
-     * @param virtualHosts all there are
+     * @param headers keyed by lower-case name
      */
     Call(
             Route route, Map<String, String> path, Map<String, String> query, Map<String, String> headers, byte[] body,
@@ -56,26 +52,25 @@ public final class Call {
         return route;
     }
 
-    /** Who asks; null if the route needs no login. */
+    /** Returns null if the route requires no authentication. */
     public Login login() {
         return login;
     }
 
-    /** Who asks, for the broker. */
     public Actor actor() {
         return new Actor(login.user(), peer);
     }
 
-    /** A segment of the path, by its name in the route. */
+    /** Returns a decoded path parameter. */
     public String path(String name) {
         String value = path.get(name);
         if (value == null) {
-            throw new IllegalArgumentException(route.path() + " has no " + name);
+            throw new IllegalArgumentException("route " + route.path() + " has no parameter " + name);
         }
         return value;
     }
 
-    /** The virtual host of the path, which the user may use. Whether it is there, only an administrator is told who may not. */
+    /** Returns the path's virtual host after checking access. Only administrators can tell missing from forbidden. */
     public String virtualHost() {
         String name = path("vhost");
         if (!login.user().mayUse(name)) {
@@ -83,14 +78,14 @@ public final class Call {
                 throw ApiError.notFound("no vhost '" + name + "'");
             }
             String user = login.user().name();
-            throw ApiError.forbidden("user '" + user + "' may not use vhost '" + name + "': an administrator lets them"
-                    + " by 'sluicemq user grant " + user + " --virtual-host " + name + "', with --configure, --write or"
-                    + " --read for more than to look");
+            throw ApiError.forbidden("user '" + user + "' has no access to vhost '" + name + "'; an administrator can"
+                    + " run 'sluicemq user grant " + user + " --vhost " + name + "', adding --configure, --write or"
+                    + " --read for more than monitoring");
         }
         return name;
     }
 
-    /** A parameter of the query; null if it isn't there, or is empty. */
+    /** Returns a query parameter; null if absent or empty. */
     public String query(String name) {
         String value = query.get(name);
         return value == null || value.isEmpty() ? null : value;
@@ -107,7 +102,7 @@ public final class Call {
         throw ApiError.badRequest(name + " is '" + value + "': expected true or false");
     }
 
-    /** A number of the query, within bounds. */
+    /** Returns an integer query parameter within inclusive bounds. */
     public int number(String name, int least, int most, int otherwise) {
         String value = query(name);
         if (value == null) {
@@ -124,17 +119,16 @@ public final class Call {
         throw ApiError.badRequest(name + " is " + value + ": expected a number from " + least + " to " + most);
     }
 
-    /** A header of the request; null if it isn't there. */
+    /** Returns null if the header is absent. */
     public String header(String name) {
         return headers.get(name.toLowerCase(java.util.Locale.ROOT));
     }
 
-    /** The body's bytes. */
     public byte[] body() {
         return body;
     }
 
-    /** The body as a JSON object; an empty one if there is no body. */
+    /** Returns the parsed body; an empty object if there is none. */
     public ObjectNode json() {
         if (json == null) {
             json = Json.read(body);
@@ -142,7 +136,7 @@ public final class Call {
         return json;
     }
 
-    /** A text of the body. */
+    /** Returns an optional string field of the body. */
     public String text(String name, String otherwise) {
         JsonNode value = json().path(name);
         if (value.isMissingNode() || value.isNull()) {
@@ -154,16 +148,16 @@ public final class Call {
         return value.asString();
     }
 
-    /** A text of the body that has to be there. */
+    /** Returns a required string field of the body. */
     public String text(String name) {
         String value = text(name, null);
         if (value == null) {
-            throw ApiError.badRequest(name + " is missing in the body");
+            throw ApiError.badRequest(name + " is missing from the request body");
         }
         return value;
     }
 
-    /** A flag of the body; also as text, as some tools write it. */
+    /** Returns a boolean field of the body. Accepts strings, which some tools send. */
     public boolean flag(String name, boolean otherwise) {
         JsonNode value = json().path(name);
         if (value.isMissingNode() || value.isNull()) {
@@ -178,7 +172,7 @@ public final class Call {
         throw ApiError.badRequest(name + " is " + value + ": expected true or false");
     }
 
-    /** A number of the body, within bounds; also as text, as some tools write it. */
+    /** Returns an integer field of the body within inclusive bounds. Accepts strings, which some tools send. */
     public long bodyNumber(String name, long least, long most, long otherwise) {
         JsonNode value = json().path(name);
         if (value.isMissingNode() || value.isNull()) {
@@ -196,7 +190,7 @@ public final class Call {
         return number;
     }
 
-    /** An object of the body, as clients of protocols send such; empty if it isn't there. */
+    /** Returns an object field of the body as an argument table; empty if absent. */
     public Map<String, Object> arguments(String name) {
         JsonNode value = json().path(name);
         if (value.isMissingNode() || value.isNull() || value.isArray() && value.isEmpty()) {
@@ -208,18 +202,17 @@ public final class Call {
         return Json.plainMap(value);
     }
 
-    /** Waits for what the broker answers. One that takes too long is given up. */
+    /** Waits for a broker operation. At the request deadline, cancels it and fails with a 503. */
     public <T> T await(CompletableFuture<T> answer) {
         try {
             return answer.get(Math.max(0, deadlineNanos - System.nanoTime()), TimeUnit.NANOSECONDS);
         } catch (InterruptedException e) {
             answer.cancel(false);
             Thread.currentThread().interrupt();
-            throw new ApiError(503, "unavailable", "the server stops");
+            throw new ApiError(503, "unavailable", "the server is shutting down");
         } catch (TimeoutException e) {
             answer.cancel(false);
-            throw new ApiError(
-                    503, "timeout", "the broker has not answered in time; what was asked for is given up");
+            throw new ApiError(503, "timeout", "timeout waiting for the broker; the operation was cancelled");
         } catch (ExecutionException e) {
             throw cause(e.getCause());
         }
@@ -230,7 +223,7 @@ public final class Call {
             case Refused refused -> ApiError.of(refused.error());
             case CompletionException e when e.getCause() != null -> cause(e.getCause());
             case RuntimeException e -> e;
-            default -> new IllegalStateException("the broker has failed: this is a defect", failure);
+            default -> new IllegalStateException("internal error in a broker operation", failure);
         };
     }
 

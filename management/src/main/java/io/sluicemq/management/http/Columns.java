@@ -5,12 +5,12 @@ import java.util.List;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** Which columns of a row are wanted: names, and names within objects with dots between them. Immutable. */
+/** The {@code columns} query parameter: the fields to return, as dot-separated paths. Immutable. */
 final class Columns {
 
     private static final int MOST = 100;
 
-    /** The names of each; empty for all there are. */
+    /** Empty selects all fields. */
     private final List<String[]> wanted;
 
     private Columns(List<String[]> wanted) {
@@ -33,7 +33,7 @@ final class Columns {
         return new Columns(wanted);
     }
 
-    /** A row with what is wanted of it; a column that it doesn't have is left out. */
+    /** Ignores columns that the row does not have. */
     ObjectNode chosen(ObjectNode row) {
         if (wanted.isEmpty()) {
             return row;

@@ -10,7 +10,7 @@ import java.util.List;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** Connections, their channels and links, and consumers. */
+/** HTTP routes for connections, channels, links and consumers. */
 final class ConnectionRoutes {
 
     private static final int LONGEST_REASON = 200;
@@ -19,7 +19,6 @@ final class ConnectionRoutes {
     private final Survey survey;
     private final String node;
 
-    /** A channel and its connection. */
     private record Channel(ConnectionView connection, ClientDetails.Channel channel) {
 
         String name() {
@@ -78,11 +77,10 @@ final class ConnectionRoutes {
 
     List<Route> routes() {
         return List.of(
-                Route.get("/api/connections", Role.MONITOR, "All connections that are in a virtual host", this::all)
-                        .paged(),
+                Route.get("/api/connections", Role.MONITOR, "All open connections", this::all).paged(),
                 Route.get("/api/connections/{name}", Role.MONITOR, "A connection, with its channels", this::one),
                 Route.delete("/api/connections/{name}", Role.OPERATOR,
-                        "Closes a connection; the header X-Reason is what its client is told", this::close),
+                        "Closes a connection; the X-Reason header is sent to the client", this::close),
                 Route.get("/api/connections/{name}/channels", Role.MONITOR, "The channels or sessions of a connection",
                         this::channelsOf),
                 Route.get("/api/vhosts/{vhost}/connections", Role.MONITOR, "The connections in a virtual host",
@@ -129,7 +127,7 @@ final class ConnectionRoutes {
         }
     }
 
-    /** As it is now, however many there are. */
+    /** Bypasses the snapshot cache. */
     private ConnectionView find(Call call) {
         String name = call.path("name");
         return visible(call, call.await(broker.connections())).stream()
@@ -186,7 +184,7 @@ final class ConnectionRoutes {
         }
         String told = reason.length() > LONGEST_REASON ? reason.substring(0, LONGEST_REASON) : reason;
         if (!call.await(broker.closeConnection(call.actor(), connection.name(), told))) {
-            throw ApiError.notFound("connection '" + connection.name() + "' has gone in this moment");
+            throw ApiError.notFound("connection '" + connection.name() + "' is already closed");
         }
         return Answer.of(204);
     }

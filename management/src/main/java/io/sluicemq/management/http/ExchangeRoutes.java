@@ -10,7 +10,7 @@ import java.util.List;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** Exchanges: what they are, and publishing to them. The default exchange, whose name is empty, is called {@code amq.default} in a path. */
+/** HTTP routes for exchanges and publishing. Paths refer to the default exchange as {@code amq.default}. */
 final class ExchangeRoutes {
 
     private static final String ONE = "/api/exchanges/{vhost}/{name}";
@@ -43,17 +43,16 @@ final class ExchangeRoutes {
                         "`type`, `durable` (true), `auto_delete` (false), `internal` (false), `arguments`",
                         this::declare),
                 Route.delete(ONE, Role.OPERATOR, "Deletes an exchange", this::delete)
-                        .with("if-unused", "boolean", "only if no binding leads away from it"),
-                Route.get(ONE + "/bindings/source", Role.MONITOR, "The bindings that lead away from an exchange",
+                        .with("if-unused", "boolean", "fail if the exchange is the source of a binding"),
+                Route.get(ONE + "/bindings/source", Role.MONITOR, "The outgoing bindings of an exchange",
                         this::bindingsFrom),
-                Route.get(ONE + "/bindings/destination", Role.MONITOR, "The bindings that lead to an exchange",
+                Route.get(ONE + "/bindings/destination", Role.MONITOR, "The incoming bindings of an exchange",
                         this::bindingsTo),
                 Route.post(ONE + "/publish", Role.OPERATOR, "Publishes a message",
                         "`routing_key`, `payload`, `payload_encoding` (string or base64), `properties`",
                         this::publish));
     }
 
-    /** What an exchange is called that a path or a body names. */
     static String named(String name) {
         return name.equals(DEFAULT) ? "" : name;
     }

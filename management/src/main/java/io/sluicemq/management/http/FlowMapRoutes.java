@@ -25,9 +25,9 @@ import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * The flow of messages as a graph: producers, the exchanges and queues that they publish to, what leads from these to queues, consumers. Of many
- * queues those that somebody waits for are in it, then the fullest and the busiest; what the others do is summed up. Which these are is
- * found out once for all who ask ({@link Survey}); what is shown of them is looked at for each.
+ * Serves the flow map: a graph of producers, exchanges, queues and consumers. It shows queues with blocked producers
+ * first, then the fullest and busiest, and aggregates the rest. The selection may be cached ({@link Survey}); the
+ * statistics of the selected queues are always current.
  */
 final class FlowMapRoutes {
 
@@ -41,7 +41,7 @@ final class FlowMapRoutes {
     private final Operations broker;
     private final Survey survey;
 
-    /** Where messages go; a place has a name of its own among those of its kind in its virtual host. */
+    /** Identifies a queue or an exchange; unique only within one kind. */
     private record Place(String virtualHost, String name) {}
 
     FlowMapRoutes(Operations broker, Survey survey) {
@@ -51,12 +51,11 @@ final class FlowMapRoutes {
 
     List<Route> routes() {
         return List.of(Route.get("/api/flow", Role.MONITOR,
-                "Who publishes where, what leads from there to queues, who takes from them, and what waits", this::flow)
-                .with("vhost", "string", "only this virtual host; needed with `name`")
-                .with("kind", "string", "`queue` or `exchange`: what `name` is; queue if nothing is said")
-                .with("name", "string",
-                        "only this one and what it has to do with; the default exchange is `amq.default`")
-                .with("most", "integer", "how many queues at most, 1 to 50; 12 if nothing is said"));
+                "The flow map: producers, exchanges, queues, consumers and blocked publishes", this::flow)
+                .with("vhost", "string", "restrict to this virtual host; required with `name`")
+                        .with("kind", "string", "the kind of `name`: `queue` (default) or `exchange`")
+                        .with("name", "string", "restrict to this queue or exchange; the default exchange is `amq.default`")
+                        .with("most", "integer", "maximum number of queues, 1 to 50 (default 12)"));
     }
 
     private Answer flow(Call call) {
@@ -64,10 +63,10 @@ final class FlowMapRoutes {
         String name = call.query("name");
         boolean ofExchange = isOfExchange(call);
         if (name != null && call.query("vhost") == null) {
-            throw ApiError.badRequest("vhost is missing: a name belongs to a virtual host");
+            throw ApiError.badRequest("query parameter name requires vhost");
         }
         int most = call.number("most", 1, MOST_QUEUES, QUEUES);
-        // The default exchange leads to all queues.
+        // The default exchange routes to every queue.
         Chosen chosen = name == null || ofExchange && ExchangeRoutes.named(name).isEmpty()
                 ? busiest(call, hosts, most)
                 : chosen(call, ofExchange
@@ -120,11 +119,7 @@ final class FlowMapRoutes {
         return Answer.of(json);
     }
 
-    /**
-     * The queues that are shown, and what the others do.
-     *
-     * @param queues as they were when they were chosen
-     */
+    /** The selected queues, as of selection time, and the totals of the others. */
     private record Chosen(List<QueueView> queues, OfHost leftOut) {
 
         static Chosen of(List<QueueView> queues, OfHost all) {
@@ -155,13 +150,12 @@ final class FlowMapRoutes {
         return Chosen.of((used.isEmpty() ? first : used).stream().limit(most).toList(), sum);
     }
 
-    /** Of a few queues, or of those that an exchange leads to. */
     private Chosen chosen(Call call, List<QueueFacts> candidates, int most) {
         OfHost of = survey.of(call, candidates);
         return Chosen.of(of.first().stream().limit(most).toList(), of);
     }
 
-    /** What is waited for: of that much only a part is told, but of what is shown all. */
+    /** Returns addresses with blocked producers. The cached list is truncated, so shown queues are added to it. */
     private List<AddressView> held(Call call, List<String> hosts, List<QueueView> shown) {
         List<AddressView> held = new ArrayList<>();
         Set<Place> known = new HashSet<>();
@@ -188,7 +182,7 @@ final class FlowMapRoutes {
         throw ApiError.badRequest("kind is '" + kind + "': expected queue or exchange");
     }
 
-    // ---- what is in it
+    // ---- selection
 
     private List<String> hosts(Call call) {
         List<String> visible = call.visible(broker.virtualHosts());
@@ -207,7 +201,7 @@ final class FlowMapRoutes {
                 .orElseThrow(() -> ApiError.notFound("no queue '" + name + "' in vhost '" + host + "'"));
     }
 
-    /** The queues that an exchange leads to, or another exchange behind it. */
+    /** Returns the queues bound to an exchange directly or through one other exchange. */
     private List<QueueFacts> reached(String host, String exchange) {
         if (broker.exchange(host, exchange).isEmpty()) {
             throw ApiError.notFound("no exchange '" + exchange + "' in vhost '" + host + "'");
@@ -225,13 +219,12 @@ final class FlowMapRoutes {
                 .toList();
     }
 
-    /** Whether there is something to see of it. */
     private static boolean isUsed(QueueView queue) {
         return queue.waitingProducers() > 0 || queue.messages() > 0 || queue.consumers() > 0
                 || Survey.busy(queue.rates()) > 0;
     }
 
-    /** The ways to these queues; notes the exchanges where they begin. */
+    /** Returns the bindings to the queues and adds their sources to {@code exchanges}. */
     private ArrayNode routes(Set<Place> queues, Map<Place, ExchangeView> exchanges) {
         ArrayNode routes = Json.array();
         for (Place queue : queues) {
@@ -262,7 +255,7 @@ final class FlowMapRoutes {
         });
     }
 
-    /** Whether it is among them, or there was room for it. */
+    /** Returns false if the exchange does not exist or the map is full. */
     private boolean add(Map<Place, ExchangeView> exchanges, Place place) {
         if (exchanges.containsKey(place)) {
             return true;
@@ -272,7 +265,7 @@ final class FlowMapRoutes {
                 .orElse(false);
     }
 
-    /** Exchanges that have a limit are addresses, too. */
+    /** Returns the addresses of the exchanges that have limits. */
     private Map<Place, AddressView> limited(Call call, Set<Place> exchanges) {
         Map<Place, CompletableFuture<List<AddressView>>> asked = new LinkedHashMap<>();
         exchanges.forEach(each -> asked.put(each, broker.addresses(each.virtualHost(), each.name(), false)));
@@ -288,11 +281,11 @@ final class FlowMapRoutes {
         return switch (address.kind()) {
             case "queue" -> queues.contains(place);
             case "exchange" -> exchanges.contains(place);
-            default -> true; // of the virtual host, which is that of all of them
+            default -> true; // a virtual host limit affects every node
         };
     }
 
-    // ---- shapes
+    // ---- JSON
 
     private static ObjectNode json(QueueView queue) {
         ObjectNode json = Json.object()
@@ -328,7 +321,7 @@ final class FlowMapRoutes {
                 .put("waiting_producers", address.waiting().size());
     }
 
-    /** Those that publish to what is shown, and those that wait for it; the latter first. */
+    /** Returns the producers of the shown nodes, blocked producers first. */
     private static ArrayNode producers(
             List<ConnectionView> connections, Set<Place> queues, Set<Place> exchanges, List<AddressView> held,
             ObjectNode leftOut) {

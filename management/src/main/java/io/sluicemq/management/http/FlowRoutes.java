@@ -19,7 +19,7 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** Where messages wait and why, what has happened, and the settings that decide about it. */
+/** HTTP routes for addresses, blocked producers, events and settings. */
 final class FlowRoutes {
 
     private final Operations broker;
@@ -51,31 +51,25 @@ final class FlowRoutes {
     List<Route> routes() {
         return List.of(
                 Route.get("/api/addresses", Role.MONITOR,
-                        "What addresses hold, who waits for them, and who could make room", this::addresses).paged(),
-                Route.get("/api/addresses/{vhost}", Role.MONITOR, "The same of one virtual host", this::ofHost)
+                        "The usage, limits, blocked producers and consumers of all addresses", this::addresses).paged(),
+                Route.get("/api/addresses/{vhost}", Role.MONITOR, "The addresses of a virtual host", this::ofHost)
                         .paged(),
                 Route.get("/api/addresses/{vhost}/{name}", Role.MONITOR,
-                        "The same of one name, which may be a queue's and an exchange's", this::named),
+                        "The queue and exchange addresses with this name", this::named),
                 Route.get("/api/why", Role.MONITOR,
-                        "Addresses that somebody waits for or that are full, and what all publishers wait for",
-                        this::why)
-                        .with("subject", "string",
-                                "addresses of that name, and those that a connection waits for which has it in its"
-                                        + " name"),
-                Route.get("/api/events", Role.MONITOR, "What has happened of late, the latest first", this::events)
-                        .with("kind", "string", "only events of that kind")
-                        .with("count", "integer", "how many at most, 1 to 10000; 200 if nothing is said"),
-                Route.get("/api/settings", Role.ADMINISTRATOR, "The settings in force, nothing secret",
+                        "Addresses that are full or have blocked producers, and any resource alarm", this::why)
+                        .with("subject", "string", "an address name, or part of a blocked connection's name"),
+                Route.get("/api/events", Role.MONITOR, "Recent events, newest first", this::events)
+                        .with("kind", "string", "restrict to this event kind")
+                        .with("count", "integer", "maximum number of events, 1 to 10000 (default 200)"),
+                Route.get("/api/settings", Role.ADMINISTRATOR, "The effective configuration, without secrets",
                         this::settings),
                 Route.get("/api/address-settings", Role.MONITOR,
-                        "The limits of addresses that were set at run time and hold until the configuration is read"
-                                + " again",
-                        this::setAtRunTime),
+                        "Address limits overridden since the last reload", this::setAtRunTime),
                 Route.put("/api/address-settings/{match}", Role.ADMINISTRATOR,
-                        "Sets limits for addresses of a pattern, at once, until the configuration is read again",
+                        "Overrides the limits of matching addresses until the next reload",
                         "names and values as in the configuration's `address-settings`", this::limit),
-                Route.post("/api/reload", Role.ADMINISTRATOR, "Reads the configuration again", "nothing",
-                        this::reload));
+                Route.post("/api/reload", Role.ADMINISTRATOR, "Reloads the configuration", "empty", this::reload));
     }
 
     // ---- addresses
@@ -157,7 +151,7 @@ final class FlowRoutes {
         return json;
     }
 
-    /** When a consumer is too slow; a threshold that isn't there is null. */
+    /** Writes the slow-consumer thresholds; unset ones are null. */
     private static void rule(ObjectNode queue, AddressView.Rule rule) {
         if (rule == null) {
             queue.putNull("slow_consumer_rule");
@@ -170,7 +164,7 @@ final class FlowRoutes {
         Shapes.limit(json, "messages_per_second", rule.minPerSecond());
     }
 
-    /** How near a consumer is to that. */
+    /** Writes the values that are compared with the slow-consumer thresholds. */
     private static void measure(ObjectNode consumer, AddressView.Taker taker) {
         Shapes.limit(consumer, "slow_ms", taker.slowMillis());
         AddressView.Measure measure = taker.measure();
@@ -221,7 +215,7 @@ final class FlowRoutes {
         return Answer.of(json);
     }
 
-    /** Addresses of that name, and those that a connection waits for which has it in its name. */
+    /** Returns addresses named {@code subject} and addresses that block a connection whose name contains it. */
     private List<AddressView> about(Call call, String subject) {
         CompletableFuture<List<AddressView>> named = broker.addresses(null, subject, false);
         CompletableFuture<List<AddressView>> waited = broker.addresses(null, null, true);
@@ -240,7 +234,7 @@ final class FlowRoutes {
         int count = call.number("count", 1, 10_000, 200);
         if (kind != null && java.util.Arrays.stream(Event.Kind.values()).noneMatch(
                 each -> Shapes.word(each).equals(kind))) {
-            throw ApiError.badRequest("there is no kind of event '" + kind + "'");
+            throw ApiError.badRequest("unknown event kind '" + kind + "'");
         }
         ArrayNode all = Json.array();
         call.await(broker.events()).stream()
@@ -273,7 +267,7 @@ final class FlowRoutes {
         Map<String, String> limits = new LinkedHashMap<>();
         call.json().forEachEntry((name, value) -> limits.put(name, text(name, value)));
         if (limits.isEmpty()) {
-            throw ApiError.badRequest("the body says no limit");
+            throw ApiError.badRequest("the request body contains no limit");
         }
         try {
             server.limitAddresses(call.actor(), call.path("match"), limits);
@@ -282,7 +276,7 @@ final class FlowRoutes {
         }
         broker.note(
                 Event.Kind.RELOADED, "", call.path("match"),
-                call.actor() + " set limits of addresses: " + limits);
+                call.actor() + " set address limits: " + limits);
         return Answer.of(204);
     }
 

@@ -18,10 +18,7 @@ import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * All that can be asked over HTTP, and how each request comes to its answer: who asks, which route that is, whether they may. It
- * knows no socket. Called by any thread, which it may keep waiting.
- */
+/** Routes, authenticates and authorizes API requests, independently of the transport. Thread-safe; may block. */
 public final class HttpApi {
 
     private static final Logger LOG = LoggerFactory.getLogger(HttpApi.class);
@@ -33,10 +30,7 @@ public final class HttpApi {
     private final Supplier<List<String>> virtualHosts;
     private final LogLimit failures = new LogLimit(TimeUnit.SECONDS.toNanos(10), 10);
 
-    /**
-     * @param more routes beside those of the API
-     * @param limit how long an answer may take
-     */
+    /** @param limit the response timeout */
     public HttpApi(Operations broker, ServerOperations server, List<Route> more, Duration limit) {
         this.limit = limit;
         this.virtualHosts = () -> broker.virtualHosts();
@@ -61,45 +55,42 @@ public final class HttpApi {
         return router;
     }
 
-    /** All routes. */
     public List<Route> routes() {
         return router.routes();
     }
 
-    /** Users have changed: who was let in has to prove again who they are. */
+    /** Invalidates cached logins. */
     public void usersChanged() {
         logins.forget();
     }
 
-    /** The body of a request, which is read only for somebody who may ask what they ask. */
+    /** A request body, which is read only after authorization. */
     public interface Body {
 
-        /** A request without one. */
         Body NONE = () -> new byte[0];
 
         /**
-         * Reads it; once.
+         * Reads the body; may be called once.
          *
-         * @throws ApiError if it is too large, or there is no room for it
+         * @throws ApiError if the body is too large or the memory budget is exhausted
          */
         byte[] read();
     }
 
     /**
-     * A request as it arrived: its body may still be on its way.
+     * An incoming request whose body may not have arrived yet.
      *
-     * @param rawPath the path, not decoded
      * @param query the first value of each parameter, decoded
-     * @param headers by their names in lower case, the first of each
+     * @param headers the first value of each header, keyed by lower-case name
      */
     public record Request(
             String method, String rawPath, Map<String, String> query, Map<String, String> headers, Body body,
             Peer peer) {}
 
-    /** Where somebody may look who only wants to know whether the broker is well, and need not say who they are. */
+    /** Commonly guessed health check paths, which get a hint instead of a 401. */
     private static final Set<String> HEALTH = Set.of("/health", "/health/");
 
-    /** Answers a request; never fails. */
+    /** Handles a request, converting exceptions to error responses. */
     public Answer answer(Request request) {
         try {
             return found(request);
@@ -112,13 +103,11 @@ public final class HttpApi {
         } catch (RuntimeException e) {
             long times = failures.take(System.nanoTime());
             if (times > 0) {
-                LogEvent.REQUEST_FAILED.log(LOG, "{} {} failed: this is a defect of the broker{}", request.method(),
-                        printable(request.rawPath()), times == 1
-                                ? ""
-                                : " (requests have failed " + (times - 1) + " more times since the last such line)",
-                        e);
+                LogEvent.REQUEST_FAILED.log(LOG, "Internal error in HTTP request {} {}{}", request.method(),
+                        printable(request.rawPath()),
+                        times == 1 ? "" : " (" + (times - 1) + " similar messages suppressed)", e);
             }
-            return Answer.error(500, "internal_error", "the request has failed; the broker's log says more");
+            return Answer.error(500, "internal_error", "internal error; see the broker log");
         }
     }
 
@@ -133,9 +122,9 @@ public final class HttpApi {
             match = router.find(request.method(), request.rawPath());
         } catch (ApiError | Router.MethodNotAllowed e) {
             if (HEALTH.contains(request.rawPath())) {
-                throw ApiError.notFound("health is at /health/live and at /health/ready");
+                throw ApiError.notFound("health checks are at /health/live and /health/ready");
             }
-            // What there is, and what not, is nobody's business who may not see it.
+            // Do not reveal to unauthenticated clients which paths exist.
             logins.of(request.headers().get("authorization"), request.peer());
             throw e;
         }
@@ -148,7 +137,7 @@ public final class HttpApi {
             }
         }
         SameOrigin.check(request);
-        // From strangers nothing is taken that would have to be kept.
+        // Never buffer the body of an unauthenticated request.
         Body body = login == null ? Body.NONE : request.body();
         return route.handler().handle(new Call(
                 route, match.path(), request.query(), request.headers(), body.read(), login,
@@ -156,8 +145,8 @@ public final class HttpApi {
     }
 
     private static String lacking(String user, Role role) {
-        return "user '" + user + "' is not allowed to: it needs the role " + role.word() + ", which an administrator"
-                + " gives by 'sluicemq user alter " + user + " --role " + role.word() + "'";
+        return "user '" + user + "' needs the role " + role.word() + "; an administrator can run"
+                + " 'sluicemq user alter " + user + " --role " + role.word() + "'";
     }
 
     private static String printable(String path) {

@@ -48,40 +48,37 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The HTTP server: Jetty, on threads of its own, with a virtual thread for each request that is answered. It bounds what anybody can take: connections,
- * requests at a time, their sizes, and the time that each takes to arrive and to be read.
+ * The Jetty-based management server, with one virtual thread per request. It limits connections, concurrent requests,
+ * request sizes and transfer times.
  *
- * <p>Invariants: a connection is closed when it has not sent a whole request in {@link HttpOptions#requestTimeLimit}, or has not
- * taken the answer in twice that and the time for the answer, however it keeps itself alive. Nobody's body is kept in memory before they have
- * proved that they may ask what they ask.
+ * <p>Invariants: regardless of activity, a connection is closed if a request is not complete within
+ * {@link HttpOptions#requestTimeLimit}, or the response is not read within twice that plus the response timeout. No
+ * body is buffered before its request is authorized.
  */
 public final class HttpServer implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(HttpServer.class);
     private static final int BACKLOG = 128;
     private static final long MOST_START_MILLIS = 10_000;
-    /** Of a body that is not wanted, so much is read and dropped. */
     private static final long DROPPED_BYTES = 64L << 20;
     private static final int HEADER_BYTES = 16 << 10;
-    /** So many bodies of the largest size have room at a time, or more that are smaller. */
+    /** The body memory budget, as a multiple of the maximum body size. */
     private static final int BODIES = 8;
     private static final long PATIENCE_SECONDS = 2;
 
     private final HttpOptions options;
     private final ServerSocketChannel socket;
     private final Thread starter;
-    /** Made by the starter. */
+    /** Set by the starter thread, as is {@link #server}. */
     private volatile HttpApi api;
-    /** Made by the starter. */
     private volatile Server server;
     private volatile boolean closed;
     private final Semaphore places;
-    /** Room for bodies, in KiB. */
     private final Semaphore room;
     private final Map<Connection, Scheduler.Task> ends = new ConcurrentHashMap<>();
     /** Null for plain HTTP; guarded by this. */
     private SslContextFactory.Server secure;
-    /** What is spoken now, or will be once the server is made; guarded by this. */
+    /** Guarded by this. */
     private HttpOptions.Tls tls;
 
     private HttpServer(HttpOptions options, ServerSocketChannel socket, Supplier<HttpApi> routes) {
@@ -94,10 +91,10 @@ public final class HttpServer implements AutoCloseable {
     }
 
     /**
-     * Listens. Requests that come at once wait for a moment: the server is made while the broker goes on with its start.
+     * Binds the port and starts Jetty in the background, so that broker startup continues. Early requests wait.
      *
-     * @param routes makes what can be asked, once, on a thread of this
-     * @throws IOException if that is not possible, for example since the port is in use
+     * @param routes called once, on the starter thread
+     * @throws IOException if the port cannot be bound
      */
     public static HttpServer open(HttpOptions options, Supplier<HttpApi> routes) throws IOException {
         ServerSocketChannel socket = ServerSocketChannel.open();
@@ -105,7 +102,7 @@ public final class HttpServer implements AutoCloseable {
             socket.setOption(StandardSocketOptions.SO_REUSEADDR, true);
             InetSocketAddress address = new InetSocketAddress(options.host(), options.port());
             if (address.isUnresolved()) {
-                throw new IOException("there is no host of that name");
+                throw new IOException("unknown host");
             }
             socket.bind(address, BACKLOG);
         } catch (IOException | RuntimeException e) {
@@ -127,11 +124,10 @@ public final class HttpServer implements AutoCloseable {
             }
         } catch (Exception e) {
             if (closed) {
-                LOG.debug("the HTTP server was closed while it was being made", e);
-                return; // with its socket
+                LOG.debug("HTTP server closed during startup", e);
+                return; // the socket is already closed
             }
-            LogEvent.HTTP_NOT_STARTED.log(LOG,
-                    "the HTTP server has not started, and nobody is served on {}:{}", options.host(), port(), e);
+            LogEvent.HTTP_NOT_STARTED.log(LOG, "Failed to start the HTTP server on {}:{}", options.host(), port(), e);
             close(socket);
         }
     }
@@ -140,8 +136,7 @@ public final class HttpServer implements AutoCloseable {
         try {
             socket.close();
         } catch (IOException e) {
-            LogEvent.HTTP_SOCKET_NOT_CLOSED.log(LOG,
-                    "the HTTP server's socket was not closed in order: {}", e.toString());
+            LogEvent.HTTP_SOCKET_NOT_CLOSED.log(LOG, "Failed to close the HTTP server socket: {}", e.toString());
         }
     }
 
@@ -171,7 +166,7 @@ public final class HttpServer implements AutoCloseable {
         http.setSendXPoweredBy(false);
         http.setRequestHeaderSize(HEADER_BYTES);
         http.setResponseHeaderSize(HEADER_BYTES);
-        // A name may have a slash, which is no separator then, a %, or a control character; the router splits before it decodes, once.
+        // Names may contain slashes, % and control characters. This is safe: the router splits, then decodes once.
         http.setUriCompliance(UriCompliance.from(EnumSet.of(
                 UriCompliance.Violation.AMBIGUOUS_PATH_SEPARATOR, UriCompliance.Violation.AMBIGUOUS_PATH_ENCODING,
                 UriCompliance.Violation.SUSPICIOUS_PATH_CHARACTERS,
@@ -193,30 +188,30 @@ public final class HttpServer implements AutoCloseable {
     }
 
     /**
-     * Has new connections speak TLS with this; those that are open go on as they are.
+     * Replaces the TLS settings for new connections.
      *
-     * @throws IllegalStateException if this server speaks plain HTTP
+     * @throws IllegalStateException if the server uses plain HTTP
      */
     public synchronized void tls(HttpOptions.Tls next) {
         if (tls == null) {
-            throw new IllegalStateException("this server was opened for plain HTTP");
+            throw new IllegalStateException("cannot enable TLS on a running plain HTTP server");
         }
         tls = next;
-        if (secure != null) { // else it is made with this
+        if (secure != null) { // otherwise startup picks up the new settings
             try {
                 secure.reload(this::speak);
             } catch (Exception e) {
-                throw new IllegalStateException("the HTTP server can't take its new certificate", e);
+                throw new IllegalStateException("cannot reload the HTTP server certificate", e);
             }
         }
     }
 
-    /** The port that was bound. */
+    /** Returns the bound port. */
     public int port() {
         return socket.socket().getLocalPort();
     }
 
-    /** Users have changed: who was let in has to prove again who they are. */
+    /** Invalidates cached logins. */
     public void usersChanged() {
         HttpApi made = api;
         if (made != null) {
@@ -224,7 +219,7 @@ public final class HttpServer implements AutoCloseable {
         }
     }
 
-    /** Ends it: nothing more is accepted, and connections are cut. */
+    /** Stops accepting and closes all connections. */
     @Override
     public void close() {
         closed = true;
@@ -239,13 +234,12 @@ public final class HttpServer implements AutoCloseable {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } catch (Exception e) {
-            LogEvent.HTTP_NOT_STOPPED.log(LOG, "the HTTP server has not stopped in order: {}", e.toString());
+            LogEvent.HTTP_NOT_STOPPED.log(LOG, "Failed to stop the HTTP server: {}", e.toString());
         }
     }
 
-    // ---- time
+    // ---- timeouts
 
-    /** Sees to it that each connection has an end, unless it does something before. */
     private final class Watch implements Connection.Listener {
 
         private final ServerConnector connector;
@@ -257,7 +251,7 @@ public final class HttpServer implements AutoCloseable {
         @Override
         public void onOpened(Connection connection) {
             if (connection instanceof SslConnection) {
-                return; // the one that it carries is there as soon, and has its end
+                return; // the HTTP connection that it wraps has its own timeout
             }
             ends.put(connection, end(connector, connection, false));
         }
@@ -271,7 +265,6 @@ public final class HttpServer implements AutoCloseable {
         }
     }
 
-    /** Ends it when its time is over. */
     private Scheduler.Task end(Connector connector, Connection connection, boolean answered) {
         long idle = options.requestTimeLimit().toNanos();
         return connector.getScheduler().schedule(
@@ -280,7 +273,6 @@ public final class HttpServer implements AutoCloseable {
                 TimeUnit.NANOSECONDS);
     }
 
-    /** Its time begins anew. */
     private void is(Request request, boolean answered) {
         ConnectionMetaData about = request.getConnectionMetaData();
         ends.computeIfPresent(about.getConnection(), (connection, before) -> {
@@ -318,15 +310,13 @@ public final class HttpServer implements AutoCloseable {
         return new ApiError(503, "busy", why).with("Retry-After", "1");
     }
 
-    /** The body of one request, and what is taken for that; used by the thread that answers it. */
+    /** One request's body, with the permit and memory it holds. Confined to the request thread. */
     private final class Arriving implements HttpApi.Body {
 
         private final Request request;
         private final long length;
         private final InputStream in;
-        /** Whether it has one of the {@link #places}. */
         private boolean placed;
-        /** KiB of the {@link #room} that are taken for it. */
         private int taken;
         private boolean read;
 
@@ -336,7 +326,7 @@ public final class HttpServer implements AutoCloseable {
             this.in = Content.Source.asInputStream(request);
         }
 
-        /** How long it may be: all that one may be if it doesn't say. */
+        /** Returns {@code Long.MAX_VALUE} for a chunked body. */
         private long length(Request of) {
             long said = of.getLength();
             return said >= 0 ? said : of.getHeaders().contains(HttpHeader.TRANSFER_ENCODING) ? Long.MAX_VALUE : 0;
@@ -353,13 +343,13 @@ public final class HttpServer implements AutoCloseable {
                 throw stops();
             }
             if (!placed) {
-                throw busy("too many requests are being answered");
+                throw busy("too many concurrent HTTP requests");
             }
         }
 
         private ApiError stops() {
             Thread.currentThread().interrupt();
-            return new ApiError(503, "unavailable", "the server stops");
+            return new ApiError(503, "unavailable", "the server is shutting down");
         }
 
         private void givePlaceBack() {
@@ -383,7 +373,7 @@ public final class HttpServer implements AutoCloseable {
             if (request.getLength() > options.maxRequestBytes()) {
                 throw tooLarge();
             }
-            givePlaceBack(); // while it arrives somebody else may be answered
+            givePlaceBack(); // a slow upload must not block other requests
             byte[] bytes = arrived();
             is(request, true);
             takePlace();
@@ -394,7 +384,7 @@ public final class HttpServer implements AutoCloseable {
             int wanted = kibibytes(Math.min(length, options.maxRequestBytes()));
             try {
                 if (!room.tryAcquire(wanted, PATIENCE_SECONDS, TimeUnit.SECONDS)) {
-                    throw busy("the bodies of other requests take all the memory for them");
+                    throw busy("memory limit for HTTP request bodies reached");
                 }
                 taken = wanted;
                 byte[] bytes = in.readNBytes(options.maxRequestBytes() + 1);
@@ -406,19 +396,18 @@ public final class HttpServer implements AutoCloseable {
             } catch (InterruptedException e) {
                 throw stops();
             } catch (IOException e) {
-                LOG.debug("the body of a request has not arrived", e);
-                throw ApiError.badRequest("the body has not arrived");
+                LOG.debug("Failed to read an HTTP request body", e);
+                throw ApiError.badRequest("incomplete request body");
             }
         }
 
         private ApiError tooLarge() {
-            return new ApiError(413, "too_large", "the body has more than " + options.maxRequestBytes() + " bytes");
+            return new ApiError(413, "too_large", "request body exceeds " + options.maxRequestBytes() + " bytes");
         }
 
         /**
-         * Reads and forgets what is left, since who is cut while they send loses the answer. Whoever waits to be told to go on is not.
-         *
-         * @return the answer as it is to be sent then
+         * Discards the unread body, because a client disconnected while sending would lose the response. Adds
+         * {@code Connection: close} instead if the body is too long or the client awaits {@code 100 Continue}.
          */
         Answer drop(Answer answer) throws IOException {
             if (isNone() || read) {
@@ -449,14 +438,14 @@ public final class HttpServer implements AutoCloseable {
         }
         if (!isHostKnown(headers.get("host"))) {
             return Answer.error(421, "misdirected_request",
-                    "expected the header Host to name this machine: the server listens for it alone");
+                    "the Host header must be a loopback name because the server listens only on loopback");
         }
         Map<String, String> query = new LinkedHashMap<>();
         try {
             Fields fields = Request.extractQueryParameters(request);
             fields.forEach(field -> query.putIfAbsent(field.getName(), field.getValue()));
         } catch (RuntimeException e) {
-            return Answer.error(400, "bad_request", "the query can't be read");
+            return Answer.error(400, "bad_request", "malformed query string");
         }
         return api.answer(new HttpApi.Request(
                 request.getMethod(), request.getHttpURI().getPath(), query, headers, body,
@@ -474,10 +463,7 @@ public final class HttpServer implements AutoCloseable {
         return new Peer(String.valueOf(address), false);
     }
 
-    /**
-     * A server that listens on this machine alone is asked by names of this machine: a page whose name leads to here has another, and is to get
-     * nothing, be it that it guesses a password.
-     */
+    /** Prevents DNS rebinding: a server bound to loopback accepts only loopback host names. */
     private boolean isHostKnown(String host) {
         if (!isLoopback(options.host())) {
             return true;
@@ -495,7 +481,7 @@ public final class HttpServer implements AutoCloseable {
                 || name.equals("::1") || name.equals("[::1]");
     }
 
-    /** A request that is no HTTP, or more than a header may be, is told so like all others. */
+    /** Reports Jetty's own errors, such as oversized headers, in the API's error format. */
     private static boolean unreadable(Request request, Response response, Callback callback) {
         int status = response.getStatus() >= 400 ? response.getStatus() : 400;
         send(request, response, callback, Answer.error(

@@ -14,7 +14,7 @@ import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** JSON as the HTTP API reads and writes it. Stateless. */
+/** JSON parsing and serialization for the HTTP API. */
 public final class Json {
 
     private static final JsonMapper MAPPER = JsonMapper.builder(JsonFactory.builder()
@@ -36,12 +36,11 @@ public final class Json {
         return MAPPER.writeValueAsBytes(json);
     }
 
-    /** A record, a list, a map of plain values. */
     static JsonNode tree(Object value) {
         return MAPPER.valueToTree(value);
     }
 
-    /** Reads an object; nothing at all counts as an empty one. */
+    /** Parses an object; empty input yields an empty object. */
     static ObjectNode read(byte[] bytes) {
         if (bytes.length == 0) {
             return object();
@@ -56,7 +55,7 @@ public final class Json {
         throw ApiError.badRequest("the body is not a JSON object");
     }
 
-    /** What a value of a client's looks like; what JSON has no type for becomes a string. */
+    /** Converts a header or argument value. Types without a JSON equivalent become strings. */
     static JsonNode value(Object value) {
         return switch (value) {
             case null -> MAPPER.nullNode();
@@ -92,7 +91,7 @@ public final class Json {
         return object;
     }
 
-    /** A value as clients of protocols send it: numbers without a fraction are Integer or Long, others Double. */
+    /** Converts JSON to a header or argument value. Integers become Integer or Long, other numbers Double. */
     static Object plain(JsonNode node) {
         return switch (node.getNodeType()) {
             case STRING -> node.asString();

@@ -19,12 +19,12 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** Limits of users and of virtual hosts: seen, and changed. The paths and shapes are RabbitMQ's. */
+/** RabbitMQ-compatible HTTP routes for user and virtual host limits. */
 final class LimitRoutes {
 
     private static final String OF_USER = "/api/user-limits/{name}/{limit}";
     private static final String OF_HOST = "/api/vhost-limits/{vhost}/{limit}";
-    private static final String BODY = "`value`: a number; negative for none";
+    private static final String BODY = "`value`: a number; negative for unlimited";
 
     private final Operations broker;
     private final ServerOperations server;
@@ -38,27 +38,25 @@ final class LimitRoutes {
 
     List<Route> routes() {
         return List.of(
-                Route.get("/api/user-limits", Role.ADMINISTRATOR, "The limits of all users who have some",
-                        this::ofUsers),
+                Route.get("/api/user-limits", Role.ADMINISTRATOR, "All user limits", this::ofUsers),
                 Route.get("/api/user-limits/{name}", Role.ADMINISTRATOR, "The limits of a user", this::ofUser),
                 Route.put(OF_USER, Role.ADMINISTRATOR, "Sets a limit of a user", BODY, this::limitUser),
-                Route.delete(OF_USER, Role.ADMINISTRATOR, "Takes a limit of a user away",
+                Route.delete(OF_USER, Role.ADMINISTRATOR, "Removes a limit of a user",
                         call -> change(call, Quota.UNLIMITED)),
-                Route.get("/api/vhost-limits", Role.MONITOR, "The limits of all vhosts that have some",
-                        this::ofHosts),
+                Route.get("/api/vhost-limits", Role.MONITOR, "All vhost limits", this::ofHosts),
                 Route.get("/api/vhost-limits/{vhost}", Role.MONITOR, "The limits of a vhost", this::ofHost),
                 Route.put(OF_HOST, Role.ADMINISTRATOR,
-                        "Sets a limit of a vhost, until the configuration is read again", BODY, this::limitHost),
+                        "Sets a limit of a vhost until the next reload", BODY, this::limitHost),
                 Route.delete(OF_HOST, Role.ADMINISTRATOR,
-                        "Takes a limit of a vhost away, until the configuration is read again",
+                        "Removes a limit of a vhost until the next reload",
                         call -> change(call, Optional.empty())));
     }
 
-    /** What the body says; negative for no limit. */
+    /** A negative value means unlimited. */
     private static long value(Call call) {
         JsonNode value = call.json().path("value");
         if (value.isMissingNode()) {
-            throw ApiError.badRequest("value is missing in the body");
+            throw ApiError.badRequest("value is missing from the request body");
         }
         return call.bodyNumber("value", Long.MIN_VALUE + 1, Long.MAX_VALUE - 1, -1);
     }
@@ -107,10 +105,10 @@ final class LimitRoutes {
     private Answer change(Call call, long most) {
         UserView user = user(call);
         UserLimit limit = UserLimit.called(call.path("limit")).orElseThrow(() -> ApiError.badRequest(
-                "users have no limit '" + call.path("limit") + "': expected one of "
+                "unknown user limit '" + call.path("limit") + "': expected one of "
                         + Arrays.stream(UserLimit.values()).map(UserLimit::key).collect(Collectors.joining(", "))));
         if (limit == UserLimit.MESSAGE_BYTES && most == 0) {
-            throw ApiError.badRequest(limit.key() + " is 0: expected a number from 1");
+            throw ApiError.badRequest(limit.key() + " is 0: expected at least 1");
         }
         try {
             users.put(user.name(), new UserChange(null, null, null, Map.of(limit, most)), call.actor().toString());

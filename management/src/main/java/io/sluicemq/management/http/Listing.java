@@ -9,15 +9,9 @@ import java.util.Map;
 import java.util.function.Function;
 import tools.jackson.databind.node.ObjectNode;
 
-/**
- * A list as it was asked for: which of the things, in which order, which page of them, which columns. It works on what was gathered before, on
- * the request's thread. Immutable.
- *
- * @param <T> the things
- */
+/** Filters, sorts and paginates a list according to a request's query. Thread-safe once its keys are registered. */
 final class Listing<T> {
 
-    /** A list that is not paged has no more than this. */
     static final int MOST_UNPAGED = 20_000;
 
     private static final int MOST_PAGE_SIZE = 500;
@@ -29,21 +23,20 @@ final class Listing<T> {
     private final Comparator<T> natural;
 
     /**
-     * @param name what things are found by
-     * @param natural the order in which they come unless another is asked for; no two are alike
+     * @param name extracts the value to filter on
+     * @param natural the default order; must be total
      */
     Listing(Function<T, String> name, Comparator<T> natural) {
         this.name = name;
         this.natural = natural;
     }
 
-    /** Things can be sorted by this column; a null comes first. */
+    /** Registers a sortable column. Nulls sort first. */
     Listing<T> key(String column, Function<T, Comparable<?>> value) {
         keys.put(column, value);
         return this;
     }
 
-    /** What a column is sorted by. */
     Function<T, Comparable<?>> key(String column) {
         return keys.get(column);
     }
@@ -52,19 +45,17 @@ final class Listing<T> {
         return keys.containsKey(column);
     }
 
-    /** A page of things. */
     record Page<T>(List<T> items, int total, int filtered, int number, int size) {
 
         boolean isAll() {
             return size == 0;
         }
 
-        /** The same page of other things. */
         <R> Page<R> of(List<R> others) {
             return new Page<>(others, total, filtered, number, size);
         }
 
-        /** An array of all, or an object around a page. Each row becomes bytes before the next one is made: there may be many. */
+        /** Writes an array, wrapped in page metadata if paginated. Serializes row by row to limit memory use. */
         Answer answer(Function<T, ObjectNode> row, Columns columns) {
             ByteArrayOutputStream bytes = new ByteArrayOutputStream();
             if (!isAll()) {
@@ -75,7 +66,7 @@ final class Listing<T> {
                         .put("item_count", items.size())
                         .put("filtered_count", filtered)
                         .put("total_count", total));
-                bytes.write(head, 0, head.length - 1); // without its last brace
+                bytes.write(head, 0, head.length - 1); // omit the closing brace
                 bytes.writeBytes(",\"items\":".getBytes(StandardCharsets.UTF_8));
             }
             char before = '[';
@@ -92,15 +83,14 @@ final class Listing<T> {
         }
     }
 
-    /** The things that the query asks for. */
     Page<T> page(Call call, List<T> all) {
         NameFilter filter = NameFilter.of(call.query("name"), call.flag("use_regex"));
         List<T> found = all.stream().filter(each -> filter.test(name.apply(each))).sorted(order(call)).toList();
         if (call.query("page") == null) {
             if (found.size() > MOST_UNPAGED) {
                 throw ApiError.badRequest(
-                        "there are " + found.size() + ", more than one answer may have (" + MOST_UNPAGED
-                                + "): ask for them by page and page_size, or by name");
+                        found.size() + " results exceed the limit of " + MOST_UNPAGED
+                                + " per response; use page and page_size, or filter by name");
             }
             return new Page<>(found, all.size(), found.size(), 1, 0);
         }
@@ -108,14 +98,13 @@ final class Listing<T> {
         int size = call.number("page_size", 1, MOST_PAGE_SIZE, PAGE_SIZE);
         long from = Math.min(found.size(), (number - 1L) * size);
         if (number > 1 && from >= found.size()) {
-            throw ApiError.badRequest("page " + number + " is behind the last one");
+            throw ApiError.badRequest("page " + number + " is out of range");
         }
         return new Page<>(
                 found.subList((int) from, (int) Math.min(found.size(), from + size)), all.size(), found.size(), number,
                 size);
     }
 
-    /** The order that the query asks for. */
     Comparator<T> order(Call call) {
         String column = call.query("sort");
         if (column == null) {

@@ -19,8 +19,8 @@ import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 
 /**
- * Finds out whose requests these are: by HTTP Basic (RFC 7617). To prove a password may take long, and each request brings it again: so who has
- * proved one is known for a while by its keyed hash, whose key no one has but this object. Called by any thread; guarded by itself.
+ * HTTP Basic authentication (RFC 7617). Password verification is slow and every request repeats the password, so
+ * successful logins are cached under an HMAC with a random per-instance key. Thread-safe.
  */
 final class Logins {
 
@@ -43,10 +43,6 @@ final class Logins {
         }
     };
 
-    /**
-     * @param knownFor how long a login is known without asking again
-     * @param limit how long one may take
-     */
     Logins(ServerOperations server, Duration knownFor, Duration limit) {
         this.server = server;
         this.knownNanos = knownFor.toNanos();
@@ -56,20 +52,19 @@ final class Logins {
         this.key = new SecretKeySpec(secret, "HmacSHA256");
     }
 
-    /** Users have changed: all have to prove again who they are. */
     synchronized void forget() {
         known.clear();
     }
 
     /**
-     * @param authorization the header of that name, or null
-     * @throws ApiError 401 if nobody is proved by it
+     * @param authorization the Authorization header, or null
+     * @throws ApiError 401 if authentication fails
      */
     Login of(String authorization, Peer peer) {
         if (authorization == null) {
-            throw new ApiError(401, "not_authorised", "a name and a password are needed (HTTP Basic)");
+            throw new ApiError(401, "not_authorised", "HTTP Basic authentication is required");
         }
-        String mark = mark(authorization + (peer.loopback() ? " here" : " there"));
+        String mark = mark(authorization + (peer.loopback() ? " local" : " remote"));
         synchronized (this) {
             Known found = known.get(mark);
             if (found != null && found.untilNanos() - System.nanoTime() > 0) {
@@ -90,7 +85,7 @@ final class Logins {
             mac.init(key);
             return Base64.getEncoder().encodeToString(mac.doFinal(text.getBytes(StandardCharsets.UTF_8)));
         } catch (GeneralSecurityException e) {
-            throw new IllegalStateException("every JVM has HmacSHA256", e);
+            throw new IllegalStateException("HmacSHA256 is not available in this JVM", e);
         }
     }
 
@@ -115,7 +110,7 @@ final class Logins {
     }
 
     private static ApiError unreadable() {
-        return new ApiError(401, "not_authorised", "the header Authorization can't be read as HTTP Basic");
+        return new ApiError(401, "not_authorised", "malformed HTTP Basic Authorization header");
     }
 
     private Login proved(Credentials credentials, Peer peer) {
@@ -124,16 +119,16 @@ final class Logins {
                     .get(limit.toMillis(), TimeUnit.MILLISECONDS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new ApiError(503, "unavailable", "the server stops");
+            throw new ApiError(503, "unavailable", "the server is shutting down");
         } catch (TimeoutException e) {
-            throw new ApiError(503, "timeout", "the login took too long");
+            throw new ApiError(503, "timeout", "authentication timeout");
         } catch (ExecutionException e) {
             if (e.getCause() instanceof Refused refused) {
                 throw refused.error() instanceof BrokerError.LoginRefused
                         ? new ApiError(401, "not_authorised", "Login failed")
                         : ApiError.of(refused.error());
             }
-            throw new IllegalStateException("a login has failed: this is a defect", e.getCause());
+            throw new IllegalStateException("internal error during authentication", e.getCause());
         }
     }
 }

@@ -17,14 +17,14 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** Messages as RabbitMQ's API shows and takes them, whatever protocol they come by. Stateless. */
+/** Converts messages of any protocol to and from the JSON format of RabbitMQ's HTTP API. */
 final class MessageShapes {
 
     private static final String APP_ID = "x-basic-app-id";
 
     private MessageShapes() {}
 
-    // ---- shown
+    // ---- encoding
 
     static ObjectNode json(MessageView message, boolean base64) {
         ObjectNode json = Json.object()
@@ -47,16 +47,16 @@ final class MessageShapes {
         return json;
     }
 
-    /** Bytes as text, if they are UTF-8; null if not. */
+    /** Returns null if the bytes are not valid UTF-8. */
     private static String text(byte[] bytes, boolean cut) {
-        // What was cut may end within a character, of at most four bytes.
+        // Truncation may have split the last character, which has at most four bytes.
         for (int less = 0; less < (cut ? Math.min(4, bytes.length + 1) : 1); less++) {
             try {
                 return StandardCharsets.UTF_8.newDecoder()
                         .decode(ByteBuffer.wrap(bytes, 0, bytes.length - less))
                         .toString();
             } catch (CharacterCodingException e) {
-                continue; // perhaps with one byte less
+                continue; // retry with one byte fewer
             }
         }
         return null;
@@ -116,9 +116,9 @@ final class MessageShapes {
         return all;
     }
 
-    // ---- taken
+    // ---- decoding
 
-    /** What a body asks to be published, by its {@code properties}, {@code routing_key}, {@code payload} and {@code payload_encoding}. */
+    /** Parses the body of a publish request. */
     static Publication publication(Call call, String exchange) {
         JsonNode given = call.json().path("properties");
         if (!given.isMissingNode() && !given.isObject() && !(given.isArray() && given.isEmpty())) {
@@ -149,7 +149,7 @@ final class MessageShapes {
         };
     }
 
-    /** What was read of the properties beside those that are passed on as they are. */
+    /** Parses {@code properties} and keeps the values that have no {@link Property}. */
     private static final class Reading {
 
         private boolean durable;
@@ -188,7 +188,7 @@ final class MessageShapes {
                     }
                     headers = Json.plainMap(value);
                 }
-                default -> throw ApiError.badRequest("there is no property " + name);
+                default -> throw ApiError.badRequest("unknown message property " + name);
             }
         }
 

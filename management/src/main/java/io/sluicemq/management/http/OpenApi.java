@@ -8,7 +8,7 @@ import java.util.regex.Pattern;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** The API's own description (OpenAPI 3.1), made from its routes, so that none can be missing. Stateless. */
+/** Generates the OpenAPI 3.1 document from the route table. */
 final class OpenApi {
 
     static final String PATH = "/api/openapi.json";
@@ -17,9 +17,9 @@ final class OpenApi {
 
     private OpenApi() {}
 
-    /** @param routes all of them, with this one, asked when it is asked for */
+    /** @param routes evaluated per request, because the table includes the returned route */
     static Route route(String version, Supplier<List<Route>> routes) {
-        return Route.get(PATH, Role.MONITOR, "This description",
+        return Route.get(PATH, Role.MONITOR, "This OpenAPI document",
                 call -> Answer.of(document(version, routes.get())));
     }
 
@@ -28,9 +28,7 @@ final class OpenApi {
         document.putObject("info")
                 .put("title", "SluiceMQ")
                 .put("version", version)
-                .put("description",
-                        "What a broker has and does. Paths and shapes are those of RabbitMQ's HTTP API where that"
-                                + " has the same thing.");
+                .put("description", "The management API. Paths and JSON fields follow RabbitMQ's where applicable.");
         document.putObject("components")
                 .putObject("securitySchemes")
                 .putObject("basic")
@@ -39,7 +37,7 @@ final class OpenApi {
         ObjectNode paths = document.putObject("paths");
         for (Route route : routes) {
             if (route.path().equals("/") || route.path().startsWith("/console/")) {
-                continue; // pages for people
+                continue; // the web console is not part of the API
             }
             String path = route.path().replace("*}", "}");
             ObjectNode at = paths.get(path) instanceof ObjectNode there ? there : paths.putObject(path);
@@ -76,7 +74,7 @@ final class OpenApi {
             body.putObject("content").putObject(Answer.JSON).putObject("schema").put("type", "object");
         }
         ObjectNode responses = operation.putObject("responses");
-        responses.putObject("2XX").put("description", "Done");
+        responses.putObject("2XX").put("description", "Success");
         responses.putObject("default").put("description", "An object with `error` and `reason`");
     }
 }

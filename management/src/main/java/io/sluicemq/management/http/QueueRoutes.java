@@ -17,7 +17,7 @@ import java.util.function.Function;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** Queues: what they are and hold, and what can be done with them and their messages. */
+/** HTTP routes for queues and their messages. */
 final class QueueRoutes {
 
     private static final int MOST_GOT = 1000;
@@ -29,7 +29,7 @@ final class QueueRoutes {
     private final Survey survey;
     private final String node;
 
-    /** By what is known without asking a queue's loop. */
+    /** Sort keys that are available without querying the queue's event loop. */
     private final Listing<QueueFacts> byFacts = new Listing<>(
             QueueFacts::name, Comparator.comparing(QueueFacts::virtualHost).thenComparing(QueueFacts::name))
             .key("name", QueueFacts::name)
@@ -85,24 +85,22 @@ final class QueueRoutes {
                 Route.delete(ONE, Role.OPERATOR, "Deletes a queue", this::delete)
                         .with("if-unused", "boolean", "only if it has no consumers")
                         .with("if-empty", "boolean", "only if it has no messages"),
-                Route.get(ONE + "/bindings", Role.MONITOR, "The bindings that lead to a queue", this::bindings),
-                Route.delete(ONE + "/contents", Role.OPERATOR, "Drops a queue's ready messages", this::purge),
-                Route.post(ONE + "/get", Role.OPERATOR, "Takes messages from a queue",
+                Route.get(ONE + "/bindings", Role.MONITOR, "The bindings of a queue", this::bindings),
+                Route.delete(ONE + "/contents", Role.OPERATOR, "Purges a queue's ready messages", this::purge),
+                Route.post(ONE + "/get", Role.OPERATOR, "Consumes messages from a queue",
                         "`count` (1 to 1000), `ackmode` (ack_requeue_true, ack_requeue_false, reject_requeue_true or"
                                 + " reject_requeue_false), `encoding` (auto or base64), `truncate` (bytes of each body)",
                         this::get),
                 Route.post(ONE + "/browse", Role.OPERATOR,
-                        "Shows a queue's first messages and leaves them where they are",
+                        "Returns a queue's first messages without consuming them",
                         "`count` (1 to 1000), `encoding` (auto or base64), `truncate` (bytes of each body)",
                         this::browse),
-                Route.post(ONE + "/pause", Role.OPERATOR, "Stops a queue's deliveries", "nothing", this::pause),
-                Route.post(ONE + "/resume", Role.OPERATOR, "Lets a queue's deliveries go on", "nothing",
-                        this::resume),
-                Route.post(ONE + "/move", Role.OPERATOR, "Moves messages from a queue to elsewhere",
-                        "`queue`, or `exchange` and `routing_key`; `count` (all there are)", this::move),
+                Route.post(ONE + "/pause", Role.OPERATOR, "Pauses delivery from a queue", "empty", this::pause),
+                Route.post(ONE + "/resume", Role.OPERATOR, "Resumes delivery from a queue", "empty", this::resume),
+                Route.post(ONE + "/move", Role.OPERATOR, "Moves messages to another queue or an exchange",
+                "`queue`, or `exchange` and `routing_key`; `count` (all)", this::move),
                 Route.post(ONE + "/retry", Role.OPERATOR,
-                        "Sends dead letters back to where they died, and leaves other messages where they are",
-                        "`count` (all there are)", this::retry));
+                        "Returns dead-lettered messages to their original queues", "`count` (all)", this::retry));
     }
 
     // ---- lists
@@ -113,11 +111,11 @@ final class QueueRoutes {
 
     private Answer ofHost(Call call) {
         String host = call.virtualHost();
-        broker.queueCount(host); // there is none of that name: it says so
+        broker.queueCount(host); // throws if the virtual host does not exist
         return list(call, List.of(host));
     }
 
-    /** Of all queues as much is asked as it takes to find those that are shown; these are asked for what is shown of them. */
+    /** Keeps only the sort key of each queue, then fetches full statistics for the requested page. */
     private Answer list(Call call, List<String> hosts) {
         Columns columns = Columns.of(call);
         Function<QueueView, ObjectNode> row = this::json;
@@ -127,7 +125,7 @@ final class QueueRoutes {
             return page.of(call.await(broker.look(page.items()))).answer(row, columns);
         }
         if (!byAll.hasKey(sort)) {
-            byAll.page(call, List.of()); // says what is wrong
+            byAll.page(call, List.of()); // throws an error that lists the valid sort keys
         }
         var page = new Listing<Keyed>(
                 each -> each.facts().name(),
@@ -136,7 +134,7 @@ final class QueueRoutes {
                 .key(sort, Keyed::key)
                 .page(call, survey.keyed(call, hosts, sort, byAll.key(sort)));
         List<QueueView> views = call.await(broker.look(page.items().stream().map(Keyed::facts).toList()));
-        // Something may have come or gone since: on the page, too, they are in their order.
+        // Sort again: the values may have changed since the page was selected.
         return page.of(views.stream().sorted(byAll.order(call)).toList()).answer(row, columns);
     }
 
@@ -150,7 +148,7 @@ final class QueueRoutes {
         QueueFacts facts = find(call);
         List<QueueView> found = call.await(broker.look(List.of(facts)));
         if (found.isEmpty()) {
-            throw ApiError.notFound("queue '" + facts.name() + "' was deleted in this moment");
+            throw ApiError.notFound("queue '" + facts.name() + "' was deleted during the request");
         }
         ObjectNode json = json(found.getFirst());
         ArrayNode consumers = json.putArray("consumer_details");
@@ -212,7 +210,7 @@ final class QueueRoutes {
         return Answer.of(all);
     }
 
-    // ---- acts
+    // ---- actions
 
     private Answer declare(Call call) {
         String host = call.virtualHost();

@@ -5,16 +5,12 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * One thing that can be asked for. Immutable.
+ * An HTTP endpoint and its OpenAPI description.
  *
- * @param method {@code GET}, {@code PUT}, {@code POST} or {@code DELETE}; {@code HEAD} goes with {@code GET}
- * @param path as in {@code /api/queues/{vhost}/{name}}: a name in braces stands for one segment, decoded; one that ends in {@code *} for
- *     all that is left
- * @param role what the user must be; null for everybody, without a login
- * @param summary in one line, for the OpenAPI document
- * @param query what it takes behind the question mark
- * @param body what it takes as its body, in words; null for none
- * @param handler finds the answer, on a thread that may wait
+ * @param method {@code GET} (which also serves {@code HEAD}), {@code PUT}, {@code POST} or {@code DELETE}
+ * @param path a template: {@code {name}} matches one decoded segment, and {@code {name*}} the rest of the path
+ * @param role the required role; null if no authentication is required
+ * @param body a description of the request body; null if there is none
  */
 public record Route(
         String method, String path, Role role, String summary, List<Parameter> query, String body, Handler handler) {
@@ -23,17 +19,17 @@ public record Route(
         query = List.copyOf(query);
     }
 
-    /** A parameter of the query. */
+    /** A query parameter. */
     public record Parameter(String name, String type, String summary) {}
 
-    /** Finds the answer to a request. */
+    /** Handles a request; may block. */
     public interface Handler {
 
-        /** @throws ApiError if there is another answer than what was asked for */
+        /** @throws ApiError to send an error response */
         Answer handle(Call call);
     }
 
-    /** One for everybody. */
+    /** Creates a GET route that requires no authentication. */
     public static Route open(String path, String summary, Handler handler) {
         return new Route("GET", path, null, summary, List.of(), null, handler);
     }
@@ -54,25 +50,25 @@ public record Route(
         return new Route("DELETE", path, role, summary, List.of(), null, handler);
     }
 
-    /** The same with one more parameter. */
+    /** Returns a copy with an additional query parameter. */
     public Route with(String name, String type, String about) {
         List<Parameter> more = new ArrayList<>(query);
         more.add(new Parameter(name, type, about));
         return new Route(method, path, role, summary, more, body, handler);
     }
 
-    /** The same with the parameters that every list takes. */
+    /** Returns a copy with the standard list parameters. */
     Route paged() {
-        return with("page", "integer", "which page, from 1; without it there is one list of all")
-                .with("page_size", "integer", "how many a page, 1 to 500; 100 if nothing is said")
-                .with("name", "string", "only those whose name has this in it")
-                .with("use_regex", "boolean", "whether `name` is a regular expression")
+        return with("page", "integer", "page number, from 1; omit to return all items")
+                .with("page_size", "integer", "items per page, 1 to 500 (default 100)")
+                .with("name", "string", "return only items whose name contains this text")
+                .with("use_regex", "boolean", "treat `name` as a regular expression (RE2 syntax)")
                 .with("sort", "string", "the column to sort by")
-                .with("sort_reverse", "boolean", "whether the largest comes first")
-                .with("columns", "string", "which columns to answer, with commas between them");
+                .with("sort_reverse", "boolean", "sort in descending order")
+                .with("columns", "string", "comma-separated columns to return");
     }
 
-    /** Whether it needs no login. */
+    /** Returns whether the route is accessible without authentication. */
     public boolean isOpen() {
         return role == null;
     }

@@ -10,10 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
 
-/**
- * Finds the route of a request. A path is split where it has a slash, and each part is decoded after that, so that a name may have slashes;
- * nothing is looked up in a file system. Immutable.
- */
+/** Matches requests to routes. Paths are split before decoding, so names may contain slashes. Immutable. */
 final class Router {
 
     private final List<Route> routes;
@@ -22,16 +19,16 @@ final class Router {
 
     private record Pattern(Route route, List<String> segments) {}
 
-    /** A route, and what stands in its path. */
+    /** A matched route and its path parameters. */
     record Match(Route route, Map<String, String> path) {}
 
-    /** @throws IllegalArgumentException if there are two for the same */
+    /** @throws IllegalArgumentException if two routes have the same method and path */
     Router(List<Route> routes) {
         this.routes = List.copyOf(routes);
         TreeSet<String> seen = new TreeSet<>();
         for (Route route : routes) {
             if (!seen.add(route.method() + " " + route.path().replaceAll("\\{[^}]*}", "{}"))) {
-                throw new IllegalArgumentException("two routes for " + route.method() + " " + route.path());
+                throw new IllegalArgumentException("duplicate route " + route.method() + " " + route.path());
             }
             List<String> segments = route.segments();
             Pattern pattern = new Pattern(route, segments);
@@ -47,11 +44,7 @@ final class Router {
         return routes;
     }
 
-    /**
-     * @param method of the request
-     * @param rawPath as it came, not decoded
-     * @throws ApiError 404 or 405
-     */
+    /** @throws ApiError 404 if no path matches, or 400 if the path is malformed */
     Match find(String method, String rawPath) {
         List<String> segments = segments(rawPath);
         Match best = null;
@@ -79,10 +72,10 @@ final class Router {
         if (!others.isEmpty()) {
             throw new MethodNotAllowed(String.join(", ", others));
         }
-        throw ApiError.notFound("there is nothing at this path");
+        throw ApiError.notFound("no resource at this path");
     }
 
-    /** There is something at the path, but for other methods. */
+    /** Thrown when the path exists but does not support the request method. */
     static final class MethodNotAllowed extends RuntimeException {
 
         private static final long serialVersionUID = 1L;
@@ -135,7 +128,7 @@ final class Router {
         return path;
     }
 
-    /** The parts of a path, decoded; a slash at its end says nothing. */
+    /** Splits and decodes a path, ignoring a trailing slash. */
     private static List<String> segments(String rawPath) {
         String path = rawPath.startsWith("/") ? rawPath.substring(1) : rawPath;
         if (path.endsWith("/")) {
@@ -158,7 +151,7 @@ final class Router {
             if (c == '%') {
                 if (i + 2 >= segment.length() || Character.digit(segment.charAt(i + 1), 16) < 0
                         || Character.digit(segment.charAt(i + 2), 16) < 0) {
-                    throw ApiError.badRequest("the path has a % that two hexadecimal digits don't follow");
+                    throw ApiError.badRequest("invalid percent-encoding in the path");
                 }
                 bytes.write(Integer.parseInt(segment.substring(i + 1, i + 3), 16));
                 i += 2;

@@ -6,17 +6,15 @@ import java.util.Locale;
 import java.util.Map;
 
 /**
- * Keeps pages of other origins from acting with what a browser remembers of its user's password. A browser sends that along by itself; but it
- * tells where a request comes from, and it asks first before it sends one that no form could. Stateless.
- *
- * <p>So a request that changes something is refused if {@code Sec-Fetch-Site} or {@code Origin} says that another site sends it; and a
- * POST must be JSON, which no form can send. Tools send neither header, and are not touched.
+ * Prevents cross-site request forgery, since browsers resend cached Basic credentials automatically. A modifying
+ * request is rejected if {@code Sec-Fetch-Site} or {@code Origin} indicates another origin; non-browser clients send
+ * neither. A POST must be JSON, which forms cannot send and scripts can send only after a CORS preflight.
  */
 final class SameOrigin {
 
     private SameOrigin() {}
 
-    /** @throws ApiError if another origin wants to change something */
+    /** @throws ApiError 403 for a cross-origin request, or 415 for a POST that is not JSON */
     static void check(HttpApi.Request request) {
         if (request.method().equals("GET") || request.method().equals("HEAD")) {
             return;
@@ -24,11 +22,11 @@ final class SameOrigin {
         Map<String, String> headers = request.headers();
         String site = headers.get("sec-fetch-site");
         if (site != null && !site.equals("same-origin") && !site.equals("none")) {
-            throw ApiError.forbidden("the request comes from another site");
+            throw ApiError.forbidden("cross-site request rejected");
         }
         String origin = headers.get("origin");
         if (origin != null && !isOf(origin, headers.get("host"))) {
-            throw ApiError.forbidden("the request comes from another origin");
+            throw ApiError.forbidden("cross-origin request rejected");
         }
         if (request.method().equals("POST") && !isJson(headers.get("content-type"))) {
             throw new ApiError(415, "unsupported_media_type", "expected Content-Type: application/json");

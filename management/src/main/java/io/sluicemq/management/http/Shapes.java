@@ -5,7 +5,7 @@ import io.sluicemq.api.operate.Rates;
 import java.util.Locale;
 import tools.jackson.databind.node.ObjectNode;
 
-/** Shapes that several answers have. Stateless. */
+/** Builds JSON fields that several API responses share. */
 final class Shapes {
 
     private Shapes() {}
@@ -24,7 +24,7 @@ final class Shapes {
         stats.putObject(name + "_details").put("rate", rounded(rate));
     }
 
-    /** With one digit behind the point: more is noise. */
+    /** Rounds to one decimal place. */
     static double rounded(double rate) {
         return Math.round(rate * 10) / 10.0;
     }
@@ -37,7 +37,7 @@ final class Shapes {
         return json;
     }
 
-    /** A number that isn't there, which is negative, is null. */
+    /** Writes a negative (unset) value as null. */
     static void limit(ObjectNode json, String name, long value) {
         if (value < 0) {
             json.putNull(name);
@@ -46,7 +46,6 @@ final class Shapes {
         }
     }
 
-    /** An enum's name as the API writes it. */
     static String word(Enum<?> value) {
         return value.name().toLowerCase(Locale.ROOT);
     }

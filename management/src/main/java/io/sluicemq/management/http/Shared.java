@@ -7,12 +7,11 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /**
- * A look at very many things, which is done once for all who ask for it at about the same time: so that ten open consoles cost what one
- * does. Called by any thread; guarded by itself.
+ * Caches one expensive result and coalesces concurrent loads, so ten open consoles cost the same as one. Thread-safe.
  *
- * <p>Invariant: at most one look is under way, and there is a pause between two of them, a second or ten times what the last one took.
+ * <p>Invariant: at most one load is in flight. A result is reused for ten times its load time, at least one second.
  *
- * @param <T> what is found, immutable; it is given up if memory is short
+ * @param <T> an immutable result, softly referenced
  */
 final class Shared<T> {
 
@@ -22,7 +21,7 @@ final class Shared<T> {
     private final LongSupplier clock;
     private SoftReference<T> last = new SoftReference<>(null);
     private long untilNanos;
-    /** Null if nobody looks. */
+    /** Null if no load is in flight. */
     private CompletableFuture<T> running;
 
     /** @param clock in nanoseconds */
@@ -30,12 +29,7 @@ final class Shared<T> {
         this.clock = clock;
     }
 
-    /**
-     * What was found last, if that is not long ago; else what somebody finds who looks just now; else looks.
-     *
-     * @param call waits no longer than it has time
-     * @param look used by the thread that asks, or not at all
-     */
+    /** Returns the cached value, joins a running load until the request deadline, or loads on the calling thread. */
     T get(Call call, Supplier<T> look) {
         CompletableFuture<T> mine = new CompletableFuture<>();
         CompletableFuture<T> theirs;

@@ -20,19 +20,17 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
- * What lists and pictures are made of that takes a look at everything there is. Where there is much, it is looked at once for all who ask
- * ({@link Shared}), and no more of it is kept than is needed: a thousand queues or connections are looked at anew for each request, so that who has
- * done something sees it. Called by any thread.
+ * Provides broker-wide snapshots for lists and the flow map. On large brokers, requests share them through a
+ * {@link Shared}; on small ones, each request takes its own, so clients see their changes immediately. Thread-safe.
  */
 final class Survey {
 
-    /** Up to so many queues, or connections, nothing is shared. */
+    /** Snapshots are cached above this number of queues or connections. */
     static final int FEW = 1000;
 
-    /** So many of a virtual host's queues can be in a picture. */
+    /** Per virtual host. */
     static final int MOST_FIRST = 50;
 
-    /** So many queues are looked at before what was seen is worked up. */
     private static final int PART = 4096;
 
     private final Operations broker;
@@ -44,21 +42,19 @@ final class Survey {
     private final Map<String, Shared<List<Keyed>>> keyed = new ConcurrentHashMap<>();
     private volatile int connectionsSeen;
 
-    /** A queue and what it is sorted by. */
     record Keyed(QueueFacts facts, Comparable<?> key) {}
 
     /**
-     * The queues of a virtual host.
+     * Totals over a set of queues.
      *
-     * @param first the {@link #MOST_FIRST} that matter most
-     * @param queues how many there are in all; the sums are of all, too
-     * @param waiting how many of them a producer waits for
+     * @param first the {@link #MOST_FIRST} most relevant queues
+     * @param waiting the number of queues with blocked producers
      */
     record OfHost(List<QueueView> first, int queues, long messages, int waiting, Rates rates) {
 
         static final OfHost NONE = new OfHost(List.of(), 0, 0, 0, Rates.NONE);
 
-        /** The sums of both. */
+        /** Adds the totals and drops the top queues. */
         OfHost plus(OfHost other) {
             return new OfHost(
                     List.of(), queues + other.queues, messages + other.messages, waiting + other.waiting,
@@ -78,7 +74,7 @@ final class Survey {
         return much ? shared.get(call, look) : look.get();
     }
 
-    /** All queues of these virtual hosts, in the order of their hosts' names and then of their own. */
+    /** Returns the queues sorted by virtual host, then name. */
     List<QueueFacts> queues(Call call, List<String> hosts) {
         List<QueueFacts> all = all(call);
         return all.stream().filter(each -> hosts.contains(each.virtualHost())).toList();
@@ -91,11 +87,7 @@ final class Survey {
                 .toList());
     }
 
-    /**
-     * The queues of these virtual hosts, each with what it is sorted by.
-     *
-     * @param column the name of what {@code key} gives
-     */
+    /** Returns each queue with its sort key; cached per {@code column}. */
     List<Keyed> keyed(Call call, List<String> hosts, String column, Function<QueueView, Comparable<?>> key) {
         Shared<List<Keyed>> shared = keyed.computeIfAbsent(column, name -> new Shared<>(System::nanoTime));
         List<Keyed> all = get(call, isMuch(), shared, () -> {
@@ -112,7 +104,7 @@ final class Survey {
         }
     }
 
-    /** The queues of each virtual host that matter most, and what all of them do. */
+    /** Returns a summary per virtual host. */
     Map<String, OfHost> busiest(Call call) {
         return get(call, isMuch(), busiest, () -> {
             Map<String, Tally> tallies = new HashMap<>();
@@ -125,24 +117,22 @@ final class Survey {
         });
     }
 
-    /** The same of these queues, looked at anew. */
+    /** Never cached. */
     OfHost of(Call call, List<QueueFacts> which) {
         Tally tally = new Tally();
         look(call, which, tally::add);
         return tally.sum();
     }
 
-    /** Addresses that somebody waits for, or that are full; {@link #MOST_FIRST} of each virtual host. */
+    /** Returns up to {@link #MOST_FIRST} full or blocking addresses per virtual host. */
     Pressure pressure(Call call) {
         return get(call, isMuch(), pressure, () -> call.await(broker.pressure(MOST_FIRST)));
     }
 
-    /** All addresses. */
     List<AddressView> addresses(Call call) {
         return get(call, isMuch(), addresses, () -> call.await(broker.addresses(null, null, false)));
     }
 
-    /** All connections. */
     List<ConnectionView> connections(Call call) {
         return get(call, connectionsSeen > FEW, connections, () -> {
             List<ConnectionView> found = call.await(broker.connections());
@@ -151,10 +141,7 @@ final class Survey {
         });
     }
 
-    /**
-     * What matters most comes first: queues that somebody waits for; those that are nearly full, the fullest first; then those where most
-     * passes, and the longest.
-     */
+    /** Orders queues with blocked producers first, then nearly full ones, then by throughput and depth. */
     static final Comparator<QueueView> BY_CONCERN =
             Comparator.comparing((QueueView each) -> each.waitingProducers() == 0)
                     .thenComparing(each -> -nearlyFull(each))
@@ -168,7 +155,7 @@ final class Survey {
         return rates.inRate() + rates.outRate();
     }
 
-    /** How full it is if that is worth a look; else 0. */
+    /** Returns the fill ratio, or 0 below 75 %. */
     private static double nearlyFull(QueueView queue) {
         LimitsView limits = queue.limits();
         double share = limits.policy().equals("page")
@@ -182,7 +169,6 @@ final class Survey {
         return limit < 0 ? 0 : limit == 0 ? 1 : (double) used / limit;
     }
 
-    /** Sums queues up, and keeps the first. For one thread. */
     private static final class Tally {
 
         private final PriorityQueue<QueueView> first = new PriorityQueue<>(BY_CONCERN.reversed());

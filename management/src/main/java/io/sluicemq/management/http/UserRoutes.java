@@ -16,7 +16,7 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** Who may log in, and what they may do: seen, and changed as far as it stands in the broker's file of users. */
+/** HTTP routes for users and permissions. Only users stored in the users file can be modified. */
 final class UserRoutes {
 
     private static final String USER = "/api/users/{name}";
@@ -29,7 +29,7 @@ final class UserRoutes {
     private final UserDirectory users;
     private final Runnable changed;
 
-    /** @param changed run when users have changed */
+    /** @param changed called after each modification */
     UserRoutes(Operations broker, UserDirectory users, Runnable changed) {
         this.broker = broker;
         this.users = users;
@@ -38,18 +38,18 @@ final class UserRoutes {
 
     List<Route> routes() {
         return List.of(
-                Route.get("/api/users", Role.ADMINISTRATOR, "All users who may log in", this::all),
+                Route.get("/api/users", Role.ADMINISTRATOR, "All users", this::all),
                 Route.get(USER, Role.ADMINISTRATOR, "A user", this::one),
-                Route.put(USER, Role.ADMINISTRATOR, "Makes a user, or changes one",
+                Route.put(USER, Role.ADMINISTRATOR, "Creates or updates a user",
                         "`password`, `tags` (monitor, operator or administrator; empty for none), `loopback_only`",
                         this::put),
                 Route.delete(USER, Role.ADMINISTRATOR, "Removes a user", this::delete),
-                Route.get(USER + "/permissions", Role.ADMINISTRATOR, "What a user may do", this::ofUser),
-                Route.get("/api/permissions", Role.ADMINISTRATOR, "What all users may do", this::permissions),
-                Route.get(PERMISSION, Role.ADMINISTRATOR, "What a user may do in a virtual host", this::permission),
-                Route.put(PERMISSION, Role.ADMINISTRATOR, "Says what a user may do in a virtual host",
-                        "`configure`, `write`, `read`: regular expressions of names", this::grant),
-                Route.delete(PERMISSION, Role.ADMINISTRATOR, "Takes all permissions in a virtual host", this::revoke));
+                Route.get(USER + "/permissions", Role.ADMINISTRATOR, "The permissions of a user", this::ofUser),
+                Route.get("/api/permissions", Role.ADMINISTRATOR, "All permissions", this::permissions),
+                Route.get(PERMISSION, Role.ADMINISTRATOR, "A user's permissions in a vhost", this::permission),
+                Route.put(PERMISSION, Role.ADMINISTRATOR, "Sets a user's permissions in a vhost",
+                "`configure`, `write`, `read`: regular expressions that match resource names", this::grant),
+                Route.delete(PERMISSION, Role.ADMINISTRATOR, "Revokes all permissions in a vhost", this::revoke));
     }
 
     private static String by(Call call) {
@@ -106,7 +106,7 @@ final class UserRoutes {
         return change(() -> users.put(call.path("name"), change, by(call)), there ? 204 : 201);
     }
 
-    /** The highest that tags name, those of RabbitMQ among them; null if there are none. */
+    /** Returns the highest role among the tags, accepting RabbitMQ's names; null if the field is absent. */
     private static Optional<Role> role(JsonNode tags) {
         if (tags.isMissingNode()) {
             return null;
@@ -125,7 +125,7 @@ final class UserRoutes {
                 case "monitor", "monitoring" -> Role.MONITOR;
                 case "" -> null;
                 default -> throw ApiError.badRequest(
-                        "there is no tag '" + name.strip() + "': expected monitor, operator or administrator");
+                        "unknown user tag '" + name.strip() + "': expected monitor, operator or administrator");
             };
             if (role != null && (highest == null || role.includes(highest))) {
                 highest = role;
@@ -195,7 +195,7 @@ final class UserRoutes {
         return change(() -> users.grant(user.name(), host, patterns, by(call)), there ? 204 : 201);
     }
 
-    /** A regular expression as patterns: none for one that means no name. */
+    /** Converts a RabbitMQ permission expression to patterns; an empty list matches nothing. */
     private static List<String> patterns(String regex) {
         return switch (regex) {
             case "", "^$" -> List.of();

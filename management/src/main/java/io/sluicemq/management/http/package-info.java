@@ -1,5 +1,5 @@
 /**
- * The broker over HTTP: a server on threads of its own, routes as data, and what each of them answers. It knows {@link
- * io.sluicemq.api.operate.Operations} and {@link io.sluicemq.api.operate.ServerOperations}, and nothing else of the broker.
+ * The HTTP management API: server, route table and handlers. It accesses the broker only through
+ * {@link io.sluicemq.api.operate.Operations} and {@link io.sluicemq.api.operate.ServerOperations}.
  */
 package io.sluicemq.management.http;

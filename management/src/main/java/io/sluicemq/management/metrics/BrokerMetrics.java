@@ -14,10 +14,10 @@ import java.util.function.ToDoubleFunction;
 import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 
-/** All that is measured of a broker, in the order of the documentation. Stateless. */
+/** Defines all broker metrics, in documentation order. */
 final class BrokerMetrics {
 
-    /** What stands for the name of those that are not shown by themselves; their virtual host is empty, which no real one's is. */
+    /** Labels the aggregate series. Their virtual host label is empty, so they cannot clash with a real name. */
     static final String OTHERS = "(others)";
 
     private static final double NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -39,44 +39,41 @@ final class BrokerMetrics {
 
     private static List<Metric> broker() {
         return List.of(
-                new Metric("sluicemq_info", Metric.Type.INFO, "1, with the broker's version.", List.of("version"),
+                new Metric("sluicemq_info", Metric.Type.INFO, "Broker version; always 1.", List.of("version"),
                         (of, points) -> points.add(1, of.version())),
-                gauge("sluicemq_start_time_seconds", "When the broker was started, in seconds since 1970.",
+                gauge("sluicemq_start_time_seconds", "Broker start time in seconds since the Unix epoch.",
                         one(of -> of.startedMillis() / MILLIS)),
-                gauge("sluicemq_queues", "Queues of all virtual hosts.", count("queues")),
-                gauge("sluicemq_exchanges", "Exchanges that clients have declared.", count("exchanges")),
-                gauge("sluicemq_bindings", "Bindings that clients have made.", count("bindings")),
-                counter("sluicemq_failed_checks_total",
-                        "Checks that have failed by a defect of the broker; each is in its log.",
+                gauge("sluicemq_queues", "Queues in all virtual hosts.", count("queues")),
+                gauge("sluicemq_exchanges", "Exchanges declared by clients.", count("exchanges")),
+                gauge("sluicemq_bindings", "Bindings created by clients.", count("bindings")),
+                counter("sluicemq_failed_checks_total", "Periodic checks that failed with an internal error.",
                         count("failedChecks")),
-                counter("sluicemq_failed_tasks_total",
-                        "Tasks that have failed by a defect of the broker; each is in its log.",
+                counter("sluicemq_failed_tasks_total", "Event loop tasks that failed with an internal error.",
                         one(of -> of.server().failedTasks())),
-                gauge("sluicemq_gathering_seconds", "How long it took to gather these numbers from all loops.",
+                gauge("sluicemq_gathering_seconds", "Time taken to collect metrics from all event loops.",
                         one(of -> of.nanos() / NANOS)));
     }
 
     private static List<Metric> messages() {
         return List.of(
                 counter("sluicemq_messages_published_total",
-                        "Messages accepted from clients, whether or not a queue was reached.", count("published")),
+                        "Messages accepted from producers, including unroutable ones.", count("published")),
                 counter("sluicemq_messages_delivered_total",
-                        "Messages given to consumers, again and again if they came back.", count("delivered")),
-                counter("sluicemq_messages_redelivered_total", "Of these, messages that had been given before.",
+                        "Messages delivered to consumers, including redeliveries.", count("delivered")),
+                counter("sluicemq_messages_redelivered_total", "Messages redelivered to consumers.",
                         count("redelivered")),
-                counter("sluicemq_messages_acknowledged_total", "Messages that consumers have settled as accepted.",
+                counter("sluicemq_messages_acknowledged_total", "Messages acknowledged by consumers.",
                         count("acknowledged")),
                 counter("sluicemq_messages_dead_lettered_total",
-                        "Messages published again by a dead-letter exchange or address.", count("deadLettered")),
+                        "Messages republished to a dead-letter exchange or address.", count("deadLettered")),
                 counter("sluicemq_messages_dropped_total",
-                        "Messages that were lost to their queue, by why: `length-limit`, `expired`, `rejected` (with nowhere to"
-                                + " go), `policy` (drop), `ring` (the oldest, for newer ones), `cycle` (dead letters that would go"
-                                + " in a circle), `reply` (the receiver read too slowly), `unconfirmed` (waited when their"
-                                + " connection was lost).",
+                        "Messages dropped, by reason: `length-limit`, `expired`, `rejected` (no dead-letter"
+                                + " destination), `policy` (drop policy), `ring` (evicted by newer messages), `cycle`"
+                                + " (dead-letter loop), `reply` (slow direct reply-to consumer) or `unconfirmed`"
+                                + " (parked when the connection was lost).",
                         BrokerMetrics::dropped).by("reason"),
                 counter("sluicemq_messages_refused_total",
-                        "Messages that were refused to their publisher by the policy `fail`, a `hold-limit`, or since they are"
-                                + " larger than the limit.",
+                        "Publishes rejected by the `fail` policy, by `block-timeout`, or as larger than the limit.",
                         count("refusedByPolicy")),
                 gauge("sluicemq_messages", "Messages in queues, by state: `ready`, `unsettled` or `delayed`.",
                         (of, points) -> {
@@ -99,103 +96,95 @@ final class BrokerMetrics {
 
     private static List<Metric> publishers() {
         return List.of(
-                gauge("sluicemq_producers_held",
-                        "Producers that wait for room in an address, with messages or for credit.",
+                gauge("sluicemq_producers_held", "Producers blocked waiting for address capacity or credit.",
                         one(of -> of.broker().holdsNow())),
-                counter("sluicemq_producer_holds_total", "How often a producer began to wait.",
+                counter("sluicemq_producer_holds_total", "Number of times a producer became blocked.",
                         one(of -> of.broker().holdsBegun())),
-                histogram("sluicemq_producer_hold_seconds", "How long producers waited, counted when that ended.",
+                histogram("sluicemq_producer_hold_seconds", "Time producers were blocked, recorded on resuming.",
                         (of, points) -> points.add(of.broker().holdNanos(), NANOS)),
-                gauge("sluicemq_messages_parked", "Messages that wait for room in their addresses.",
+                gauge("sluicemq_messages_parked", "Received messages waiting for address capacity.",
                         count("parkedMessages")),
-                gauge("sluicemq_parked_bytes", "Bytes of these.", count("parkedBytes")),
-                gauge("sluicemq_credit_lines",
-                        "Producers that are given credit before they send (links of AMQP 1.0).",
+                gauge("sluicemq_parked_bytes", "Size of parked messages.", count("parkedBytes")),
+                gauge("sluicemq_credit_lines", "Producers that use credit (AMQP 1.0 links).",
                         one(of -> of.broker().creditLines())),
-                gauge("sluicemq_publish_answers_outstanding",
-                        "Publishes whose publishers wait for an answer: a confirm, or an outcome.",
+                gauge("sluicemq_publish_answers_outstanding", "Publishes awaiting a confirm or outcome.",
                         one(of -> of.broker().answersOutstanding())),
-                counter("sluicemq_publish_answers_total", "Answers given to publishers: `confirmed` or `refused`.",
+                counter("sluicemq_publish_answers_total", "Publisher confirms, by result: `confirmed` or `refused`.",
                         (of, points) -> {
                             points.add(
                                     of.broker().answersGiven() - of.broker().answersRefused(), "confirmed");
                             points.add(of.broker().answersRefused(), "refused");
                         }).by("result"),
                 histogram("sluicemq_publish_answer_seconds",
-                        "How long publishers waited for their answers: of one in 256, and of one at a time.",
+                        "Publisher confirm latency, sampled for at most one publish in 256.",
                         (of, points) -> points.add(of.broker().answerNanos(), NANOS)));
     }
 
     private static List<Metric> memory() {
         return List.of(
-                gauge("sluicemq_memory_used_bytes", "Bytes of memory that messages take.",
-                        count("messageBytes")),
-                gauge("sluicemq_memory_limit_bytes", "Bytes of memory that messages may take.",
+                gauge("sluicemq_memory_used_bytes", "Memory used by messages.", count("messageBytes")),
+                gauge("sluicemq_memory_limit_bytes", "Memory limit for messages.",
                         one(of -> of.broker().memoryLimitBytes())),
-                gauge("sluicemq_shortage", "1 while all publishers wait for memory or the disk, else 0.",
+                gauge("sluicemq_shortage", "1 while a memory or disk alarm blocks all producers, else 0.",
                         one(of -> of.broker().shortage().isPresent() ? 1 : 0)),
-                counter("sluicemq_shortage_seconds_total", "For how long in all publishers had to wait so.",
+                counter("sluicemq_shortage_seconds_total", "Total duration of resource alarms.",
                         one(of -> of.broker().shortNanos() / NANOS)),
-                counter("sluicemq_page_outs_total", "Messages that have left memory and wait in the log.",
-                        count("pagedOut")),
-                counter("sluicemq_page_out_bytes_total", "Bytes of these.", count("pagedOutBytes")),
-                counter("sluicemq_read_backs_total", "Messages that were read from the log.", count("readBack")),
-                counter("sluicemq_read_back_bytes_total", "Bytes of these.", count("readBackBytes")),
-                gauge("sluicemq_network_buffer_bytes",
-                        "Bytes of memory outside the heap that buffers of sockets take.",
+                counter("sluicemq_page_outs_total", "Messages paged out to the journal.", count("pagedOut")),
+                counter("sluicemq_page_out_bytes_total", "Bytes paged out to the journal.", count("pagedOutBytes")),
+                counter("sluicemq_read_backs_total", "Messages paged in from the journal.", count("readBack")),
+                counter("sluicemq_read_back_bytes_total", "Bytes paged in from the journal.", count("readBackBytes")),
+                gauge("sluicemq_network_buffer_bytes", "Off-heap memory used by socket buffers.",
                         one(of -> of.server().networkBytes())));
     }
 
     private static List<Metric> slowConsumers() {
         return List.of(
-                gauge("sluicemq_slow_consumers", "Consumers, and subscriptions without one, that are too slow.",
+                gauge("sluicemq_slow_consumers", "Consumers and offline subscriptions currently marked as slow.",
                         count("slowConsumers")),
                 counter("sluicemq_slow_consumer_events_total",
-                        "How often one was found too slow, by what was done: `none`, `cut`, `cut-and-keep`, `hold` (the producers),"
+                        "Slow-consumer detections, by action: `none`, `disconnect`, `disconnect-and-keep`, `block`,"
                                 + " `delete`, `keep` or `keep-for-owner`.",
                         (of, points) -> of.broker().slowConsumers()
                                 .forEach((action, times) -> points.add(times, action)))
                         .by("action"),
-                counter("sluicemq_consumers_cut_total", "Consumers that were cut since they were too slow.",
+                counter("sluicemq_consumers_cut_total", "Slow consumers disconnected by the broker.",
                         count("consumersCut")));
     }
 
     private static List<Metric> clients() {
         return List.of(
-                gauge("sluicemq_connections", "Clients, by protocol.",
+                gauge("sluicemq_connections", "Client connections, by protocol.",
                         (of, points) -> of.broker().protocols()
                                 .forEach((name, has) -> points.add(has.connections(), name)))
                         .by("protocol"),
-                gauge("sluicemq_channels", "Channels, or sessions, of these.",
+                gauge("sluicemq_channels", "Channels or sessions, by protocol.",
                         (of, points) -> of.broker().protocols()
                                 .forEach((name, has) -> points.add(has.channels(), name)))
                         .by("protocol"),
-                gauge("sluicemq_consumers", "Consumers of these.",
+                gauge("sluicemq_consumers", "Consumers, by protocol.",
                         (of, points) -> of.broker().protocols()
                                 .forEach((name, has) -> points.add(has.consumers(), name)))
                         .by("protocol"),
-                gauge("sluicemq_links_kept", "Links whose clients have gone, and that are kept until they come back.",
+                gauge("sluicemq_links_kept", "AMQP 1.0 links retained for clients to resume.",
                         count("keptLinks")),
-                gauge("sluicemq_deliveries_kept", "Deliveries of these.", count("keptDeliveries")),
-                counter("sluicemq_logins_refused_total", "Logins that were refused, over all protocols and HTTP.",
+                gauge("sluicemq_deliveries_kept", "Deliveries of suspended links.", count("keptDeliveries")),
+                counter("sluicemq_logins_refused_total", "Failed logins over all protocols and HTTP.",
                         one(of -> of.server().loginsRefused())),
-                listener(gauge("sluicemq_listener_connections", "Connections that are open, by listener.", null),
+                listener(gauge("sluicemq_listener_connections", "Open connections, by listener.", null),
                         ServerMeasures.OfListener::open),
-                listener(gauge("sluicemq_listener_unauthenticated",
-                        "Connections whose peers have not proved who they are yet.", null),
+                listener(gauge("sluicemq_listener_unauthenticated", "Connections not yet authenticated.", null),
                         ServerMeasures.OfListener::unauthenticated),
-                listener(counter("sluicemq_listener_accepted_total", "Connections that were let in.", null),
+                listener(counter("sluicemq_listener_accepted_total", "Connections accepted.", null),
                         ServerMeasures.OfListener::accepted),
                 listener(counter("sluicemq_listener_refused_total",
-                        "Connections that were closed at once, since a limit was reached or the broker was stopping.",
-                        null),
+                        "Connections refused because of a limit or during shutdown.", null),
                         ServerMeasures.OfListener::refused),
                 listener(counter("sluicemq_listener_unknown_protocol_total",
-                        "Connections that began with what no protocol knows.", null),
+                        "Connections that sent an unrecognised protocol header.", null),
                         ServerMeasures.OfListener::unknownProtocol),
                 listener(counter("sluicemq_listener_received_bytes_total", "Bytes read from sockets.", null),
                         ServerMeasures.OfListener::bytesIn),
-                listener(counter("sluicemq_listener_sent_bytes_total", "Bytes handed to sockets.", null),
+                listener(counter("sluicemq_listener_sent_bytes_total", "Bytes written to sockets.", null),
                         ServerMeasures.OfListener::bytesOut));
     }
 
@@ -208,23 +197,22 @@ final class BrokerMetrics {
 
     private static List<Metric> loops() {
         return List.of(
-                gauge("sluicemq_loop_lag_seconds",
-                        "How long it took each event loop to get round to answering this scrape.",
+                gauge("sluicemq_loop_lag_seconds", "Time the event loop took to respond to this scrape.",
                         (of, points) -> of.broker().loops()
                                 .forEach(loop -> points.add(loop.lagNanos() / NANOS, loop(loop.index()))))
                         .by("loop"),
-                gauge("sluicemq_loop_connections", "Clients that live on each event loop.",
+                gauge("sluicemq_loop_connections", "Connections owned by the event loop.",
                         (of, points) -> of.broker().loops()
                                 .forEach(loop -> points.add(loop.connections(), loop(loop.index()))))
                         .by("loop"),
-                gauge("sluicemq_loop_queues", "Queues that live on each event loop.",
+                gauge("sluicemq_loop_queues", "Queues owned by the event loop.",
                         (of, points) -> of.broker().loops()
                                 .forEach(loop -> points.add(loop.queues(), loop(loop.index()))))
                         .by("loop"),
                 counter("sluicemq_loop_rests_total",
-                        "How often each event loop has rested while busy peers sent on (`longest-rest`).",
+                        "Number of times the event loop delayed reads to batch input (`max-read-delay`).",
                         (of, points) -> rests(of, points, ServerMeasures.OfRests::count, 1)).by("loop"),
-                counter("sluicemq_loop_rest_seconds_total", "How long these rests were to be in all.",
+                counter("sluicemq_loop_rest_seconds_total", "Total requested duration of read delays.",
                         (of, points) -> rests(of, points, ServerMeasures.OfRests::nanos, NANOS)).by("loop"));
     }
 
@@ -241,29 +229,29 @@ final class BrokerMetrics {
 
     private static List<Metric> log() {
         return List.of(
-                logged(gauge("sluicemq_log_position_bytes", "Where the log's next record goes.", null),
+                logged(gauge("sluicemq_log_position_bytes", "Position of the next journal record.", null),
                         ServerMeasures.OfLog::endPosition),
-                logged(gauge("sluicemq_log_durable_position_bytes", "Up to where the log is durable.", null),
+                logged(gauge("sluicemq_log_durable_position_bytes", "Last durable journal position.", null),
                         ServerMeasures.OfLog::durablePosition),
-                histogram("sluicemq_log_sync_seconds", "How long each sync of the log took.",
+                histogram("sluicemq_log_sync_seconds", "Duration of journal syncs.",
                         (of, points) -> of.server().log().ifPresent(log -> points.add(log.syncNanos(), NANOS))),
-                histogram("sluicemq_log_sync_batch_bytes", "How many bytes each sync of the log made durable.",
+                histogram("sluicemq_log_sync_batch_bytes", "Bytes made durable per journal sync.",
                         (of, points) -> of.server().log().ifPresent(log -> points.add(log.syncBytes(), 1))),
-                logged(gauge("sluicemq_log_segments", "Segments of the log.", null),
+                logged(gauge("sluicemq_log_segments", "Number of journal segments.", null),
                         ServerMeasures.OfLog::segments),
-                logged(gauge("sluicemq_log_segment_bytes", "Bytes of these on the disk.", null),
+                logged(gauge("sluicemq_log_segment_bytes", "Disk space used by journal segments.", null),
                         ServerMeasures.OfLog::segmentBytes),
-                logged(gauge("sluicemq_log_retained_bytes", "Bytes of messages in these that are still needed.", null),
+                logged(gauge("sluicemq_log_retained_bytes", "Size of live messages in the journal.", null),
                         ServerMeasures.OfLog::retainedBytes),
                 gauge("sluicemq_log_limit_bytes",
-                        "Bytes that segments may take (`storage.max-size`); absent without a limit.",
+                        "Journal size limit (`storage.max-size`); absent if unlimited.",
                         (of, points) -> of.server().log()
                                 .filter(log -> log.limitBytes() >= 0)
                                 .ifPresent(log -> points.add(log.limitBytes()))),
-                logged(gauge("sluicemq_disk_free_bytes", "Bytes that are free where the log is.", null),
+                logged(gauge("sluicemq_disk_free_bytes", "Free space on the journal's file system.", null),
                         ServerMeasures.OfLog::freeBytes),
                 logged(gauge("sluicemq_disk_floor_bytes",
-                        "Bytes that are to stay free there (`storage.free-space-floor`).", null),
+                        "Minimum free disk space (`storage.disk-free-limit`).", null),
                         ServerMeasures.OfLog::floorBytes));
     }
 
@@ -273,45 +261,42 @@ final class BrokerMetrics {
                 (of, points) -> of.server().log().ifPresent(log -> points.add(value.applyAsLong(log))));
     }
 
-    // ---- of the first queues
+    // ---- per-queue metrics
 
     private static List<Metric> queues() {
         return List.of(
-                gauge("sluicemq_queues_in_others",
-                        "Queues that are not told of by themselves: they are the queue `(others)` of the virtual host of no"
-                                + " name.",
+                gauge("sluicemq_queues_in_others", "Number of queues aggregated under the label `(others)`.",
                         one(of -> of.queues().others().size())),
-                gauge("sluicemq_queue_messages", "Messages of a queue, by state: `ready`, `unsettled` or `delayed`.",
+                gauge("sluicemq_queue_messages", "Messages in the queue, by state: `ready`, `unsettled` or `delayed`.",
                         (of, points) -> {
                             byState(of, points, "ready", QueueView::readyMessages);
                             byState(of, points, "unsettled", QueueView::unsettledMessages);
                             byState(of, points, "delayed", QueueView::delayedMessages);
                         }).by("virtual_host", "queue", "state"),
-                gauge("sluicemq_queue_bytes", "Bytes of these, in memory or in the log.",
+                gauge("sluicemq_queue_bytes", "Size of the queue's messages, including paged-out ones, by state.",
                         (of, points) -> {
                             byState(of, points, "ready", QueueView::readyBytes);
                             byState(of, points, "unsettled", QueueView::unsettledBytes);
                             byState(of, points, "delayed", QueueView::delayedBytes);
                         }).by("virtual_host", "queue", "state"),
-                queue(gauge("sluicemq_queue_memory_bytes", "Bytes of ready messages that are in memory.", null),
+                queue(gauge("sluicemq_queue_memory_bytes", "Size of the queue's ready messages in memory.", null),
                         QueueView::residentBytes),
                 gauge("sluicemq_queue_oldest_message_age_seconds",
-                        "For how long the oldest ready message has been there; absent if there is none, or it isn't known as it"
-                                + " waits in the log. Of the others, the most.",
+                        "Age of the oldest ready message; absent if there is none or paging makes it unknown."
+                                + " For `(others)`, the maximum.",
                         BrokerMetrics::ages).by("virtual_host", "queue"),
                 queue(gauge("sluicemq_queue_consumers", "Consumers of a queue.", null), QueueView::consumers),
-                queue(gauge("sluicemq_queue_producers_waiting", "Producers that wait for room in a queue.", null),
+                queue(gauge("sluicemq_queue_producers_waiting", "Producers blocked on the queue.", null),
                         QueueView::waitingProducers),
-                queue(gauge("sluicemq_queue_paused", "1 if an operator has stopped its deliveries, else 0.", null),
+                queue(gauge("sluicemq_queue_paused", "1 if an operator has paused the queue, else 0.", null),
                         queue -> queue.paused() ? 1 : 0),
-                counter("sluicemq_queue_published_total", "Messages that came into a queue.",
+                counter("sluicemq_queue_published_total", "Messages added to the queue.",
                         (of, points) -> sums(of, points, queue -> queue.rates().in(), 0))
                         .by("virtual_host", "queue"),
-                counter("sluicemq_queue_delivered_total", "Messages that a queue gave to consumers.",
+                counter("sluicemq_queue_delivered_total", "Messages delivered from the queue.",
                         (of, points) -> sums(of, points, queue -> queue.rates().out(), 1))
                         .by("virtual_host", "queue"),
-                counter("sluicemq_queue_acknowledged_total",
-                        "Messages of a queue that consumers have settled as accepted.",
+                counter("sluicemq_queue_acknowledged_total", "Messages acknowledged by the queue's consumers.",
                         (of, points) -> sums(of, points, queue -> queue.rates().acknowledged(), 2))
                         .by("virtual_host", "queue"));
     }
@@ -356,38 +341,37 @@ final class BrokerMetrics {
         }
     }
 
-    // ---- of the first addresses
+    // ---- per-address metrics
 
     private static List<Metric> addresses() {
         return List.of(
-                gauge("sluicemq_addresses_in_others",
-                        "Addresses that have a limit and are not told of by themselves: they are the address `(others)`.",
+                gauge("sluicemq_addresses_in_others", "Number of addresses aggregated under the label `(others)`.",
                         one(of -> of.addresses().others().size())),
                 address(gauge("sluicemq_address_used_bytes",
-                        "Bytes stored and reserved in an address that has a limit, or that producers wait for.", null),
+                        "Bytes stored or reserved in an address that has a limit or blocked producers.", null),
                         OfAddress::usedBytes),
-                address(gauge("sluicemq_address_used_messages", "Messages, likewise.", null), OfAddress::usedMessages),
+                address(gauge("sluicemq_address_used_messages", "Messages stored or reserved in the address.", null), OfAddress::usedMessages),
                 limit(gauge("sluicemq_address_limit_bytes",
-                        "Bytes that it may hold: with the policy `page` in memory; absent without such a limit.", null),
+                        "Address size limit (in memory, for the `page` policy); absent if unlimited.", null),
                         LimitsView::maxBytes),
-                limit(gauge("sluicemq_address_limit_messages", "Messages, likewise.", null), LimitsView::maxMessages),
+                limit(gauge("sluicemq_address_limit_messages", "Address message limit; absent if unlimited.", null), LimitsView::maxMessages),
                 limit(gauge("sluicemq_address_page_limit_bytes",
-                        "With the policy `page`, bytes that it may hold in memory and in the log; absent without such a limit.",
+                        "Limit on memory and journal bytes together for the `page` policy; absent if unlimited.",
                         null), LimitsView::pageLimitBytes),
                 address(gauge("sluicemq_address_credit_bytes",
-                        "Bytes of the used ones that are reserved for messages that producers have credit for.", null),
+                        "Bytes reserved for producer credit; included in the used bytes.", null),
                         OfAddress::creditBytes),
-                address(gauge("sluicemq_address_credit_messages", "Messages, likewise.", null),
+                address(gauge("sluicemq_address_credit_messages", "Messages reserved for producer credit.", null),
                         OfAddress::creditMessages),
-                address(gauge("sluicemq_address_producers_waiting", "Producers that wait for room in it.", null),
+                address(gauge("sluicemq_address_producers_waiting", "Producers blocked on the address.", null),
                         OfAddress::waiting),
                 gauge("sluicemq_address_longest_wait_seconds",
-                        "For how long the one has waited that does so longest. Of the others, the most.",
+                        "Longest current wait of a blocked producer. For `(others)`, the maximum.",
                         BrokerMetrics::waits).by("virtual_host", "address", "kind"),
-                counter("sluicemq_address_dropped_total", "Messages that its policy has dropped.",
+                counter("sluicemq_address_dropped_total", "Messages dropped by the address-full policy.",
                         (of, points) -> sums(of, points, 0, OfAddress::droppedMessages))
                         .by("virtual_host", "address", "kind"),
-                counter("sluicemq_address_refused_total", "Messages that its policy has refused.",
+                counter("sluicemq_address_refused_total", "Messages rejected by the address-full policy.",
                         (of, points) -> sums(of, points, 1, OfAddress::refusedMessages))
                         .by("virtual_host", "address", "kind"));
     }
@@ -405,7 +389,7 @@ final class BrokerMetrics {
                 });
     }
 
-    /** Limits of others don't add up to anything. */
+    /** Limits have no aggregate series, because their sum is meaningless. */
     private static Metric limit(Metric metric, ToLongFunction<LimitsView> value) {
         return new Metric(
                 metric.name(), metric.type(), metric.help(), List.of("virtual_host", "address", "kind", "policy"),

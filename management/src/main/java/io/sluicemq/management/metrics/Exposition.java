@@ -12,7 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 
-/** Writes metrics in one of the two text formats of Prometheus. Immutable. */
+/** Writes metrics in the Prometheus or OpenMetrics text format. Immutable. */
 final class Exposition {
 
     private static final ExpositionFormatWriter PROMETHEUS = PrometheusTextFormatWriter.create();
@@ -24,11 +24,7 @@ final class Exposition {
         this.writer = writer;
     }
 
-    /**
-     * The format for who accepts that.
-     *
-     * @param accept the header of that name; null for none
-     */
+    /** Selects the format preferred by an HTTP Accept header, which may be null. */
     static Exposition accepted(String accept) {
         return new Exposition(
                 weight(accept, "application/openmetrics-text") > weight(accept, "text/plain")
@@ -36,7 +32,7 @@ final class Exposition {
                         : PROMETHEUS);
     }
 
-    /** How much a type is wanted (RFC 9110, §12.4.2): from 0 to 1; 0 if it is not named. */
+    /** Returns a media type's quality value (RFC 9110 §12.4.2), or 0 if the type is not listed. */
     private static double weight(String accept, String type) {
         double most = 0;
         for (String each : (accept == null ? "" : accept.toLowerCase(Locale.ROOT)).split(",")) {
@@ -74,7 +70,7 @@ final class Exposition {
         try {
             writer.write(out, new MetricSnapshots(all));
         } catch (IOException e) {
-            throw new UncheckedIOException(e); // memory doesn't fail
+            throw new UncheckedIOException(e); // cannot happen with an in-memory stream
         }
         return out.toByteArray();
     }

@@ -6,11 +6,11 @@ import io.sluicemq.api.operate.QueueView;
 import io.sluicemq.api.operate.ServerMeasures;
 
 /**
- * What a scrape tells of. Immutable.
+ * The immutable data for one metrics scrape.
  *
- * @param queueSums what queues that are not shown have counted; see {@link Gatherer}
- * @param addressSums likewise
- * @param nanos how long it took to gather it
+ * @param queueSums the counters of the aggregated queues; see {@link Gatherer} for their order
+ * @param addressSums the counters of the aggregated addresses
+ * @param nanos the collection time
  */
 record Gathered(
         String version,
@@ -23,11 +23,10 @@ record Gathered(
         long[] addressSums,
         long nanos) {
 
-    /** A counter of the broker. */
     long counter(String name) {
         Long value = broker.counters().get(name);
         if (value == null) {
-            throw new IllegalArgumentException("the broker does not count " + name);
+            throw new IllegalArgumentException("unknown broker counter: " + name);
         }
         return value;
     }

@@ -9,10 +9,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/**
- * Gathers what scrapes tell of. Scrapes that come while one gathers, or within a second of it, share what it finds: so however many
- * ask, loops are asked once. Called by any thread; guarded by itself.
- */
+/** Collects metrics and caches them for one second, so concurrent scrapes query the loops once. Thread-safe. */
 final class Gatherer {
 
     private static final long SHARED_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -37,7 +34,6 @@ final class Gatherer {
         this.options = options;
     }
 
-    /** What there is to tell; of a second ago at most, by when it was asked for. */
     synchronized CompletableFuture<Gathered> gather() {
         long now = System.nanoTime();
         boolean old = latest == null || latest.isCompletedExceptionally()
@@ -68,6 +64,6 @@ final class Gatherer {
                 }
             });
         }
-        return latest.copy(); // who gives it up does so alone
+        return latest.copy(); // cancelling the copy does not affect other scrapes
     }
 }

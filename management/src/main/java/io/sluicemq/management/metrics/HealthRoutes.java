@@ -22,17 +22,14 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
 import tools.jackson.databind.node.ObjectNode;
 
-/**
- * {@code /health/live} and {@code /health/ready}, for whoever starts brokers and leads clients to them. They are open to everybody and tell
- * nothing but that. Called by any thread, which may wait.
- */
+/** The unauthenticated {@code /health/live} and {@code /health/ready} probes. Handlers may block. */
 public final class HealthRoutes {
 
     private final Operations broker;
     private final ServerOperations server;
     private final Duration patience;
 
-    /** @param patience how long a loop may take to answer; one that takes longer is stuck */
+    /** Creates the probes. An event loop that does not respond within {@code timeout} is reported as stuck. */
     public HealthRoutes(Operations broker, ServerOperations server, Duration patience) {
         this.broker = broker;
         this.server = server;
@@ -41,10 +38,10 @@ public final class HealthRoutes {
 
     public List<Route> routes() {
         return List.of(
-                Route.open("/health/live", "200 if all loops answer in time, else 503", this::live),
+                Route.open("/health/live", "200 if all event loops respond in time, else 503", this::live),
                 Route.open(
                         "/health/ready",
-                        "200 if the broker takes messages, else 503 and the reasons", this::ready));
+                        "200 if the broker accepts messages, else 503 with the reasons", this::ready));
     }
 
     private Answer live(Call call) {
@@ -80,7 +77,7 @@ public final class HealthRoutes {
         return Answer.of(503, json);
     }
 
-    /** What it comes to; empty if that takes too long, or fails since the loops have ended. */
+    /** Returns the result, or empty on timeout or if the event loops have stopped. */
     private <T> Optional<T> inTime(Supplier<CompletableFuture<T>> question) {
         try {
             return Optional.of(question.get().get(patience.toNanos(), TimeUnit.NANOSECONDS));

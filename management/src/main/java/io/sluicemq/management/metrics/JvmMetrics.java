@@ -11,10 +11,7 @@ import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import io.prometheus.metrics.model.snapshots.MetricSnapshots;
 
-/**
- * What Micrometer knows of the JVM and the process: heap, garbage collection, memory outside the heap, threads, processors, open files.
- * Begins with the first scrape, so that whoever does not scrape pays nothing. Called by any thread; guarded by itself.
- */
+/** Micrometer's JVM and process metrics. Registered on the first scrape, so unused metrics cost nothing. */
 final class JvmMetrics implements AutoCloseable {
 
     private PrometheusMeterRegistry registry;
@@ -35,7 +32,6 @@ final class JvmMetrics implements AutoCloseable {
         return registry.getPrometheusRegistry().scrape();
     }
 
-    /** Listens to the JVM no more. */
     @Override
     public synchronized void close() {
         if (registry != null) {

@@ -3,28 +3,21 @@ package io.sluicemq.management.metrics;
 import java.util.List;
 
 /**
- * One thing that is measured, as data: what is scraped and what the documentation says come from the same. Immutable.
+ * The definition of one metric, used both for scrapes and to generate the documentation.
  *
- * @param name as it is scraped, with the unit in it; a counter's ends in {@code _total}, words in {@code _info}
- * @param help what it is, in a sentence
- * @param labels the names of its labels
- * @param source where its values are
+ * @param name the exported name, including the unit and any {@code _total} or {@code _info} suffix
  */
 record Metric(String name, Type type, String help, List<String> labels, Source source) {
 
-    /** What kinds there are. */
+    /** The Prometheus metric type. */
     enum Type {
-        /** It only grows, but for a restart. */
         COUNTER,
-        /** It is what it is at that moment. */
         GAUGE,
-        /** How values are distributed. */
         HISTOGRAM,
-        /** Words about the broker, as labels. */
         INFO
     }
 
-    /** Takes the values out of what was gathered. */
+    /** Extracts the metric's samples from the scrape data. */
     interface Source {
         void read(Gathered gathered, Points points);
     }
@@ -32,7 +25,7 @@ record Metric(String name, Type type, String help, List<String> labels, Source s
     Metric {
         labels = List.copyOf(labels);
         if (!name.endsWith(suffix(type)) || type != Type.COUNTER && name.endsWith(suffix(Type.COUNTER))) {
-            throw new IllegalArgumentException(name + " is no name for a " + type);
+            throw new IllegalArgumentException("invalid name for a " + type + " metric: " + name);
         }
     }
 
@@ -48,7 +41,7 @@ record Metric(String name, Type type, String help, List<String> labels, Source s
         return new Metric(name, Type.HISTOGRAM, help, List.of(), source);
     }
 
-    /** The same for each of these. */
+    /** Returns a copy with the given label names. */
     Metric by(String... names) {
         return new Metric(name, type, help, List.of(names), source);
     }
@@ -61,7 +54,7 @@ record Metric(String name, Type type, String help, List<String> labels, Source s
         };
     }
 
-    /** The name without what is the same for all of its type. */
+    /** Returns the name without its type suffix. */
     String baseName() {
         return name.substring(0, name.length() - suffix(type).length());
     }

@@ -1,10 +1,10 @@
 package io.sluicemq.management.metrics;
 
 /**
- * What is told of, and to whom.
+ * Access and cardinality settings for the metrics endpoint.
  *
- * @param open whether whoever reaches the HTTP server may scrape; else it takes a login of a monitor
- * @param queues so many queues are told of by themselves, the others as one
- * @param addresses so many addresses, likewise
+ * @param open whether scraping needs no authentication; otherwise it requires the monitor role
+ * @param queues the maximum number of queues with their own series; the rest are aggregated
+ * @param addresses the same limit for addresses
  */
 public record MetricsOptions(boolean open, int queues, int addresses) {}

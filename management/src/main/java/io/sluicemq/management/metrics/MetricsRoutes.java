@@ -9,7 +9,7 @@ import io.sluicemq.management.http.Call;
 import io.sluicemq.management.http.Route;
 import java.util.List;
 
-/** {@code /metrics}. Called by any thread, which may wait. */
+/** The {@code /metrics} endpoint. The handler is thread-safe and may block. */
 public final class MetricsRoutes implements AutoCloseable {
 
     private final Operations broker;
@@ -24,7 +24,7 @@ public final class MetricsRoutes implements AutoCloseable {
     }
 
     public List<Route> routes() {
-        String summary = "What is measured, in the text format of Prometheus, or of OpenMetrics for who accepts that";
+        String summary = "Metrics in the Prometheus or OpenMetrics text format, depending on the Accept header";
         return List.of(options.open()
                 ? Route.open("/metrics", summary, this::metrics)
                 : Route.get("/metrics", Role.MONITOR, summary, this::metrics));
@@ -32,15 +32,14 @@ public final class MetricsRoutes implements AutoCloseable {
 
     private Answer metrics(Call call) {
         if (!options.open() && !broker.virtualHosts().stream().allMatch(call.login().user()::mayUse)) {
-            throw ApiError.forbidden("the metrics tell of all virtual hosts, and user '" + call.login().user().name()
-                    + "' may not use all of them");
+            throw ApiError.forbidden("metrics require access to all virtual hosts, which user '"
+                    + call.login().user().name() + "' does not have");
         }
         Exposition format = Exposition.accepted(call.header("accept"));
         Gathered gathered = call.await(gatherer.gather());
         return Answer.of(format.contentType(), format.bytes(gathered, jvm.scrape()));
     }
 
-    /** Ends what it has begun in the JVM. */
     @Override
     public void close() {
         jvm.close();

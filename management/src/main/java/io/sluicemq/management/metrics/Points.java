@@ -17,7 +17,7 @@ import io.sluicemq.base.Distribution;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The values of one metric, being collected by one thread. */
+/** Collects the samples of one metric for a scrape. Not thread-safe. */
 final class Points {
 
     private final Metric metric;
@@ -28,14 +28,14 @@ final class Points {
     private final List<HistogramDataPointSnapshot> histograms = new ArrayList<>();
     private final List<InfoDataPointSnapshot> infos = new ArrayList<>();
 
-    /** @param startedMillis since when counters count */
+    /** {@code startedMillis} is exported as the creation time of counters and histograms. */
     Points(Metric metric, long startedMillis) {
         this.metric = metric;
         this.startedMillis = startedMillis;
         this.labelNames = metric.labels().toArray(String[]::new);
     }
 
-    /** Adds a value; a number of seconds or bytes where that is the unit. */
+    /** Adds a sample in the metric's base unit (seconds or bytes). */
     void add(double value, String... labelValues) {
         switch (metric.type()) {
             case COUNTER ->
@@ -46,7 +46,7 @@ final class Points {
         }
     }
 
-    /** Adds a distribution of whole numbers, {@code perUnit} of which are one of the metric's unit. */
+    /** Adds a histogram, dividing its values by {@code perUnit} to convert them to the metric's unit. */
     void add(Distribution distribution, double perUnit, String... labelValues) {
         long[] bounds = distribution.bounds();
         double[] upper = new double[bounds.length + 1];

@@ -6,11 +6,9 @@ import java.util.Map;
 import java.util.function.Function;
 
 /**
- * Sums of what things count that are not shown by themselves. Since it changes which are, their counters can't be added: the sum would
- * go back when one is shown, which is taken for a restart. So what each has counted since it was looked at before is added to
- * what was there. Used by one thread at a time.
- *
- * <p>Invariant: a sum never goes back.
+ * Maintains the counters of the {@code (others)} series. Membership changes between scrapes, so a plain sum could
+ * decrease, which Prometheus would treat as a restart. This class adds each member's increase since the previous scrape
+ * instead. Not thread-safe.
  */
 final class Remainder<T> {
 
@@ -19,17 +17,14 @@ final class Remainder<T> {
     private final long[] sums;
     private Map<Object, long[]> before = new HashMap<>();
 
-    /**
-     * @param key what a thing is the same by when it is looked at again
-     * @param counted what it has counted, always as many numbers
-     */
+    /** {@code key} identifies an item across scrapes; {@code counters} returns its {@code counterCount} values. */
     Remainder(int numbers, Function<T, Object> key, Function<T, long[]> counted) {
         this.key = key;
         this.counted = counted;
         this.sums = new long[numbers];
     }
 
-    /** Looks at all of them; returns the sums. */
+    /** Records the current values and returns the aggregate counters. */
     long[] look(Shown<T> all) {
         Map<Object, long[]> now = new HashMap<>();
         add(all.named(), false, now);
@@ -46,7 +41,7 @@ final class Remainder<T> {
             if (counts) {
                 long[] last = before.get(name);
                 for (int i = 0; i < sums.length; i++) {
-                    // Another one of the same name begins anew.
+                    // A lower value means that the item was recreated under the same name.
                     sums[i] += last == null || values[i] < last[i] ? values[i] : values[i] - last[i];
                 }
             }

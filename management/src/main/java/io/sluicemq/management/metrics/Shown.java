@@ -8,19 +8,14 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.ToDoubleFunction;
 
-/**
- * Of many things those that are shown by themselves, since they are the first in some order, and the others. Immutable.
- *
- * @param named at most as many as are wanted
- */
+/** Splits items into the top N, which get their own metric series, and the others, which are aggregated. */
 record Shown<T>(List<T> named, List<T> others) {
 
     /**
-     * Chooses: by turns the first of each order that is not chosen yet.
+     * Selects up to {@code max} items, taking the highest remaining item from each ranking in rotation.
      *
-     * @param most how many at most
-     * @param ties what comes first where an order says nothing
-     * @param orders in each, the largest is the first; what has 0 in all of them comes last
+     * @param ties the tie-breaker
+     * @param orders the scoring functions; items that score 0 in all of them come last
      */
     static <T> Shown<T> of(List<T> all, int most, Comparator<T> ties, List<ToDoubleFunction<T>> orders) {
         if (all.size() <= most) {

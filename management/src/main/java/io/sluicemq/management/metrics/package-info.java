@@ -1,5 +1,2 @@
-/**
- * What is measured, for Prometheus, and whether the broker is well. A scrape gathers the loops' numbers once, on a thread of the HTTP
- * server, and writes them from there: no loop ever knows of it.
- */
+/** Prometheus metrics and health checks. Formatting runs on HTTP server threads, never on an event loop. */
 package io.sluicemq.management.metrics;

@@ -19,7 +19,7 @@ class ConsoleFilesTest {
     private static final Pattern IMPORT = Pattern.compile("from '(\\.[^']+)';");
 
     @Test
-    void shouldServeEachOfItsFilesAndNoOther() throws IOException {
+    void shouldServeExactlyTheResourceFiles() throws IOException {
         try (Stream<Path> files = Files.walk(SOURCES)) {
             assertThat(files.filter(Files::isRegularFile).map(each -> SOURCES.relativize(each).toString()))
                     .containsExactlyInAnyOrderElementsOf(
@@ -29,7 +29,7 @@ class ConsoleFilesTest {
     }
 
     @Test
-    void shouldImportWhatThereIs() {
+    void shouldResolveAllImports() {
         for (String name : Console.FILES.stream().filter(each -> each.endsWith(".js")).toList()) {
             Matcher imports = IMPORT.matcher(text(name));
             while (imports.find()) {
@@ -39,9 +39,9 @@ class ConsoleFilesTest {
         }
     }
 
-    /** What a policy without {@code unsafe-inline} would forbid, and what would take text for markup. */
+    /** The Content Security Policy forbids inline code and string-to-markup conversion. */
     @Test
-    void shouldHaveNeitherInlineCodeNorMarkupOfText() {
+    void shouldComplyWithContentSecurityPolicy() {
         for (String name : Console.FILES) {
             assertThat(text(name)).as(name)
                     .doesNotContain("innerHTML", "outerHTML", "insertAdjacentHTML", "document.write", "eval(",
@@ -56,7 +56,7 @@ class ConsoleFilesTest {
     }
 
     @Test
-    void shouldTellByItsTagWhetherAFileIsTheSame() {
+    void shouldMatchEtags() {
         StaticFile file = StaticFile.read("app.js");
 
         assertThat(file.tag()).matches("\"[\\w-]{16}\"").isEqualTo(StaticFile.read("app.js").tag());

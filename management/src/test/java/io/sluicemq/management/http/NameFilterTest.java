@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 class NameFilterTest {
 
     @Test
-    void shouldFindPartsInUpperAndLowerCase() {
+    void shouldMatchSubstringsIgnoringCase() {
         NameFilter filter = NameFilter.of("Der", false);
         assertThat(filter.test("orders")).isTrue();
         assertThat(filter.test("stocks")).isFalse();
@@ -17,7 +17,7 @@ class NameFilterTest {
     }
 
     @Test
-    void shouldFindByAnExpression() {
+    void shouldMatchRegularExpressions() {
         NameFilter filter = NameFilter.of("^o.*s$", true);
         assertThat(filter.test("orders")).isTrue();
         assertThat(filter.test("order")).isFalse();

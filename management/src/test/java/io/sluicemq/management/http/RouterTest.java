@@ -28,7 +28,7 @@ class RouterTest {
     }
 
     @Test
-    void shouldDecodeWhatStandsBetweenSlashes() {
+    void shouldDecodeEachSegment() {
         assertThat(get("/api/queues/%2F/a%2Fb%20%C3%BC").path()).isEqualTo(Map.of("vhost", "/", "name", "a/b ü"));
         assertThat(get("/api/queues/%252F/x").path()).containsEntry("vhost", "%2F");
         assertThat(get("/api/queues/").route().path()).isEqualTo("/api/queues");
@@ -36,14 +36,14 @@ class RouterTest {
     }
 
     @Test
-    void shouldPreferARouteThatSaysMore() {
+    void shouldPreferMoreSpecificRoute() {
         assertThat(get("/api/queues/v/bindings").route().path()).isEqualTo("/api/queues/{vhost}/bindings");
         assertThat(get("/api/queues/v/x").route().path()).isEqualTo("/api/queues/{vhost}/{name}");
         assertThat(get("/ui/a/b.js").path()).isEqualTo(Map.of("file", "a/b.js"));
     }
 
     @Test
-    void shouldTellWhichMethodsWouldDo() {
+    void shouldListAllowedMethods() {
         assertThatThrownBy(() -> router.find("DELETE", "/api/queues/v/x"))
                 .isInstanceOfSatisfying(Router.MethodNotAllowed.class, e -> {
                     assertThat(e.answer().status()).isEqualTo(405);
@@ -57,13 +57,13 @@ class RouterTest {
     }
 
     @Test
-    void shouldNotTakeTwoRoutesForTheSame() {
+    void shouldRejectDuplicateRoutes() {
         assertThatThrownBy(() -> new Router(List.of(route("GET", "/a/{b}"), route("GET", "/a/{c}"))))
                 .isInstanceOf(IllegalArgumentException.class);
     }
 
     @Property(tries = 300)
-    void shouldFindAnyNameAsItWasEncoded(@ForAll String name) {
+    void shouldRoundTripEncodedNames(@ForAll String name) {
         String encoded = java.net.URLEncoder.encode(name, java.nio.charset.StandardCharsets.UTF_8).replace("+", "%20");
         String clean = java.net.URLDecoder.decode(encoded, java.nio.charset.StandardCharsets.UTF_8);
         org.assertj.core.api.Assumptions.assumeThat(clean).isNotEmpty();

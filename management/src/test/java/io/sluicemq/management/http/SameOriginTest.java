@@ -19,7 +19,7 @@ class SameOriginTest {
     }
 
     @Test
-    void shouldLetToolsAndOwnPagesAct() {
+    void shouldAllowSameOriginAndNonBrowserRequests() {
         assertThatCode(() -> check("PUT")).doesNotThrowAnyException();
         assertThatCode(() -> check("DELETE", "origin", "http://127.0.0.1:15672")).doesNotThrowAnyException();
         assertThatCode(() -> check("POST", "content-type", "application/json; charset=utf-8"))
@@ -28,7 +28,7 @@ class SameOriginTest {
     }
 
     @Test
-    void shouldLetNoOtherPageAct() {
+    void shouldRejectCrossOriginModifications() {
         assertThatThrownBy(() -> check("PUT", "origin", "https://evil.example")).isInstanceOf(ApiError.class);
         assertThatThrownBy(() -> check("PUT", "origin", "null")).isInstanceOf(ApiError.class);
         assertThatThrownBy(() -> check("PUT", "origin", "http://127.0.0.1:80")).isInstanceOf(ApiError.class);

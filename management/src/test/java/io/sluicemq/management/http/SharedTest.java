@@ -34,7 +34,7 @@ class SharedTest {
     }
 
     @Test
-    void shouldLookAgainAfterASecondOrTenTimesWhatALookTakes() {
+    void shouldExpireAfterOneSecondOrTenTimesLoadTime() {
         assertThat(look(1)).isEqualTo(1);
         pass(999);
         assertThat(look(1)).isEqualTo(1);
@@ -47,7 +47,7 @@ class SharedTest {
     }
 
     @Test
-    void shouldLookOnceForAllWhoAskMeanwhile() throws Exception {
+    void shouldCoalesceConcurrentLoads() throws Exception {
         CountDownLatch looking = new CountDownLatch(1);
         CountDownLatch goOn = new CountDownLatch(1);
         CompletableFuture<Integer> first = CompletableFuture.supplyAsync(() -> shared.get(call, () -> {
@@ -72,7 +72,7 @@ class SharedTest {
     }
 
     @Test
-    void shouldLookAgainAtOnceWhenOneHasFailed() {
+    void shouldNotCacheFailures() {
         assertThatThrownBy(() -> shared.get(call, () -> {
             throw new ApiError(503, "timeout", "late");
         })).isInstanceOf(ApiError.class);

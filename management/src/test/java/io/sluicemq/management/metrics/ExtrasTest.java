@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
-/** The dashboard and the alerts that are shipped: everything they ask for is there. */
+/** Checks the bundled Grafana dashboard and Prometheus alerts against the exported metrics. */
 class ExtrasTest {
 
     private static final Path DASHBOARD = MetricsReference.file("extras/grafana/sluicemq.json");
@@ -34,12 +34,12 @@ class ExtrasTest {
     }
 
     @Test
-    void shouldDrawOnlyMetricsThatThereAre() throws Exception {
+    void shouldUseOnlyExistingMetricsInDashboard() throws Exception {
         assertAllExist(Files.readString(DASHBOARD));
     }
 
     @Test
-    void shouldHaveAQueryOfTheChosenBrokersInEachPanel() throws Exception {
+    void shouldFilterEveryPanelByJobAndInstance() throws Exception {
         JsonNode dashboard = JsonMapper.builder().build().readTree(Files.readString(DASHBOARD));
         List<Integer> ids = new ArrayList<>();
         List<String> queries = new ArrayList<>();
@@ -58,12 +58,12 @@ class ExtrasTest {
     }
 
     @Test
-    void shouldWarnOnlyByMetricsThatThereAre() throws Exception {
+    void shouldUseOnlyExistingMetricsInAlerts() throws Exception {
         assertAllExist(Files.readString(ALERTS));
     }
 
     @Test
-    void shouldSayWithEachAlertWhatItMeansAndWhatToDo() throws Exception {
+    void shouldHaveSummaryAndRunbookForEveryAlert() throws Exception {
         String text = Files.readString(ALERTS);
 
         int alerts = count(text, "- alert: SluiceMQ");
@@ -78,7 +78,7 @@ class ExtrasTest {
     }
 
     @Test
-    void shouldBeRulesAsPrometheusReadsThem() throws Exception {
+    void shouldPassPromtoolCheck() throws Exception {
         assumeThat(Pattern.compile(File.pathSeparator).splitAsStream(System.getenv("PATH"))
                 .anyMatch(folder -> Files.isExecutable(Path.of(folder, "promtool"))))
                 .as("Prometheus' own promtool is installed").isTrue();

@@ -20,7 +20,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import org.junit.jupiter.api.Test;
 
-/** What health says, of a broker in every state: nobody logs in for it. */
+/** The unauthenticated health probes in each broker state. */
 class HealthRoutesTest {
 
     private CompletableFuture<Void> answering = CompletableFuture.completedFuture(null);
@@ -32,13 +32,13 @@ class HealthRoutesTest {
         Operations asked = (Operations) Proxy.newProxyInstance(
                 getClass().getClassLoader(), new Class<?>[] {Operations.class}, (proxy, method, arguments) -> {
                     switch (method.getName()) {
-                        case "answering" -> {
+                        case "pingLoops" -> {
                             if (answering == null) {
                                 throw new RejectedExecutionException("the loops have ended");
                             }
                             return answering;
                         }
-                        case "shortage" -> {
+                        case "resourceAlarm" -> {
                             return CompletableFuture.completedFuture(shortage);
                         }
                         default -> {
@@ -47,7 +47,7 @@ class HealthRoutesTest {
                     }
                 });
         ServerOperations server = of(ServerOperations.class, Map.of(
-                "obstacles", obstacles, "nodeName", "n", "version", "v", "users", of(UserDirectory.class, Map.of())));
+                "notReadyReasons", obstacles, "nodeName", "n", "version", "v", "users", of(UserDirectory.class, Map.of())));
         HttpApi api = new HttpApi(
                 asked, server, new HealthRoutes(asked, server, Duration.ofMillis(50)).routes(), Duration.ofSeconds(1));
         return api.answer(new HttpApi.Request(
@@ -70,7 +70,7 @@ class HealthRoutesTest {
     }
 
     @Test
-    void shouldBeLiveAndReadyWhenAllIsWell() {
+    void shouldBeLiveAndReadyWhenHealthy() {
         assertThat(get("/health/live").status()).isEqualTo(200);
         assertThat(text(get("/health/live"))).isEqualTo("{\"status\":\"live\"}");
         assertThat(get("/health/ready").status()).isEqualTo(200);
@@ -78,7 +78,7 @@ class HealthRoutesTest {
     }
 
     @Test
-    void shouldBeNeitherWhenALoopDoesNotAnswer() {
+    void shouldFailBothProbesWhenLoopIsStuck() {
         answering = new CompletableFuture<>();
 
         assertThat(get("/health/live").status()).isEqualTo(503);
@@ -88,7 +88,7 @@ class HealthRoutesTest {
     }
 
     @Test
-    void shouldBeNeitherWhenTheLoopsHaveEnded() {
+    void shouldFailBothProbesWhenLoopsHaveStopped() {
         answering = null;
 
         assertThat(get("/health/live").status()).isEqualTo(503);
@@ -96,18 +96,18 @@ class HealthRoutesTest {
     }
 
     @Test
-    void shouldBeLiveButNotReadyWhileMemoryIsShortAndNotSayMoreThanThat() {
+    void shouldReportMemoryAlarmAsNotReadyWithoutDetails() {
         shortage = Optional.of(new ShortageView("messages take more than the budget of 64 MiB of ann's queue", 10));
 
         assertThat(get("/health/live").status()).isEqualTo(200);
         Answer ready = get("/health/ready");
         assertThat(ready.status()).isEqualTo(503);
         assertThat(text(ready)).isEqualTo("{\"status\":\"not ready\",\"reasons\":[{\"reason\":\"memory-shortage\","
-                + "\"text\":\"messages take all the memory that they may\"}]}");
+                + "\"text\":\"the message memory limit is reached\"}]}");
     }
 
     @Test
-    void shouldSayThatTheLogIsFullAndNotThatMemoryIs() {
+    void shouldReportFullJournalInsteadOfMemoryAlarm() {
         shortage = Optional.of(new ShortageView("no room on the disk of /var/lib/secret", 10));
         obstacles = List.of(Obstacle.LOG_FULL);
 
@@ -115,12 +115,12 @@ class HealthRoutesTest {
     }
 
     @Test
-    void shouldSayThatTheLogHasFailedOrThatTheBrokerStops() {
+    void shouldReportJournalFailureAndShutdown() {
         obstacles = List.of(Obstacle.LOG_FAILED);
         assertThat(text(get("/health/ready"))).contains("log-failed");
 
         obstacles = List.of(Obstacle.STOPPING);
-        answering = new CompletableFuture<>(); // nobody waits for loops that are ending
+        answering = new CompletableFuture<>(); // the probe must not wait for stopping loops
         assertThat(text(get("/health/ready"))).contains("\"reason\":\"stopping\"").doesNotContain("loops-stuck");
     }
 }

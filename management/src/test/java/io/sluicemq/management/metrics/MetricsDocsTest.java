@@ -11,14 +11,14 @@ import java.util.Set;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
-/** The documentation, and the names it has. */
+/** Checks the documentation against the metric definitions. */
 class MetricsDocsTest {
 
     private static final String BEGIN = "<!-- metrics:begin -->\n";
     private static final String END = "<!-- metrics:end -->";
 
     @Test
-    void shouldHaveTheTableOfTheMetricsThatThereAre() throws IOException {
+    void shouldHaveUpToDateMetricsReference() throws IOException {
         String document = Files.readString(MetricsReference.file("docs/metrics.md"));
         String table = MetricsReference.table();
         String written = document.substring(document.indexOf(BEGIN) + BEGIN.length(), document.indexOf(END));
@@ -27,12 +27,12 @@ class MetricsDocsTest {
             Files.writeString(Path.of("target/metrics-reference.md"), table);
         }
         assertThat(written)
-                .as("docs/metrics.md between its marks; it should be management/target/metrics-reference.md")
+                .as("docs/metrics.md is out of date; copy the table from management/target/metrics-reference.md")
                 .isEqualTo(table);
     }
 
     @Test
-    void shouldNameNoMetricOfTheJvmThatThereIsNot() throws IOException {
+    void shouldMentionOnlyExistingJvmMetrics() throws IOException {
         String document = Files.readString(MetricsReference.file("docs/metrics.md"));
         List<String> named = Pattern.compile("`((?:jvm|process|system)_[a-z_]+)`")
                 .matcher(document)
@@ -45,13 +45,13 @@ class MetricsDocsTest {
     }
 
     @Test
-    void shouldNameEachOfThemOnceWithItsUnit() {
+    void shouldHaveUniqueNamesWithUnits() {
         Set<String> names = new HashSet<>();
         for (Metric metric : BrokerMetrics.ALL) {
             assertThat(names.add(metric.baseName())).as(metric.name()).isTrue();
             assertThat(metric.name()).matches("sluicemq_[a-z]+(_[a-z]+)*");
             assertThat(metric.help()).endsWith(".");
-            if (metric.help().startsWith("Bytes")) {
+            if (metric.help().matches("(Bytes|Size|Memory|Off-heap|Disk space|Free space) .*|.*(size limit|disk space).*")) {
                 assertThat(metric.baseName()).endsWith("_bytes");
             }
         }

@@ -5,7 +5,7 @@ import java.nio.file.Path;
 import java.util.Locale;
 import java.util.stream.Collectors;
 
-/** The tables of {@code docs/metrics.md}, from what is scraped. */
+/** Generates the reference table in {@code docs/metrics.md}. */
 final class MetricsReference {
 
     private MetricsReference() {}
@@ -16,13 +16,13 @@ final class MetricsReference {
             folder = folder.getParent();
         }
         if (folder == null) {
-            throw new IllegalStateException("no folder above has a folder docs");
+            throw new IllegalStateException("docs directory not found");
         }
         return folder.resolve(path);
     }
 
     static String table() {
-        StringBuilder table = new StringBuilder("| metric | kind | labels | |\n| --- | --- | --- | --- |\n");
+        StringBuilder table = new StringBuilder("| Metric | Type | Labels | Description |\n| --- | --- | --- | --- |\n");
         for (Metric metric : BrokerMetrics.ALL) {
             table.append("| `").append(metric.name()).append("` | ")
                     .append(metric.type().name().toLowerCase(Locale.ROOT)).append(" | ")

@@ -9,12 +9,11 @@ import java.util.Set;
 import java.util.TreeSet;
 import org.awaitility.Awaitility;
 
-/** The names that queries may use. */
+/** The metric names available to Prometheus queries. */
 final class ScrapedNames {
 
     private ScrapedNames() {}
 
-    /** Of the broker. */
     static Set<String> ofBroker() {
         Set<String> names = new TreeSet<>();
         for (Metric metric : BrokerMetrics.ALL) {
@@ -28,7 +27,7 @@ final class ScrapedNames {
         return names;
     }
 
-    /** Of the JVM, when its garbage was collected once. */
+    /** Returns the JVM metric names that exist after one garbage collection. */
     static Set<String> ofJvm() {
         try (JvmMetrics jvm = new JvmMetrics()) {
             jvm.scrape();

@@ -10,7 +10,7 @@ import net.jqwik.api.constraints.IntRange;
 import net.jqwik.api.constraints.Size;
 import org.junit.jupiter.api.Test;
 
-/** Which of many are shown by themselves, and what becomes of the others' counters. */
+/** Top-N selection and aggregation of the remaining counters. */
 class ShownTest {
 
     private record Thing(String name, long depth, long rate) {}
@@ -26,7 +26,7 @@ class ShownTest {
     }
 
     @Test
-    void shouldTakeTheFirstOfEachOrderByTurns() {
+    void shouldAlternateBetweenRankings() {
         Shown<Thing> shown = of(
                 3, new Thing("idle", 0, 0), new Thing("deep", 100, 0), new Thing("deeper", 200, 1),
                 new Thing("fast", 0, 50), new Thing("faster", 1, 60));
@@ -36,7 +36,7 @@ class ShownTest {
     }
 
     @Test
-    void shouldFillUpWithTheFirstByName() {
+    void shouldFillRemainingSlotsByName() {
         Shown<Thing> shown =
                 of(3, new Thing("d", 0, 0), new Thing("b", 0, 0), new Thing("c", 5, 0), new Thing("a", 0, 0));
 
@@ -44,7 +44,7 @@ class ShownTest {
     }
 
     @Property(tries = 200)
-    void shouldShowAsManyAsAreWantedAndEachOnce(
+    void shouldSelectRequestedNumberWithoutDuplicates(
             @ForAll @Size(max = 30) List<@IntRange(max = 5) Integer> depths, @ForAll @IntRange(max = 20) int most) {
         Thing[] things = new Thing[depths.size()];
         for (int i = 0; i < things.length; i++) {
@@ -57,22 +57,22 @@ class ShownTest {
         assertThat(shown.named().size() + shown.others().size()).isEqualTo(things.length);
     }
 
-    // ---- what the others have counted
+    // ---- aggregated counters
 
     private static long look(Remainder<Thing> remainder, List<Thing> named, List<Thing> others) {
         return remainder.look(new Shown<>(named, others))[0];
     }
 
     @Test
-    void shouldNeverTakeBackWhatTheOthersHaveCounted() {
+    void shouldNeverDecreaseAggregate() {
         Remainder<Thing> remainder = new Remainder<>(1, Thing::name, thing -> new long[] {thing.rate()});
 
         assertThat(look(remainder, List.of(), List.of(new Thing("a", 0, 10), new Thing("b", 0, 20)))).isEqualTo(30);
-        // One of them is shown: what it has counted until now stays.
+        // An item is selected: its earlier count stays in the aggregate.
         assertThat(look(remainder, List.of(new Thing("b", 0, 25)), List.of(new Thing("a", 0, 11)))).isEqualTo(31);
-        // It is not any more: only what it has counted since is added.
+        // It is aggregated again: only its increase is added.
         assertThat(look(remainder, List.of(), List.of(new Thing("a", 0, 11), new Thing("b", 0, 27)))).isEqualTo(33);
-        // One has gone, and another of its name has come.
+        // An item is recreated under the same name.
         assertThat(look(remainder, List.of(), List.of(new Thing("a", 0, 4), new Thing("b", 0, 27)))).isEqualTo(37);
         assertThat(look(remainder, List.of(), List.of(new Thing("b", 0, 27)))).isEqualTo(37);
     }

@@ -21,13 +21,11 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Makes the limits of addresses and virtual hosts of what is configured, and finds what can't be meant: a key that has no effect
- * beside the others of its section, a policy that can never act, limits that contradict each other, be it in one section or with
- * what a less specific one says. Stateless but for the reading at hand.
+ * Builds address and virtual host limits from the configuration. Rejects keys without effect, policies that can never
+ * trigger, and contradictory limits, including those inherited from a less specific pattern.
  */
 final class AddressSettingsReader {
 
-    /** Nobody waits with these, so what is about waiting has no effect. */
     private static final Set<FullPolicy> WITHOUT_WAITING = Set.of(FullPolicy.DROP, FullPolicy.FAIL, FullPolicy.RING);
 
     private static final List<Option<?>> ABOUT_WAITING =
@@ -36,7 +34,7 @@ final class AddressSettingsReader {
     private static final Set<String> LIMITS =
             Set.of(AddressesSection.MAX_SIZE_BYTES.key(), AddressesSection.MAX_MESSAGES.key());
 
-    /** Words that stand for any in a name; no name that a client uses is likely to have them. */
+    /** Replaces wildcards in sample names; unlikely to occur in a real address. */
     private static final String SOME_WORD = "\u0001";
 
     private record Section(Settings settings, String path, AddressPattern pattern, AddressSettings.Rule rule) {
@@ -49,7 +47,7 @@ final class AddressSettingsReader {
             return value != null && value != AddressLimits.NONE;
         }
 
-        /** Whether all limits that a less specific section gives are lifted by this one. */
+        /** Whether this entry removes every limit set by a less specific entry. */
         boolean liftsAllOf(Section other) {
             return pattern.compareTo(other.pattern) < 0
                     && lifts(rule.maxBytes(), other.rule.maxBytes())
@@ -77,14 +75,13 @@ final class AddressSettingsReader {
 
     private AddressSettingsReader() {}
 
-    /** The limits of addresses. */
     static AddressSettings addresses(List<Settings> list, List<Settings> topics, List<Problem> problems) {
         Map<AddressPattern, Section> sections = new LinkedHashMap<>();
         for (int i = 0; i < list.size(); i++) {
             Settings settings = list.get(i);
             Optional<String> match = settings.find(AddressesSection.MATCH);
             if (match.isEmpty()) {
-                continue; // the reader has refused it
+                continue; // already reported by the YAML reader
             }
             String path = path(AddressesSection.ADDRESS_SETTINGS, i);
             Optional<String> mistake = AddressPattern.mistakeIn(match.get());
@@ -95,7 +92,7 @@ final class AddressSettingsReader {
                 continue;
             }
             AddressPattern pattern = AddressPattern.of(match.get());
-            // Of two alike the reader, or the builder, has refused the second.
+            // Duplicate patterns were already reported by the YAML reader or the builder.
             sections.putIfAbsent(pattern, new Section(settings, path, pattern,
                     rule(match.get(), settings, ConsumerRuleReader.read(settings, path, problems))));
         }
@@ -136,21 +133,21 @@ final class AddressSettingsReader {
                 consumer);
     }
 
-    /** What a section says must have an effect beside its own policy. */
+    /** Rejects keys that have no effect under the entry's own policy. */
     private static boolean checkAlone(Section section, List<Problem> problems) {
         int before = problems.size();
         FullPolicy policy = section.rule().policy();
         if (policy != null && policy != FullPolicy.PAGE
                 && Section.isLimit(section.rule().pageLimitBytes())) {
             section.refuse(AddressesSection.PAGE_LIMIT_BYTES,
-                    "has no effect with " + words(policy) + ": expected it with address-full-policy page only",
+                    "has no effect with " + words(policy) + ": it requires address-full-policy page",
                     problems);
         }
         if (policy != null && WITHOUT_WAITING.contains(policy)) {
             for (Option<?> option : ABOUT_WAITING) {
                 if (section.settings().has(option)) {
                     section.refuse(option, "has no effect with " + words(policy)
-                            + ", with which nobody waits: expected it with address-full-policy block or page only",
+                            + ", which never blocks producers: it requires address-full-policy block or page",
                             problems);
                 }
             }
@@ -158,7 +155,7 @@ final class AddressSettingsReader {
         return problems.size() == before;
     }
 
-    /** A policy other than page needs a limit to act at: of this section, or of one that is about the same addresses. */
+    /** Every policy except page needs a limit, from this entry or an overlapping one. */
     private static void checkLimit(Section section, List<Section> all, List<Problem> problems) {
         FullPolicy policy = section.rule().policy();
         if (policy == null || policy == FullPolicy.PAGE) {
@@ -167,15 +164,15 @@ final class AddressSettingsReader {
         boolean canAct = all.stream().anyMatch(other -> other.hasLimit()
                 && section.pattern().overlaps(other.pattern())
                 && !section.liftsAllOf(other));
-        // A limit that was refused was meant: the mistake in it is told already.
+        // Avoid a follow-up error if a limit was given but is invalid.
         if (!canAct && all.stream().noneMatch(other -> other.hasRefusedLimit(problems))) {
             section.refuse(AddressesSection.ADDRESS_FULL_POLICY, "is '" + word(policy)
-                    + "', but no address that matches can be full: expected max-size-bytes or max-messages here, or in"
-                    + " another match for these addresses", problems);
+                    + "', but no matching address has a limit: expected max-size-bytes or max-messages here or in"
+                            + " an overlapping entry", problems);
         }
     }
 
-    /** What comes out for addresses that match, with what less specific sections say about them. */
+    /** Validates the effective limits, including those inherited from less specific entries. */
     private static void checkMerged(Section section, AddressSettings settings, List<Problem> problems) {
         AddressSettings.Rule rule = section.rule();
         if (rule.maxBytes() == null && rule.pageLimitBytes() == null && rule.policy() == null) {
@@ -190,16 +187,15 @@ final class AddressSettingsReader {
                         : rule.maxBytes() != null
                                 ? AddressesSection.MAX_SIZE_BYTES
                                 : AddressesSection.ADDRESS_FULL_POLICY;
-                section.refuse(option, "makes page-limit-bytes " + limits.pageLimitBytes() + " and max-size-bytes "
-                        + limits.maxBytes()
-                        + ": expected page-limit-bytes, what is in memory and on the disk, to be no less"
-                        + " than max-size-bytes, what is in memory", problems);
+                section.refuse(option, "results in page-limit-bytes " + limits.pageLimitBytes() + " and max-size-bytes "
+                        + limits.maxBytes() + ": page-limit-bytes (memory and disk) must be at least"
+                        + " max-size-bytes (memory)", problems);
                 return;
             }
         }
     }
 
-    /** What happens to a full address, and to a slow consumer of it, must be possible both. */
+    /** The address-full policy and the slow-consumer policy must be compatible. */
     private static void checkConsumers(Section section, AddressSettings settings, List<Problem> problems) {
         AddressSettings.Rule rule = section.rule();
         boolean limits = rule.policy() != null || section.hasLimit() || Section.isLimit(rule.pageLimitBytes());
@@ -220,7 +216,7 @@ final class AddressSettingsReader {
                                     : rule.maxMessages() != null
                                             ? AddressesSection.MAX_MESSAGES
                                             : AddressesSection.PAGE_LIMIT_BYTES;
-                    section.refuse(option, "does not go with the policy of 'consumer' for these addresses: "
+                    section.refuse(option, "conflicts with the slow-consumer policy of these addresses: "
                             + conflict.get(), problems);
                 }
                 return;
@@ -228,7 +224,7 @@ final class AddressSettingsReader {
         }
     }
 
-    /** Some names that a pattern matches: those that no pattern matches by a word that happens to be there. */
+    /** Returns sample names that match a pattern without accidentally matching a literal word of another. */
     static List<String> namesOf(String match) {
         List<String> names = new ArrayList<>();
         for (String some : List.of("", SOME_WORD, SOME_WORD + "." + SOME_WORD)) {
@@ -254,7 +250,7 @@ final class AddressSettingsReader {
         return AddressesSection.ADDRESS_FULL_POLICY.type().format(policy);
     }
 
-    /** The limits of virtual hosts, by name. */
+    /** Returns the size and message limits by virtual host. */
     static Map<String, AddressLimits> virtualHosts(
             List<Settings> list, List<String> virtualHosts, List<Problem> problems) {
         Map<String, AddressLimits> limits = new LinkedHashMap<>();
@@ -262,7 +258,7 @@ final class AddressSettingsReader {
             Settings settings = list.get(i);
             Optional<String> name = settings.find(VirtualHostsSection.LIMITED_HOST);
             if (name.isEmpty()) {
-                continue; // the reader has refused it
+                continue; // already reported by the YAML reader
             }
             String path = path(VirtualHostsSection.VIRTUAL_HOST_LIMITS, i);
             if (!virtualHosts.contains(name.get())) {
@@ -292,7 +288,7 @@ final class AddressSettingsReader {
         return limits;
     }
 
-    /** How many connections and queues virtual hosts may have, and how large messages may be; of those only of which something is said. */
+    /** Returns the connection, queue and message size limits of the listed virtual hosts. */
     static Map<String, HostLimits> hostLimits(List<Settings> list) {
         Map<String, HostLimits> limits = new LinkedHashMap<>();
         for (Settings settings : list) {

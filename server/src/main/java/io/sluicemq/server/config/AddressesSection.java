@@ -15,64 +15,62 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 
-/** What addresses may hold, what happens beyond that, and when consumers are too slow: {@code address-settings} and {@code topics}. Part of {@link ServerOptions}. */
+/** Declares the {@code address-settings} and {@code topics} options. */
 public final class AddressesSection {
 
-    /** What is to happen to a producer that goes on publishing beyond what may wait for it. */
+    /** The action taken when a blocked producer keeps publishing. */
     public enum UncooperativeProducers {
-        /** Its connection is read from only as fast as there is room. */
+        /** Read from its connection only as capacity becomes available. */
         PAUSE,
-        /** Its channel is closed. */
         CLOSE_CHANNEL
     }
 
-    /** The value of {@link #HOLD_LIMIT} that stands for no limit. */
+    /** The value of {@link #HOLD_LIMIT} that disables the timeout. */
     public static final Duration NO_HOLD_LIMIT = ChronoUnit.FOREVER.getDuration();
 
     public static final Option<String> MATCH = Option.of(
             "match",
-            // YAML takes a # without quotes for a comment, and a * for an alias.
+            // In YAML an unquoted # starts a comment and * an alias.
             OptionType.STRING.where("a pattern such as \"orders.#\", in quotes if it begins with # or *", text -> true),
-            "The names of addresses (queues and exchanges) that this is about: words between dots, `*` for any word, `#` for"
-                    + " any number of words. The most specific match decides, for each key by itself.")
+            "Pattern of address (queue and exchange) names: dot-separated words, where `*` matches one word and `#`"
+                    + " zero or more. Each key is taken from the most specific matching entry that sets it.")
             .required()
             .example("orders.#");
 
     public static final Option<Long> MAX_SIZE_BYTES = Option.of(
             "max-size-bytes",
             OptionType.SIZE.orNone(AddressLimits.NONE),
-            "How many bytes of messages such an address may hold, headers and a little more for each message included. With"
-                    + " the policy `page`, how many of them in memory.")
+            "Maximum total size of the messages in an address, including headers and per-message overhead. With"
+                    + " the `page` policy, the maximum in memory.")
             .atLeast(1L)
             .example("10MiB");
 
     public static final Option<Long> MAX_MESSAGES = Option.of(
             "max-messages",
             OptionType.LONG.orNone(AddressLimits.NONE),
-            "How many messages such an address may hold. With the policy `page`, how many of them in memory.")
+            "Maximum number of messages in an address. With the `page` policy, the maximum in memory.")
             .atLeast(1L)
             .example("100000");
 
     public static final Option<FullPolicy> ADDRESS_FULL_POLICY = Option.of(
             "address-full-policy",
             OptionType.oneOf(FullPolicy.class),
-            "What happens to a message for which there is no room. `block`: it waits, and its producer with it. `page`: its"
-                    + " body goes to the disk. `drop`: it is dropped. `fail`: it is refused. `ring`: the oldest messages are"
-                    + " dropped to make room for it. `page` if no match says anything.")
+            "Action when a message arrives at a full address. `block`: block the producer. `page`: page the body out"
+                    + " to disk. `drop`: discard the message. `fail`: reject it. `ring`: discard the oldest messages."
+                    + " Defaults to `page` if no matching entry sets it.")
             .example("page");
 
     public static final Option<Integer> LOW_WATER = Option.of(
             "low-water",
             OptionType.PERCENT,
-            "When an address was full, its producers go on when no more than this part of its limits is used. `80%` if no"
-                    + " match says anything.")
+            "Blocked producers resume when usage falls to this percentage of the limits. Defaults to `80%` if no"
+                    + " matching entry sets it.")
             .example("80%");
 
     public static final Option<Long> PAGE_LIMIT_BYTES = Option.of(
             "page-limit-bytes",
             OptionType.SIZE.orNone(AddressLimits.NONE),
-            "With the policy `page`, how many bytes of messages it may hold in memory and on the disk together. Beyond that"
-                    + " producers wait as with `block`.")
+            "With the `page` policy, the maximum total size in memory and on disk. Producers are blocked beyond it.")
             .atLeast(1L)
             .example("1GiB");
 
@@ -82,56 +80,55 @@ public final class AddressesSection {
                     .where("a duration such as 30s or 5m, 365d at most",
                             duration -> duration.compareTo(Duration.ofDays(365)) <= 0)
                     .orNone(NO_HOLD_LIMIT),
-            "How long a message may wait for room. One that has waited longer is refused.")
+            "Maximum time a publish may be blocked before it is rejected.")
             .atLeast(Duration.ofSeconds(1))
             .example("none");
 
     public static final Option<UncooperativeProducers> UNCOOPERATIVE_PRODUCERS = Option.of(
             "uncooperative-producers",
             OptionType.oneOf(UncooperativeProducers.class),
-            "What happens to a producer that goes on publishing although its messages have to wait. `pause`: its connection"
-                    + " is read from no faster than there is room. `close-channel`: its channel is closed. `pause` if no match"
-                    + " says anything.")
+            "Action when a blocked producer keeps publishing. `pause`: read from its connection only as capacity"
+                    + " becomes available. `close-channel`: close its channel. Defaults to `pause` if no matching"
+                    + " entry sets it.")
             .example("pause");
 
     public static final Option<Integer> MAX_DELIVERY_ATTEMPTS = Option.of(
             "max-delivery-attempts",
             OptionType.INT.orNone(Undeliverable.UNLIMITED),
-            "How often a message is delivered at most. One that comes back from its last delivery is a dead letter. Like"
-                    + " `dead-letter-address` and `expiry-address` it is about queues that clients of AMQP 1.0 make by naming"
-                    + " them, and about subscriptions, by their topic's name, and holds for those that are made from now on.")
+            "Maximum deliveries of a message before it is dead-lettered. Like `dead-letter-address` and"
+                    + " `expiry-address`, it applies to queues auto-created by AMQP 1.0 clients and to subscriptions"
+                    + " (matched by topic name). Changes affect only queues created afterwards.")
             .atLeast(1)
             .example("10");
 
     private static final OptionType<String> LETTER_QUEUE = Names.NAME.where(
-            "a queue's name that does not begin with amq.",
+            "a queue name that does not begin with amq.",
             name -> !name.startsWith("amq."));
 
     public static final Option<String> DEAD_LETTER_ADDRESS = Option.of(
             "dead-letter-address",
             LETTER_QUEUE.orNone(AddressSettings.NO_ADDRESS),
-            "The queue that messages go to which were rejected, or delivered too often. It is made if it isn't there. Without one"
-                    + " they are dropped.")
+            "Queue for messages that are rejected or exceed their delivery attempts; created on demand. If unset,"
+                    + " these messages are discarded.")
             .example("DLQ");
 
     public static final Option<String> EXPIRY_ADDRESS = Option.of(
             "expiry-address",
             LETTER_QUEUE.orNone(AddressSettings.NO_ADDRESS),
-            "The queue that expired messages go to. It is made if it isn't there. Without one they go to `dead-letter-address`.")
+            "Queue for expired messages; created on demand. If unset, they go to `dead-letter-address`.")
             .example("EXPIRED");
 
     public static final Option<Long> CONSUMER_DEPTH = Option.of(
             "depth",
             OptionType.SIZE,
-            "How many bytes of messages may wait for a consumer or be held by it, headers and a little more for each message"
-                    + " included.")
+            "Maximum size of a consumer's pending and unacknowledged messages, including headers and overhead.")
             .atLeast(1L)
             .example("10MiB");
 
     public static final Option<Long> CONSUMER_MESSAGE_COUNT = Option.of(
             "message-count",
             OptionType.LONG,
-            "How many messages may wait for a consumer or be held by it.")
+            "Maximum number of a consumer's pending and unacknowledged messages.")
             .counting("messages")
             .atLeast(1L)
             .example("10000");
@@ -139,54 +136,53 @@ public final class AddressesSection {
     public static final Option<Duration> CONSUMER_MESSAGE_AGE = Option.of(
             "message-age",
             OptionType.DURATION,
-            "How long the oldest message that waits for a consumer or is held by it may have been there.")
+            "Maximum age of a consumer's oldest pending or unacknowledged message.")
             .between(Duration.ofMillis(1), Duration.ofDays(365))
             .example("10m");
 
     public static final Option<Long> CONSUMER_RATE = Option.of(
             "rate",
             OptionType.LONG,
-            "How many messages a second a consumer is to deal with at least, while it has some.")
-            .counting("messages a second")
+            "Minimum consumption rate while messages are available.")
+            .counting("messages per second")
             .between(1L, 1_000_000L)
             .example("10");
 
     public static final Option<Duration> CHECK_PERIOD = Option.of(
             "check-period",
             OptionType.DURATION,
-            "How often that is looked at. A consumer is too slow if it was so for all of such a period.")
+            "Interval between checks. A consumer is slow if it violates a threshold for an entire period.")
             .between(Duration.ofMillis(100), Duration.ofHours(1))
             .defaultsTo(Duration.ofNanos(ConsumerRule.DEFAULT_PERIOD_NANOS));
 
     public static final Option<ConsumerPolicy> CONSUMER_POLICY = Option.of(
             "name",
             OptionType.oneOf(ConsumerPolicy.class),
-            "`delete`: it is cut, and the queue of a transient subscription is deleted. `cycle`: the queue never holds more than"
-                    + " `depth` and `message-count`; its oldest messages are dropped to make room for new ones. `flow`: who publishes to"
-                    + " the queue waits. `notify`: it is told of, no more.")
+            "`delete`: disconnect the consumer and delete the queue of a transient subscription. `cycle`: discard the"
+                    + " oldest messages to stay within `depth` and `message-count`. `flow`: block the queue's"
+                    + " producers. `notify`: only report the consumer.")
             .required()
             .example("delete");
 
     public static final Option<Boolean> DELETE_PERSISTENT = Option.of(
             "delete-persistent",
             OptionType.BOOLEAN,
-            "With `delete`, whether the queue of a durable subscription is deleted, too, also while nobody is attached to it.")
+            "With `delete`, also delete the queue of a durable subscription, even while its subscriber is offline.")
             .defaultsTo(false);
 
     public static final Option<ConsumerSink.Cut> CUT = Option.of(
             "cut",
             OptionType.oneOf(ConsumerSink.Cut.class),
-            "With `delete`, what is cut with AMQP 0-9-1: the `channel`, with 506; or the `consumer` alone, by basic.cancel, for"
-                    + " clients that know that. With AMQP 1.0 it is the link in any case.")
+            "With `delete`, how an AMQP 0-9-1 consumer is disconnected. `channel`: close its channel with code 506."
+                    + " `consumer`: send basic.cancel, if the client supports it. AMQP 1.0 always closes the link.")
             .defaultsTo(ConsumerSink.Cut.CHANNEL);
 
     public static final Section CONSUMER_POLICY_SECTION = new Section(
-            "policy", "What happens then.", CONSUMER_POLICY, DELETE_PERSISTENT, CUT);
+            "policy", "Action taken on a slow consumer.", CONSUMER_POLICY, DELETE_PERSISTENT, CUT);
 
     public static final Section CONSUMER = new Section(
             "consumer",
-            "When a consumer of such a queue is too slow, and what happens then. Of several matches the most specific that has"
-                    + " this key decides, with all of it.",
+            "Slow-consumer thresholds and policy. The section is taken as a whole from one entry, never merged.",
             CONSUMER_DEPTH,
             CONSUMER_MESSAGE_COUNT,
             CONSUMER_MESSAGE_AGE,
@@ -199,26 +195,25 @@ public final class AddressesSection {
             OptionType.STRING.where(
                     "a topic such as \"stocks.us.*\", in quotes if it begins with # or *",
                     key -> key.getBytes(StandardCharsets.UTF_8).length <= Names.MAX_NAME_BYTES),
-            "A topic, with `*` for any word and `#` for any number of words as in bindings to topic exchanges. It is about queues"
-                    + " with a binding that it covers: each topic that such a binding matches is matched by this key, too. The first"
-                    + " key that does decides.")
+            "Topic pattern, where `*` matches one word and `#` zero or more. It applies to queues with a binding that"
+                    + " it covers, meaning that it matches every topic the binding matches. The first such entry wins.")
             .required()
             .example("stocks.us.*");
 
     public static final SectionList TOPICS = new SectionList(
             "topics",
-            "Slow consumers of topics: of queues that are bound to topic exchanges, and of which `address-settings` say nothing about"
-                    + " consumers. Can be changed while the broker runs.",
+            "Slow-consumer rules for queues bound to topic exchanges. They apply where `address-settings` has no"
+                    + " slow-consumer rule. Reloadable.",
             TOPIC_KEY,
-            new Section("TOPIC", "One topic, or several.", TOPIC_KEY, CONSUMER));
+            new Section("TOPIC", "One topic pattern.", TOPIC_KEY, CONSUMER));
 
     public static final SectionList ADDRESS_SETTINGS = new SectionList(
             "address-settings",
-            "What addresses may hold, what happens when one is full, and where messages go that nobody takes. Can be changed while the broker runs.",
+            "Limits, full policies and dead-letter settings by address pattern. Reloadable.",
             MATCH,
             new Section(
                     "ADDRESSES",
-                    "Some addresses.",
+                    "One address pattern.",
                     MATCH,
                     MAX_SIZE_BYTES,
                     MAX_MESSAGES,

@@ -2,11 +2,7 @@ package io.sluicemq.server.config;
 
 import io.sluicemq.base.option.Settings;
 
-/**
- * What is particular to AMQP 1.0; see {@link Amqp10Section#AMQP10} for each.
- *
- * @param windowBytes of messages
- */
+/** The values of {@link Amqp10Section#AMQP10}. */
 public record Amqp10Config(boolean autoCreateQueues, int windowBytes, int windowMessages) {
 
     static Amqp10Config of(Settings amqp10) {

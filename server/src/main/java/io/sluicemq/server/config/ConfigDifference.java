@@ -11,14 +11,14 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 
-/** Finds what is different between two configurations. Stateless. */
+/** Compares two configurations. */
 public final class ConfigDifference {
 
     private ConfigDifference() {}
 
     /**
-     * The keys whose values differ, in the order of {@link ServerOptions#ROOT}: {@code limits.heartbeat}; of lists and named
-     * sections the key of the whole. A value that is written and equals the default is no difference.
+     * Returns the keys whose effective values differ, such as {@code limits.heartbeat}, in declaration order. A list or
+     * a map of named sections is reported as one key.
      */
     public static List<String> keys(Settings one, Settings two) {
         List<String> keys = new ArrayList<>();

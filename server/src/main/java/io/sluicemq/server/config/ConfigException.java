@@ -5,7 +5,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Collectors;
 
-/** That a configuration is not valid: all that is wrong with it, one line a problem. */
+/** Thrown when a configuration is invalid. The message has one line per problem. */
 public final class ConfigException extends Exception {
 
     private static final long serialVersionUID = 1L;
@@ -24,7 +24,7 @@ public final class ConfigException extends Exception {
                 .toList();
     }
 
-    /** What is wrong, in the order of the file. Not kept when this is serialised: the message says all of it. */
+    /** The problems in file order. Empty after deserialization; the message still lists them. */
     public List<Problem> problems() {
         return problems == null ? List.of() : problems;
     }

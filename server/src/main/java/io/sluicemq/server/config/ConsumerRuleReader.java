@@ -19,19 +19,14 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Makes rules about slow consumers of what is configured, and finds what can't be meant: a rule without a threshold, one whose policy
- * can't act, keys that have no effect, and topics that another has decided about. Stateless.
+ * Builds slow-consumer rules from the configuration. Rejects rules without a threshold, policies that cannot act, keys
+ * without effect, and topics shadowed by an earlier entry.
  */
 final class ConsumerRuleReader {
 
     private ConsumerRuleReader() {}
 
-    /**
-     * The rule of a section that may have one.
-     *
-     * @param path of the section that it stands in
-     * @return null if there is none, or if it was refused
-     */
+    /** Reads the rule in {@code parent}, whose key path is {@code path}. Returns null if absent or invalid. */
     static ConsumerRule read(Settings parent, String path, List<Problem> problems) {
         if (!parent.has(AddressesSection.CONSUMER)) {
             return null;
@@ -47,7 +42,7 @@ final class ConsumerRuleReader {
         }
         Optional<ConsumerPolicy> name = policy.find(AddressesSection.CONSUMER_POLICY);
         if (name.isEmpty()) {
-            return null; // the reader has refused it
+            return null; // already reported by the YAML reader
         }
         ConsumerRule rule = new ConsumerRule(
                 settings.find(AddressesSection.CONSUMER_DEPTH).orElse(ConsumerRule.NONE),
@@ -71,24 +66,23 @@ final class ConsumerRuleReader {
         String policyPath = path + "." + AddressesSection.CONSUMER_POLICY_SECTION.key();
         if (!refused && !limitsSize && !limitsTime) {
             problems.add(Problem.of(settings.place(), path, path
-                    + " has no threshold, so no consumer is ever too slow: expected depth, message-count, message-age, rate or"
-                    + " several of them"));
+                    + " has no threshold: expected at least one of depth, message-count, message-age and rate"));
         } else if (!refused && rule.cycles() && !limitsSize) {
             refuse(policy, AddressesSection.CONSUMER_POLICY, policyPath,
-                    "is 'cycle', but there is no size to keep: expected depth or message-count", problems);
+                    "is 'cycle', which needs a size threshold: expected depth or message-count", problems);
         }
         if (rule.policy() != ConsumerPolicy.DELETE) {
             for (Option<?> option : List.<Option<?>>of(AddressesSection.DELETE_PERSISTENT, AddressesSection.CUT)) {
                 if (policy.has(option)) {
                     refuse(policy, option, policyPath,
-                            "has no effect with '" + word(rule.policy()) + "': expected it with name: delete only",
+                            "has no effect with '" + word(rule.policy()) + "': it requires policy name 'delete'",
                             problems);
                 }
             }
         }
     }
 
-    /** Why what happens to slow consumers can't go with what happens to a full address; empty if it can. */
+    /** Describes the conflict between a slow-consumer policy and an address-full policy, if any. */
     static Optional<String> conflict(ConsumerRule rule, AddressLimits limits) {
         if (rule == null) {
             return Optional.empty();
@@ -108,19 +102,17 @@ final class ConsumerRuleReader {
         }
         String fullWord = AddressesSection.ADDRESS_FULL_POLICY.type().format(full);
         return Optional.of(rule.cycles()
-                ? "'cycle' drops the oldest messages, and address-full-policy " + fullWord
-                        + " does something else when its limit is reached: expected address-full-policy ring, or page without page-limit-bytes, or no"
-                        + " limit"
-                : "'flow' has producers wait, and with address-full-policy " + fullWord
-                        + " nobody waits: expected address-full-policy block or page, or no limit");
+                ? "'cycle' drops the oldest messages, but address-full-policy " + fullWord
+                        + " does not: expected address-full-policy ring, page without page-limit-bytes, or no limit"
+                        : "'flow' blocks producers, but address-full-policy " + fullWord
+                        + " does not: expected address-full-policy block or page, or no limit");
     }
 
-    /** Refuses the policy of a section's rule. */
     static void refusePolicy(Settings parent, String path, String why, List<Problem> problems) {
         Settings policy = parent.section(AddressesSection.CONSUMER).section(AddressesSection.CONSUMER_POLICY_SECTION);
         refuse(policy, AddressesSection.CONSUMER_POLICY,
                 path + "." + AddressesSection.CONSUMER.key() + "." + AddressesSection.CONSUMER_POLICY_SECTION.key(),
-                "can't be: " + why, problems);
+                "is invalid: " + why, problems);
     }
 
     private static void refuse(
@@ -129,19 +121,18 @@ final class ConsumerRuleReader {
         problems.add(Problem.of(settings.place(option), key, key + " " + what));
     }
 
-    /** The rules about topics. */
     static TopicRules topics(List<Settings> list, List<Problem> problems) {
         Map<String, TopicRule> rules = new LinkedHashMap<>();
         for (int i = 0; i < list.size(); i++) {
             Settings settings = list.get(i);
             Optional<String> key = settings.find(AddressesSection.TOPIC_KEY);
             if (key.isEmpty()) {
-                continue; // the reader has refused it
+                continue; // already reported by the YAML reader
             }
             String path = AddressSettingsReader.path(AddressesSection.TOPICS, i);
             if (!settings.has(AddressesSection.CONSUMER)) {
                 problems.add(Problem.of(settings.place(), path, path + " has no 'consumer': expected "
-                        + "when a consumer of it is too slow, and what happens then"));
+                        + "thresholds and a policy"));
                 continue;
             }
             String keyPath = path + "." + AddressesSection.TOPIC_KEY.key();
@@ -165,14 +156,13 @@ final class ConsumerRuleReader {
         }
         for (String each : before) {
             if (!each.equals(key) && TopicRules.covers(each, key)) {
-                return Optional.of("has no effect behind '" + each
-                        + "', which covers it, as the first that does decides: expected it before that");
+                return Optional.of("is shadowed by the earlier entry '" + each + "': move it before that entry");
             }
         }
         return Optional.empty();
     }
 
-    /** Whatever a queue that is bound to a topic is called: what holds for all addresses must go with the topic's rule. */
+    /** A queue bound to a topic can have any name, so the rule must be compatible with the catch-all limits. */
     static void checkTopics(List<Settings> list, AddressSettings settings, List<Problem> problems) {
         List<AddressLimits> general = new ArrayList<>();
         AddressSettingsReader.namesOf("#").forEach(name -> general.add(settings.limitsOf(name)));

@@ -11,8 +11,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Writes all that a configuration comes to, as YAML: each value with the place where it was written, those that were not with their
- * defaults. Secrets are left out. What was written without secrets is read again as the same configuration. Used by one thread.
+ * Writes the effective configuration as YAML, including defaults and the source of each explicit value. Apart from
+ * masked secrets, the output loads as the same configuration.
  */
 public final class EffectiveConfig {
 
@@ -27,7 +27,7 @@ public final class EffectiveConfig {
         this.options = options;
     }
 
-    /** @param options the place of what was said by options of the command line, which is called that */
+    /** @param options the source to label "command line" */
     public static String of(Settings root, Place options) {
         EffectiveConfig effective = new EffectiveConfig(options);
         effective.entries("", root);
@@ -50,7 +50,7 @@ public final class EffectiveConfig {
         settings.find(option).ifPresent(value -> {
             String written = option.isSecret() ? "\"(secret)\"" : OptionText.of(option, value);
             boolean given = settings.has(option);
-            // What a choice leaves open may contradict what was chosen if it is said: delete-persistent with the policy notify.
+            // Comment out defaults that may be invalid when explicit, such as delete-persistent with notify.
             String mark = !given && decides(settings.section()) ? "#" : "";
             line(indent + mark + option.key() + ": " + written, given ? settings.place(option) : null);
         });
@@ -60,7 +60,7 @@ public final class EffectiveConfig {
         int before = text.length();
         line(indent + inner.key() + ":", null);
         int within = text.length();
-        // One whose beginning is a choice, such as TLS, has no defaults that would hold without it.
+        // The defaults of an opt-in section, such as TLS, apply only if the section is present.
         if (settings.has(inner) || !decides(inner) && (indent.isEmpty() || !choice(inner))) {
             entries(indent + "  ", settings.section(inner));
         }
@@ -69,7 +69,7 @@ public final class EffectiveConfig {
         }
     }
 
-    /** Whether a section does something by being there. */
+    /** Whether the presence of the section enables a feature. */
     private static boolean choice(Section inner) {
         return inner.entries().stream().anyMatch(each -> each instanceof Section within && decides(within));
     }
@@ -79,7 +79,7 @@ public final class EffectiveConfig {
                 && section.entries().stream().anyMatch(each -> each instanceof Option<?> o && o.isRequired());
     }
 
-    /** If none is configured there is one all the same. */
+    /** Includes the default listener if none is configured. */
     private void listeners(Settings root) {
         Map<String, Settings> configured = root.sections(ListenersSection.LISTENERS);
         if (configured.isEmpty()) {
@@ -90,7 +90,7 @@ public final class EffectiveConfig {
         }
     }
 
-    /** @param place of the whole; null not to say it */
+    /** @param place the source of the whole map, or null to omit it */
     private void named(String indent, NamedSections named, Map<String, Settings> items, Place place) {
         if (items.isEmpty()) {
             return;

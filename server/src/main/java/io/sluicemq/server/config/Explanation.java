@@ -11,7 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** Tells in words what a key of the configuration is. Stateless. */
+/** Produces the text of {@code sluicemq config explain}. */
 public final class Explanation {
 
     private static final int WIDTH = 100;
@@ -20,10 +20,10 @@ public final class Explanation {
     private Explanation() {}
 
     /**
-     * What is known of a key; of an empty one, what all of them are.
+     * Describes a key, or lists the top-level keys if it is empty.
      *
-     * @param key as in {@code limits.heartbeat}; of a section that has a name, or of a list's, any name or none
-     * @throws ConfigException if there is no such key
+     * @param key such as {@code limits.heartbeat}; section names and list indexes are optional
+     * @throws ConfigException if the key is unknown
      */
     public static String of(String key) throws ConfigException {
         Section section = ServerOptions.ROOT;
@@ -42,8 +42,7 @@ public final class Explanation {
                 addEnding(ServerOptions.ROOT, "", key, full);
                 throw new ConfigException(List.of(full.isEmpty()
                         ? Problem.unknownKey(PLACE, path, words[i], section.keys())
-                        : Problem.of(PLACE, key, "no key is called '" + key + "' in full, but "
-                                + String.join(" and ", full))));
+                        : Problem.of(PLACE, key, "incomplete key '" + key + "': use " + String.join(" or ", full))));
             }
             entry = found.get();
             outermost = outermost == null ? entry : outermost;
@@ -53,7 +52,7 @@ public final class Explanation {
         return entry instanceof Option<?> option ? option(path, option, outermost) : section(path, entry, section);
     }
 
-    /** Adds the keys in full whose last words are those; in a section that has a name, or a list's, without the name. */
+    /** Collects the full keys that end in {@code ending}, without section names and list indexes. */
     private static void addEnding(Section section, String path, String ending, List<String> found) {
         for (Entry each : section.entries()) {
             String full = path.isEmpty() ? each.key() : path + "." + each.key();
@@ -85,14 +84,14 @@ public final class Explanation {
         text.append('\n');
         fact(text, "expected", option.expected());
         fact(text, "default", option.isRequired()
-                ? "must be given"
+                ? "required"
                 : option.defaultText() == null
                         ? "none"
                         : option.defaultText());
         fact(text, "changes",
-                ServerOptions.AT_ONCE.contains(outermost) ? "at once, by sluicemq reload" : "after a restart");
+                ServerOptions.AT_ONCE.contains(outermost) ? "on sluicemq reload" : "after a restart");
         if (outermost instanceof SectionList) {
-            fact(text, "variable", "of the whole list: SLUICEMQ__" + KeyPath.variable(outermost.key()));
+            fact(text, "variable", "for the whole list: SLUICEMQ__" + KeyPath.variable(outermost.key()));
         } else {
             fact(text, "variable", "SLUICEMQ__" + KeyPath.variable(path));
         }
@@ -103,9 +102,9 @@ public final class Explanation {
         StringBuilder text = new StringBuilder(path.isEmpty() ? "all keys" : path).append("\n\n");
         wrap(text, "  ", entry.doc());
         if (entry instanceof NamedSections) {
-            wrap(text, "  ", "Each section in it has a name that you choose, and these keys:");
+            wrap(text, "  ", "Each section has a name of your choice and these keys:");
         } else if (entry instanceof SectionList) {
-            wrap(text, "  ", "A list, of which each element has these keys:");
+            wrap(text, "  ", "Each list element has these keys:");
         }
         text.append('\n');
         int width = section.keys().stream().mapToInt(String::length).max().orElse(0) + 2;
@@ -120,7 +119,7 @@ public final class Explanation {
         wrap(text, "  " + name + " ".repeat(10 - name.length()), value);
     }
 
-    /** Adds words in lines; those after the first begin below the words of the first. */
+    /** Appends word-wrapped text with a hanging indent as wide as {@code head}. */
     private static void wrap(StringBuilder text, String head, String words) {
         StringBuilder line = new StringBuilder(head);
         boolean empty = true;

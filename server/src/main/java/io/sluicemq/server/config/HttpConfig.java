@@ -11,18 +11,11 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
 
-/**
- * Where operators are served over HTTP, and how much that takes on; see {@link HttpSection#HTTP} for each.
- *
- * @param maxRequestSize in bytes
- * @param metrics what is measured and told, and to whom
- * @param tls null for plain HTTP
- */
+/** The values of {@link HttpSection#HTTP}. Sizes are in bytes; {@code tls} is null for plain HTTP. */
 public record HttpConfig(
         boolean enabled, HostPort address, int maxConnections, int maxRequestSize, Duration requestTimeLimit,
         MetricsOptions metrics, TlsConfig tls) {
 
-    /** What its URIs begin with. */
     public String scheme() {
         return tls == null ? "http" : "https";
     }
@@ -54,11 +47,11 @@ public record HttpConfig(
         try {
             return InetAddress.getByName(host).isLoopbackAddress();
         } catch (UnknownHostException e) {
-            return false; // nothing will be listened to there
+            return false; // binding will fail later
         }
     }
 
-    /** Null if a part of it is missing, which was refused already. */
+    /** Returns null if a required key is missing, which has already been reported. */
     private static TlsConfig tls(Settings section) {
         Optional<Path> certificate = section.find(ListenersSection.TLS_CERTIFICATE);
         Optional<Path> key = section.find(ListenersSection.TLS_KEY);

@@ -5,86 +5,85 @@ import io.sluicemq.base.option.OptionType;
 import io.sluicemq.base.option.Section;
 import java.time.Duration;
 
-/** What operators reach over HTTP: the section {@code http}. Part of {@link ServerOptions}. */
+/** Declares the {@code http} options. */
 public final class HttpSection {
 
     public static final Option<Boolean> HTTP_ENABLED = Option.of(
             "enabled",
             OptionType.BOOLEAN,
-            "Whether operators are served over HTTP: the HTTP API, the console, metrics and health.")
+            "Serve the HTTP API, console, metrics and health checks.")
             .defaultsTo(() -> false, "`true` with `sluicemq serve`, `false` for an embedded broker")
             .example("true");
 
     public static final Option<Integer> HTTP_PORT = Option.of(
-            "port", OptionType.INT, "The TCP port to listen on. 0 takes any free one.")
+            "port", OptionType.INT, "TCP port to listen on. 0 picks a free port.")
             .between(0, 65535)
             .defaultsTo(15672);
 
     public static final Option<Integer> HTTP_MAX_CONNECTIONS = Option.of(
             "max-connections",
             OptionType.INT,
-            "How many connections may be open at the same time. Others wait until they are accepted.")
+            "Maximum open connections. Further connections wait to be accepted.")
             .between(1, 65536)
             .defaultsTo(256);
 
     public static final Option<Long> HTTP_MAX_REQUEST_SIZE = Option.of(
             "max-request-size",
             OptionType.SIZE,
-            "The size of the largest body of a request, such as one that publishes a message.")
+            "Maximum size of a request body, such as a published message.")
             .between(1L << 10, 256L << 20)
             .defaultsTo(8L << 20);
 
     public static final Option<Duration> HTTP_REQUEST_TIME_LIMIT = Option.of(
             "request-time-limit",
             OptionType.DURATION,
-            "How long a request may take to arrive, and a connection may be idle. One that takes longer is closed.")
+            "Maximum time to receive a request, and maximum idle time, before a connection is closed.")
             .between(Duration.ofSeconds(1), Duration.ofHours(1))
             .defaultsTo(Duration.ofSeconds(30));
 
-    /** Who may read the metrics. */
+    /** Access control for {@code /metrics}. */
     public enum MetricsAccess {
-        /** Everybody on this machine, if the server listens for it alone; else a monitor. */
+        /** No login if the server is bound to loopback; otherwise like {@link #MONITOR}. */
         LOOPBACK,
-        /** A user who is a monitor and may use all virtual hosts. */
+        /** Requires the monitor role and access to all virtual hosts. */
         MONITOR,
-        /** Whoever reaches the server. */
         EVERYONE
     }
 
     public static final Option<MetricsAccess> HTTP_METRICS_ACCESS = Option.of(
             "metrics-access",
             OptionType.oneOf(MetricsAccess.class),
-            "Who may read `/metrics`, which has the names of queues. `loopback`: everybody without a login if `host` is this"
-                    + " machine's loopback interface, else as `monitor`. `monitor`: a user who is a monitor and may use all virtual"
-                    + " hosts. `everyone`: whoever reaches the server.")
+            "Access to `/metrics`, which exposes queue names. `loopback`: no login if `host` is a loopback address,"
+                    + " otherwise like `monitor`. `monitor`: requires the monitor role and access to all virtual"
+                    + " hosts. `everyone`: no login.")
             .defaultsTo(MetricsAccess.LOOPBACK);
 
     public static final Option<Integer> HTTP_METRICS_QUEUES = Option.of(
             "metrics-queues",
             OptionType.INT,
-            "How many queues `/metrics` tells of by themselves: those that producers wait for, and the longest and the busiest,"
-                    + " by turns. The others are added up.")
+            "Maximum queues reported individually by `/metrics`. They are picked in rotation from the blocking, the"
+                    + " longest and the busiest; the rest are aggregated.")
             .between(0, 100_000)
             .defaultsTo(100);
 
     public static final Option<Integer> HTTP_METRICS_ADDRESSES = Option.of(
             "metrics-addresses",
             OptionType.INT,
-            "How many addresses with limits `/metrics` tells of by themselves: those that producers wait for, the fullest, and"
-                    + " those that drop or refuse, by turns. The others are added up.")
+            "Maximum limited addresses reported individually by `/metrics`. They are picked in rotation from the"
+                    + " blocking, the fullest and those that drop or reject; the rest are aggregated.")
             .between(0, 100_000)
             .defaultsTo(100);
 
     public static final Section HTTP_TLS = new Section(
             "tls",
-            "If it is there, nothing but TLS is spoken on the port, 1.2 or 1.3. Browsers and tools are asked for no certificate.",
+            "If present, the port accepts only TLS 1.2 or 1.3. Client certificates are not requested.",
             ListenersSection.TLS_CERTIFICATE,
             ListenersSection.TLS_KEY,
             ListenersSection.TLS_MIN_VERSION);
 
     public static final Section HTTP = new Section(
             "http",
-            "Where operators are served over HTTP: the HTTP API, the console, metrics and health. Users and passwords are those of `users`.",
+            "HTTP server for the API, console, metrics and health checks. It authenticates the broker's users.",
             HTTP_ENABLED,
             ListenersSection.LISTENER_HOST,
             HTTP_PORT,

@@ -13,8 +13,8 @@ import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * Writes what a configuration may hold as a JSON Schema (draft 2020-12), by which editors complete and check a file while it is
- * written. It takes all that the broker takes, and refuses most of what it refuses: not what does not fit together. Stateless.
+ * Generates the configuration's JSON Schema (draft 2020-12) for editors. The schema accepts every valid configuration
+ * with current keys, but does not check constraints between keys.
  */
 public final class JsonSchema {
 
@@ -31,13 +31,13 @@ public final class JsonSchema {
     public static String of(Section root) {
         ObjectNode schema = JSON.createObjectNode();
         schema.put("$schema", "https://json-schema.org/draft/2020-12/schema");
-        schema.put("title", "The configuration of SluiceMQ");
+        schema.put("title", "SluiceMQ configuration");
         section(root, schema);
         return JSON.writeValueAsString(schema) + "\n";
     }
 
     private static void section(Section section, ObjectNode schema) {
-        // A section whose keys are all commented out is empty.
+        // A section whose keys are all commented out parses as null.
         types(schema, "object", section.entries().stream().anyMatch(JsonSchema::isRequired) ? null : "null");
         ObjectNode properties = schema.putObject("properties");
         ArrayNode required = JSON.createArrayNode();
@@ -82,7 +82,7 @@ public final class JsonSchema {
         OptionType.Form form = option.type().form();
         ArrayNode any = JSON.createArrayNode();
         switch (form.kind()) {
-            // Digits alone are text, too, to a reader that takes values as they are written.
+            // The broker reads scalars verbatim, so numbers and booleans are valid text.
             case TEXT, PATH, HOST_PORT -> any.add(typed("string")).add(typed("number")).add(typed("boolean"));
             case WHOLE_NUMBER -> any.add(bounded(option));
             case TRUE_OR_FALSE -> any.add(typed("boolean"));
@@ -118,7 +118,7 @@ public final class JsonSchema {
         return typed("string").put("pattern", pattern);
     }
 
-    /** The value that stands for none is above the others, and has its word. */
+    /** Omits the maximum if it is the sentinel for "none". */
     private static <T> ObjectNode bounded(Option<T> option) {
         ObjectNode number = typed("integer");
         if (option.min() instanceof Number least) {
@@ -130,7 +130,7 @@ public final class JsonSchema {
         return number;
     }
 
-    /** The broker takes them in any case, and with underscores. */
+    /** Enum values are case-insensitive and may use underscores for hyphens. */
     private static ObjectNode words(List<String> words) {
         ObjectNode one = JSON.createObjectNode();
         ArrayNode any = one.putArray("anyOf");

@@ -16,14 +16,13 @@ import java.util.Optional;
 import java.util.function.Predicate;
 
 /**
- * The way to one entry of a configuration, as it is written on a command line or in the name of an environment variable, and what is
- * to be set there. Used by one thread.
+ * The path to a configuration entry, as written on the command line or in an environment variable name.
  *
  * <pre>
  * limits.heartbeat                               a key in a section
- * listeners.amqp.port, listeners[a.b].port       in a section that has a name
- * address-settings[orders.#].max-messages        in an element of a list, by what no two of them have alike
- * LIMITS__HEARTBEAT, LISTENERS__AMQP__PORT       likewise; a hyphen is an underscore
+ * listeners.amqp.port, listeners[a.b].port       a key in a named section
+ * address-settings[orders.#].max-size-bytes      a key in a list element, selected by its identity
+ * LIMITS__HEARTBEAT, LISTENERS__AMQP__PORT       variable form; an underscore stands for a hyphen
  * </pre>
  */
 public final class KeyPath {
@@ -32,12 +31,12 @@ public final class KeyPath {
 
     private final Place place;
     private final List<Step> steps;
-    /** Whether it is the name of a variable, in which case and hyphens are lost. */
+    /** Whether the path comes from a variable name, which loses case and hyphens. */
     private final boolean variable;
 
     private record Step(String word, boolean bracketed) {}
 
-    /** What stands at the end of the way: an entry, and the settings of the section that it is in. */
+    /** The resolved entry and the settings of its enclosing section. */
     private record Target(Settings settings, Entry entry, String path) {}
 
     private KeyPath(Place place, List<Step> steps, boolean variable) {
@@ -46,7 +45,7 @@ public final class KeyPath {
         this.variable = variable;
     }
 
-    /** @throws InvalidValue if it is not written as above */
+    /** @throws InvalidValue if the path is malformed */
     public static KeyPath of(String text, Place place) throws InvalidValue {
         List<Step> steps = new ArrayList<>();
         int at = 0;
@@ -82,7 +81,7 @@ public final class KeyPath {
         return end;
     }
 
-    /** @param name of a variable, without what all such names begin with */
+    /** @param name the variable name without its prefix */
     public static KeyPath ofVariable(String name, Place place) {
         List<Step> steps = new ArrayList<>();
         for (String word : name.split(LEVELS, -1)) {
@@ -91,18 +90,14 @@ public final class KeyPath {
         return new KeyPath(place, steps, true);
     }
 
-    /** How a variable for such a key is called, without what all such names begin with; null if there can't be one. */
+    /** Returns the variable name for a key, without the prefix; null for a key in a list element. */
     public static String variable(String key) {
         return key.contains("[")
                 ? null
                 : key.toUpperCase(Locale.ROOT).replace(".", LEVELS).replace('-', '_');
     }
 
-    /**
-     * Sets what the way leads to: an option by its text, a section or a list by YAML. What it stands instead of is forgotten.
-     *
-     * @param problems gets what is wrong with it
-     */
+    /** Overrides the entry: an option from plain text, a section or list from YAML. */
     public void set(Settings root, String value, List<Problem> problems) {
         Target target = target(root, problems);
         if (target == null) {
@@ -115,7 +110,7 @@ public final class KeyPath {
         }
     }
 
-    /** Whether what it leads to holds a secret; false also if it leads nowhere. */
+    /** Whether the entry is or contains a secret; false for an unknown key. */
     public boolean isSecret() {
         Target target = target(new Settings(ServerOptions.ROOT, place), new ArrayList<>());
         return target != null && holdsSecret(target.entry);
@@ -138,7 +133,7 @@ public final class KeyPath {
         }
     }
 
-    /** Null, with a problem, if there is none. */
+    /** Reports a problem and returns null if the path does not resolve. */
     private Target target(Settings root, List<Problem> problems) {
         Settings settings = root;
         String prefix = "";
@@ -159,7 +154,7 @@ public final class KeyPath {
             }
             switch (entry) {
                 case Option<?> option -> {
-                    problems.add(Problem.of(place, path, path + " is a single value: there is nothing below it"));
+                    problems.add(Problem.of(place, path, path + " is a single value and has no nested keys"));
                     return null;
                 }
                 case Section inner -> {
@@ -183,7 +178,7 @@ public final class KeyPath {
                 return null;
             }
             if (at == steps.size()) {
-                problems.add(Problem.of(place, prefix, prefix + " is a section: expected one of its keys behind it, "
+                problems.add(Problem.of(place, prefix, prefix + " is a section: append one of its keys: "
                         + String.join(", ", settings.section().keys())));
                 return null;
             }
@@ -192,13 +187,12 @@ public final class KeyPath {
 
     private Settings refuse(String path, SectionList list, List<Problem> problems) {
         problems.add(Problem.of(place, path, variable
-                ? path + " is a list: expected all of it in YAML, such as [{" + list.identity().key() + ": …}, …]"
-                : path + " is a list: expected an element of it in brackets, " + path + "[" + list.identity().key()
-                        + "].KEY"));
+                ? path + " is a list: expected the whole list in YAML, such as [{" + list.identity().key() + ": …}, …]"
+                        : path + " is a list: select an element with " + path + "[" + list.identity().key() + "].KEY"));
         return null;
     }
 
-    /** A name as it is written elsewhere, if this one was a variable's. */
+    /** Restores the configured spelling of a section name taken from a variable. */
     private String name(Settings settings, NamedSections named, String word) {
         Predicate<String> same =
                 name -> name.toLowerCase(Locale.ROOT).replace('_', '-').replace('.', '-').equals(word);

@@ -4,13 +4,10 @@ import io.sluicemq.base.option.Settings;
 import java.time.Duration;
 
 /**
- * How much the broker takes on; see {@link LimitsSection#LIMITS} for each.
+ * The values of {@link LimitsSection#LIMITS}. Sizes are in bytes.
  *
- * @param loginFailures a minute from one address
- * @param frameMax in bytes
- * @param heartbeat whole seconds; zero for none
- * @param maxMessageSize in bytes of body
- * @param messageMemory in bytes
+ * @param loginFailures per minute and client address
+ * @param heartbeat whole seconds; zero disables heartbeats
  */
 public record LimitsConfig(
         int maxConnections,

@@ -5,13 +5,13 @@ import io.sluicemq.base.option.OptionType;
 import io.sluicemq.base.option.Section;
 import java.time.Duration;
 
-/** What peers may take of the broker: the section {@code limits}. Part of {@link ServerOptions}. */
+/** Declares the {@code limits} options. */
 public final class LimitsSection {
 
     public static final Option<Integer> MAX_CONNECTIONS = Option.of(
             "max-connections",
             OptionType.INT,
-            "How many connections each listener may have open. One more is closed as soon as it is accepted.")
+            "Maximum open connections per listener. Further connections are closed immediately.")
             .counting("connections")
             .between(1, 1_000_000)
             .defaultsTo(65_536);
@@ -19,7 +19,7 @@ public final class LimitsSection {
     public static final Option<Integer> MAX_UNAUTHENTICATED_CONNECTIONS = Option.of(
             "max-unauthenticated-connections",
             OptionType.INT,
-            "How many of those may be yet to log in. One more is closed as soon as it is accepted.")
+            "Maximum connections per listener that have not logged in. Further connections are closed immediately.")
             .counting("connections")
             .between(1, 1_000_000)
             .defaultsTo(4_096);
@@ -27,23 +27,23 @@ public final class LimitsSection {
     public static final Option<Duration> HANDSHAKE_TIME_LIMIT = Option.of(
             "handshake-time-limit",
             OptionType.DURATION,
-            "How long a peer may take from connecting to having logged in and entered a virtual host.")
+            "Maximum time for a new connection to log in and open a virtual host.")
             .between(Duration.ofMillis(100), Duration.ofMinutes(10))
             .defaultsTo(Duration.ofSeconds(10));
 
     public static final Option<Integer> LOGIN_FAILURES = Option.of(
             "login-failures",
             OptionType.INT,
-            "How many logins may fail from one address at once, and a minute after that (IPv6: from one /64). Then nobody"
-                    + " is let in from there for a while but who has logged in from there before. With one name ten times as many may"
-                    + " fail from anywhere; then logins with it have to wait a second.")
+            "Failed logins allowed per client address (IPv6: per /64), as a burst and then per minute. Beyond that,"
+                    + " only users who have logged in from that address before are accepted. After ten times as many"
+                    + " failures for one user name, its logins are delayed by a second.")
             .between(1, 1_000_000)
             .defaultsTo(20);
 
     public static final Option<Integer> CHANNEL_MAX = Option.of(
             "channel-max",
             OptionType.INT,
-            "How many channels a connection may have open, or sessions with AMQP 1.0; clients may ask for fewer.")
+            "Maximum channels (AMQP 1.0: sessions) per connection. Clients may negotiate fewer.")
             .counting("channels")
             .between(1, 65_535)
             .defaultsTo(2_047);
@@ -51,7 +51,7 @@ public final class LimitsSection {
     public static final Option<Long> FRAME_MAX = Option.of(
             "frame-max",
             OptionType.SIZE,
-            "The size of the largest frame on a connection; clients may ask for a smaller one.")
+            "Maximum frame size. Clients may negotiate a smaller one.")
             .between(4L << 10, 16L << 20)
             .defaultsTo(128L << 10);
 
@@ -60,16 +60,15 @@ public final class LimitsSection {
             OptionType.DURATION.where(
                     "a duration in whole seconds such as 60s or 5m",
                     duration -> duration.toMillis() % 1000 == 0),
-            "The time between heartbeats that the broker suggests. A peer that is silent for two of them is taken"
-                    + " for dead. 0 suggests none; the client has the last word. With AMQP 1.0 it is the time after which a silent"
-                    + " peer is taken for dead.")
+            "Heartbeat interval proposed to clients, which may override it; 0 proposes none. A peer that is silent"
+                    + " for two intervals is disconnected. For AMQP 1.0 this is the idle timeout.")
             .between(Duration.ZERO, Duration.ofSeconds(65_535))
             .defaultsTo(Duration.ofSeconds(60));
 
     public static final Option<Long> MAX_MESSAGE_SIZE = Option.of(
             "max-message-size",
             OptionType.SIZE,
-            "The size of the largest message body that is accepted.")
+            "Maximum size of a message body.")
             .between(1L, 512L << 20)
             .defaultsTo(128L << 20);
 
@@ -78,8 +77,7 @@ public final class LimitsSection {
     public static final Option<Long> MESSAGE_MEMORY = Option.of(
             "message-memory",
             OptionType.sizeOrShareOf(LimitsSection::maxHeap, "the heap"),
-            "How much memory messages may take. While they take more, connections that publish are held back"
-                    + " until consumers have caught up; consumers never are.")
+            "Maximum memory used by messages. Above it producers are blocked; consumers are never blocked.")
             .atLeast(1L << 20)
             .defaultsTo(
                     () -> OptionType.shareOf(maxHeap(), DEFAULT_MESSAGE_MEMORY_PERCENT),
@@ -87,7 +85,7 @@ public final class LimitsSection {
 
     public static final Section LIMITS = new Section(
             "limits",
-            "How much the broker takes on.",
+            "Broker-wide resource limits.",
             MAX_CONNECTIONS,
             MAX_UNAUTHENTICATED_CONNECTIONS,
             HANDSHAKE_TIME_LIMIT,

@@ -2,15 +2,9 @@ package io.sluicemq.server.config;
 
 import io.sluicemq.base.option.HostPort;
 
-/**
- * One place to listen.
- *
- * @param name for logs and errors
- * @param tls null for plain TCP
- */
+/** One listener. The name appears in logs and errors; {@code tls} is null for plain TCP. */
 public record ListenerConfig(String name, HostPort address, TlsConfig tls) {
 
-    /** For URIs of what is spoken here. */
     public String scheme() {
         return tls == null ? "amqp" : "amqps";
     }

@@ -8,7 +8,7 @@ import io.sluicemq.transport.Tls;
 import java.nio.file.Path;
 import java.util.Set;
 
-/** Where clients connect: listeners, and TLS of whatever listens. Part of {@link ServerOptions}. */
+/** Declares the {@code listeners} options and the TLS options shared with {@code http}. */
 public final class ListenersSection {
 
     public static final Option<String> LISTENER_HOST = Option.of(
@@ -16,71 +16,68 @@ public final class ListenersSection {
             OptionType.STRING.where(
                     "a host name or an address to listen on",
                     host -> !host.isEmpty() && host.chars().noneMatch(c -> c <= ' ' || c == '/')),
-            "The address to listen on: a host name or an IPv4 or IPv6 address of this machine. `0.0.0.0` or"
-                    + " `\"::\"` listens on all of them.")
+            "Host name or IPv4 or IPv6 address to listen on. `0.0.0.0` or `\"::\"` listens on all interfaces.")
             .defaultsTo("127.0.0.1");
 
     public static final Option<Integer> LISTENER_PORT = Option.of(
-            "port", OptionType.INT, "The TCP port to listen on. 0 takes any free one.")
+            "port", OptionType.INT, "TCP port to listen on. 0 picks a free port.")
             .between(0, 65535)
             .defaultsTo(() -> 5672, "5672; 5671 with `tls`")
             .example("5672");
 
-    /** The default of {@link #LISTENER_PORT} where TLS is spoken. */
+    /** The default of {@link #LISTENER_PORT} for TLS listeners. */
     public static final int TLS_PORT = 5671;
 
     public static final Option<Path> TLS_CERTIFICATE = Option.of(
             "certificate",
             OptionType.PATH,
-            "A file with the listener's certificate, and behind it those between it and a root that clients know, in PEM form."
-                    + " A relative path starts at the working folder.")
+            "PEM file with the server certificate, followed by any intermediate certificates."
+                    + " A relative path is resolved against the working directory.")
             .required()
             .example("server.pem");
 
     public static final Option<Path> TLS_KEY = Option.of(
             "key",
             OptionType.PATH,
-            "A file with the certificate's key in PEM form: PKCS#8, not encrypted.")
+            "PEM file with the private key, in unencrypted PKCS#8 format.")
             .required()
             .example("server.key");
 
     public static final Option<Path> TLS_CLIENT_CA = Option.of(
             "client-ca",
             OptionType.PATH,
-            "A file with the certificates of those who issue clients' certificates, in PEM form.")
+            "PEM file with the CA certificates trusted to issue client certificates.")
             .example("clients.pem");
 
     public static final Option<Tls.ClientAuth> TLS_CLIENT_AUTH = Option.of(
             "client-auth",
             OptionType.oneOf(Tls.ClientAuth.class),
-            "Whether clients are asked for a certificate of `client-ca`. `none`: they are not. `optional`: one that has none may"
-                    + " log in otherwise. `required`: one that has none is refused. With a certificate they may log in by the"
-                    + " SASL mechanism EXTERNAL.")
+            "Client certificate authentication. `none`: not requested. `optional`: requested. `required`: clients"
+                    + " without one are rejected. A certificate issued by `client-ca` enables SASL EXTERNAL.")
             .defaultsTo(Tls.ClientAuth.NONE)
             .example("optional");
 
     public static final Option<String> TLS_MIN_VERSION = Option.of(
             "min-version",
             OptionType.STRING.where("1.2 or 1.3", Set.of("1.2", "1.3")::contains),
-            "The oldest version of TLS that is spoken.")
+            "Minimum TLS version.")
             .defaultsTo("1.2");
 
     public static final Section LISTENER_TLS = new Section(
             "tls",
-            "If it is there, nothing but TLS is spoken on the port, 1.2 or 1.3.",
+            "If present, the port accepts only TLS 1.2 or 1.3.",
             TLS_CERTIFICATE,
             TLS_KEY,
             TLS_CLIENT_CA,
             TLS_CLIENT_AUTH,
             TLS_MIN_VERSION);
 
-    /** The listener that is there if none is configured. */
+    /** The name of the listener created when none is configured. */
     public static final String DEFAULT_LISTENER = "amqp";
 
     public static final NamedSections LISTENERS = new NamedSections(
             "listeners",
-            "Where the broker listens: one section a listener, each under a name of your choice that logs use. If this is"
-                    + " left out there is one, named `amqp`.",
+            "Listeners for client connections, by a name that appears in logs. Defaults to one listener, `amqp`.",
             Names.NAME,
             new Section("NAME", "One listener.", LISTENER_HOST, LISTENER_PORT, LISTENER_TLS));
 

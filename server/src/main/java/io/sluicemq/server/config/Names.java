@@ -3,7 +3,7 @@ package io.sluicemq.server.config;
 import io.sluicemq.base.option.OptionType;
 import java.nio.charset.StandardCharsets;
 
-/** What things are called. */
+/** The option type for names of listeners, users, queues and virtual hosts. */
 final class Names {
 
     static final int MAX_NAME_BYTES = 255;

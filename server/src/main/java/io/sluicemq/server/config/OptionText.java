@@ -7,7 +7,7 @@ import java.util.Locale;
 import java.util.regex.Pattern;
 import tools.jackson.databind.json.JsonMapper;
 
-/** Writes values as YAML that is read as the same ones. Stateless. */
+/** Formats option values as YAML that parses back to the same values. */
 final class OptionText {
 
     private static final JsonMapper JSON = JsonMapper.builder().build();
@@ -17,7 +17,6 @@ final class OptionText {
 
     private OptionText() {}
 
-    /** An option's value. */
     static <T> String of(Option<T> option, T value) {
         if (value instanceof List<?> list) {
             return "[" + String.join(", ", list.stream().map(each -> quoted(String.valueOf(each))).toList()) + "]";
@@ -26,7 +25,7 @@ final class OptionText {
         return isText(option) ? quoted(text) : text;
     }
 
-    /** What stands in a file for an option's sample; the text of a list is its elements with commas between. */
+    /** Formats an option's sample value. A list sample is comma-separated text. */
     static String sample(Option<?> option) {
         String text = option.sample();
         if (text == null) {
@@ -45,7 +44,7 @@ final class OptionText {
         };
     }
 
-    /** Text in quotes if YAML, or a person, could take it for something else. */
+    /** Quotes text that YAML or a reader could mistake for another type. */
     static String quoted(String text) {
         return PLAIN.matcher(text).matches() && !NOT_TEXT.contains(text.toLowerCase(Locale.ROOT))
                 ? text

@@ -8,19 +8,18 @@ import java.util.EnumMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
-/** Reads what a user may do, by virtual host. Stateless. */
+/** Reads a user's permissions and limits from the configuration. */
 public final class PermissionsReader {
 
     private PermissionsReader() {}
 
-    /** How much they may have open. */
     public static UserLimits limits(Settings user) {
         Map<UserLimit, Long> limits = new EnumMap<>(UserLimit.class);
         UsersSection.USER_LIMITS.forEach((limit, option) -> limits.put(limit, user.get(option)));
         return new UserLimits(limits);
     }
 
-    /** @param user settings that have {@link UsersSection#USER_PERMISSIONS}; what is wrong with them was found before */
+    /** Returns the grants by virtual host. The settings must already be validated. */
     public static Map<String, Grant> read(Settings user) {
         Map<String, Grant> grants = new LinkedHashMap<>();
         for (Settings section : user.list(UsersSection.USER_PERMISSIONS)) {

@@ -10,12 +10,12 @@ import io.sluicemq.base.option.Settings;
 import java.util.List;
 import java.util.Set;
 
-/** Finds what must be given and was not. Stateless. */
+/** Reports missing required options. */
 public final class RequiredOptions {
 
     private RequiredOptions() {}
 
-    /** All that is missing, in the sections that are there. */
+    /** Checks every section that is present, recursively. */
     public static void check(Settings settings, List<Problem> problems) {
         check("", settings, problems);
     }
@@ -43,11 +43,7 @@ public final class RequiredOptions {
         }
     }
 
-    /**
-     * What is missing in one section, without those in it.
-     *
-     * @param written keys that are there, if with a value that is not valid
-     */
+    /** Checks one section only. Keys in {@code written} count as present even if their value was invalid. */
     static void checkOne(String prefix, Settings settings, Set<String> written, List<Problem> problems) {
         for (Entry entry : settings.section().entries()) {
             if (entry instanceof Option<?> option && option.isRequired() && !settings.has(option)

@@ -24,16 +24,15 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * A configuration in which everything fits together.
+ * A validated broker configuration.
  *
- * @param data the data folder, or null to keep everything in memory
+ * @param data the data directory, or null for an in-memory broker
  * @param listeners at least one
- * @param virtualHosts at least one, no two alike
- * @param users whose passwords stand in the configuration, no two of one name
- * @param usersFile the file with the others; null if there is none
- * @param usersFileRequired whether it must be there
- * @param virtualHostLimits what messages may take, by the name of a virtual host; of those only that have limits
- * @param hostLimits how many connections and queues there may be, likewise
+ * @param virtualHosts at least one, without duplicates
+ * @param users users with plain-text passwords in the configuration; names are unique
+ * @param usersFile the file of stored users, or null
+ * @param virtualHostLimits size and message limits of the virtual hosts that have any
+ * @param hostLimits connection, queue and message size limits of the virtual hosts that have any
  */
 public record ServerConfig(
         Path data,
@@ -53,7 +52,7 @@ public record ServerConfig(
         Map<String, AddressLimits> virtualHostLimits,
         Map<String, HostLimits> hostLimits) {
 
-    /** Whoever knows the usual name and password comes in by them, but only from this machine; as long as there is nobody else. */
+    /** The default user: loopback only, and present only while no other user is defined. */
     public static final UserConfig GUEST =
             new UserConfig("guest", "guest", null, true, Optional.of(Role.ADMINISTRATOR), null,
                     UserLimits.NONE);
@@ -67,11 +66,10 @@ public record ServerConfig(
     }
 
     /**
-     * Puts a configuration together.
+     * Validates settings of {@link ServerOptions#ROOT}.
      *
-     * @param settings of {@link ServerOptions#ROOT}
-     * @param problems what was wrong when they were read; left as it is
-     * @throws ConfigException with these problems and those of values that are valid each but do not fit together
+     * @param problems problems found while reading the settings; not modified
+     * @throws ConfigException with those problems and any conflicts between values
      */
     public static ServerConfig of(Settings settings, List<Problem> problems) throws ConfigException {
         List<Problem> all = new ArrayList<>(problems);
@@ -113,7 +111,7 @@ public record ServerConfig(
     private static StorageConfig storage(Settings section, LimitsConfig limits, List<Problem> problems) {
         StorageConfig storage = StorageConfig.of(section);
         long segment = storage.segmentSize();
-        // One that is being written, one in reserve for acknowledgements, and one that can be given back.
+        // One active segment, one reserved for acknowledgements, and one that can be reclaimed.
         long least = 3 * segment + Math.max(segment, (limits.maxMessageSize() / segment + 1) * segment);
         if (storage.maxSize() != StorageSection.NO_MAX_SIZE && storage.maxSize() < least) {
             String key = StorageSection.STORAGE.key() + "." + StorageSection.STORAGE_MAX_SIZE.key();
@@ -122,7 +120,7 @@ public record ServerConfig(
                     key,
                     key + " is '" + OptionType.SIZE.format(storage.maxSize()) + "': expected at least "
                             + OptionType.SIZE.format(least) + ", three segments of "
-                            + OptionType.SIZE.format(segment) + " and room for the largest message of "
+                            + OptionType.SIZE.format(segment) + " plus the maximum message size of "
                             + OptionType.SIZE.format((long) limits.maxMessageSize())));
         }
         return storage;
@@ -138,7 +136,7 @@ public record ServerConfig(
         Set<String> distinct = new LinkedHashSet<>();
         for (String name : names) {
             if (!distinct.add(name)) {
-                problems.add(Problem.of(place, key, key + " names '" + name + "' twice"));
+                problems.add(Problem.of(place, key, key + " contains '" + name + "' twice"));
             }
         }
         return List.copyOf(distinct);
@@ -165,13 +163,13 @@ public record ServerConfig(
                 problems.add(Problem.of(
                         section.place(ListenersSection.LISTENER_PORT),
                         ListenersSection.LISTENERS.key() + "." + name,
-                        "listeners " + other + " and " + name + " are both at " + address));
+                        "listeners " + other + " and " + name + " both use " + address));
             }
         });
         return listeners;
     }
 
-    /** Null if something is wrong with it. */
+    /** Returns null if a required key is missing. */
     private static TlsConfig tls(String listener, Settings section, List<Problem> problems) {
         Path clientCa = section.find(ListenersSection.TLS_CLIENT_CA).orElse(null);
         Tls.ClientAuth clientAuth = section.get(ListenersSection.TLS_CLIENT_AUTH);
@@ -179,11 +177,11 @@ public record ServerConfig(
         if (clientAuth != Tls.ClientAuth.NONE && clientCa == null) {
             problems.add(Problem.of(
                     section.place(ListenersSection.TLS_CLIENT_AUTH), key,
-                    key + " asks for certificates of clients: expected client-ca, by whom they are issued"));
+                    key + " requests client certificates but has no client-ca"));
         } else if (clientAuth == Tls.ClientAuth.NONE && clientCa != null) {
             problems.add(Problem.of(
                     section.place(ListenersSection.TLS_CLIENT_CA), key,
-                    key + " has client-ca, but no client is asked for a certificate: expected client-auth with optional or"
+                    key + " has client-ca but requests no client certificates: set client-auth to optional or"
                             + " required"));
         }
         Optional<Path> certificate = section.find(ListenersSection.TLS_CERTIFICATE);
@@ -191,7 +189,7 @@ public record ServerConfig(
         return certificate.isPresent() && privateKey.isPresent()
                 ? new TlsConfig(
                         certificate.get(), privateKey.get(), clientCa, clientAuth, TlsConfig.minVersion(section))
-                : null; // the reader has refused it already
+                : null; // already reported by the YAML reader
     }
 
     private static List<UserConfig> users(Settings settings, List<String> virtualHosts, List<Problem> problems) {
@@ -209,11 +207,11 @@ public record ServerConfig(
                     problems.add(Problem.of(
                             place,
                             UsersSection.USERS.key(),
-                            "user " + name.orElse("") + " may enter '" + virtualHost + "', which does not exist: "
+                            "user " + name.orElse("") + " refers to unknown virtual host '" + virtualHost + "': "
                                     + hint));
                 }
             }
-            // A user without a name or password has been refused by the reader already.
+            // A missing name or password was already reported by the YAML reader.
             if (name.isPresent() && password.isPresent()) {
                 users.add(new UserConfig(
                         name.get(),
@@ -228,7 +226,7 @@ public record ServerConfig(
         return users;
     }
 
-    /** Null if nothing is said of them. */
+    /** Returns null if the user has no {@code permissions} key. */
     private static Map<String, Grant> permissions(
             Settings user, String name, List<String> virtualHosts, List<Problem> problems) {
         if (!user.has(UsersSection.USER_PERMISSIONS)) {

@@ -9,57 +9,53 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * All that a broker's configuration may hold. The YAML reader, the embedding builder, the command line and the reference in
- * {@code docs/configuration.md} come from these declarations alone: a new option is one more of them, and its use.
+ * Declares the configuration's structure. The YAML reader, the builder, the command line, the JSON Schema and the
+ * reference in {@code docs/configuration.md} are all derived from these declarations.
  */
 public final class ServerOptions {
 
-    /** The virtual host that clients enter unless they name another. */
     public static final String DEFAULT_VIRTUAL_HOST = "/";
 
     public static final Option<Path> DATA = Option.of(
             "data",
             OptionType.PATH,
-            "The folder that belongs to this broker alone. It is created if it is missing. A relative path starts at the"
-                    + " working folder. `sluicemq serve` takes `data` if none is given; an embedded broker without one"
-                    + " keeps everything in memory.")
+            "Data directory, used by this broker only and created if missing. A relative path is resolved against the"
+                    + " working directory. If unset, `sluicemq serve` uses `data` and an embedded broker keeps"
+                    + " everything in memory.")
             .example("data");
 
     public static final Option<Integer> LOOPS = Option.of(
             "loops",
             OptionType.INT,
-            "How many event loops share the connections and queues, with a thread each.")
+            "Number of event loop threads that serve connections and queues.")
             .between(1, 1024)
-            .defaultsTo(() -> Runtime.getRuntime().availableProcessors(), "one a processor")
+            .defaultsTo(() -> Runtime.getRuntime().availableProcessors(), "one per processor")
             .example("4");
 
     public static final Option<Duration> LONGEST_REST = Option.of(
             "longest-rest",
             OptionType.DURATION,
-            "How long an event loop may rest before it looks at its sockets again, while busy peers send many small writes"
-                    + " without being answered: they are handled together then, which takes a fraction of the CPU time. It"
-                    + " rests only as long as that slows nobody down; a message can take longer by a rest or two. `0s`: never.")
+            "Maximum time an event loop may delay socket reads to batch many small pipelined writes, which saves CPU."
+                    + " Reads are delayed only while throughput does not suffer; latency can rise by up to twice this"
+                    + " value. `0s` disables it.")
             .between(Duration.ZERO, Duration.ofMillis(100))
             .defaultsTo(Duration.ofMillis(1));
 
     public static final Option<Boolean> ANONYMOUS_LOGIN = Option.of(
             "anonymous-login",
             OptionType.BOOLEAN,
-            "Whether a peer on the loopback interface may come in without a name, by the SASL mechanism"
-                    + " ANONYMOUS.")
+            "Allow loopback clients to log in with SASL ANONYMOUS.")
             .defaultsTo(false);
 
     public static final Option<List<String>> VIRTUAL_HOSTS = Option.of(
             "virtual-hosts",
             OptionType.listOf(Names.NAME),
-            "The virtual hosts: worlds of queues and exchanges that share nothing. Clients that name none enter"
-                    + " `/`.")
+            "Virtual hosts: isolated namespaces of queues and exchanges. Clients use `/` by default.")
             .defaultsTo(List.of(DEFAULT_VIRTUAL_HOST));
 
-    /** The whole configuration. */
     public static final Section ROOT = new Section(
             "",
-            "The broker.",
+            "Broker configuration.",
             DATA,
             StorageSection.STORAGE,
             ListenersSection.LISTENERS,
@@ -76,7 +72,7 @@ public final class ServerOptions {
             AddressesSection.TOPICS,
             VirtualHostsSection.VIRTUAL_HOST_LIMITS);
 
-    /** What can be changed while the broker runs; everything else needs a restart. */
+    /** The entries that a reload applies; all others require a restart. */
     public static final List<Entry> AT_ONCE = List.of(AddressesSection.ADDRESS_SETTINGS, AddressesSection.TOPICS,
             VirtualHostsSection.VIRTUAL_HOST_LIMITS, UsersSection.USERS, UsersSection.USERS_FILE);
 

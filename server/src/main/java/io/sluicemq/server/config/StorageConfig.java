@@ -4,12 +4,10 @@ import io.sluicemq.base.option.Settings;
 import java.time.Duration;
 
 /**
- * How durable messages are kept.
+ * The values of {@link StorageSection#STORAGE}. Sizes are in bytes.
  *
  * @param sync one of {@link StorageSection#SYNC_MODES}
- * @param freeSpaceFloor in bytes
- * @param segmentSize in bytes
- * @param maxSize of all segments together, in bytes; {@link StorageSection#NO_MAX_SIZE} for no limit
+ * @param maxSize total size of all segments, or {@link StorageSection#NO_MAX_SIZE}
  */
 public record StorageConfig(String sync, Duration syncInterval, long freeSpaceFloor, int segmentSize, long maxSize) {
 

@@ -12,22 +12,20 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * One user who may log in, with a password as it is.
+ * A user defined in the configuration, with a plain-text password.
  *
- * @param virtualHosts those they may enter; null for all, or for those that permissions name
- * @param loopbackOnly whether they may only come from this machine
- * @param permissions what they may do, by virtual host, and nothing in others; null for everything
+ * @param virtualHosts accessible virtual hosts; null for all, or for those named in {@code permissions}
+ * @param permissions grants by virtual host, with no access elsewhere; null for unrestricted access
  */
 public record UserConfig(
         String name, String password, Set<String> virtualHosts, boolean loopbackOnly, Optional<Role> role,
         Map<String, Grant> permissions, UserLimits limits) {
 
-    /** One who may do everything. */
+    /** Creates a user with all permissions. */
     public UserConfig(String name, String password, Set<String> virtualHosts, boolean loopbackOnly) {
         this(name, password, virtualHosts, loopbackOnly, Optional.empty(), null, UserLimits.NONE);
     }
 
-    /** What they may do. */
     public Access access() {
         if (permissions != null) {
             Map<String, Permissions> all = new HashMap<>(permissions);
@@ -39,12 +37,12 @@ public record UserConfig(
         return virtualHosts == null ? Access.ALL : Access.inside(virtualHosts);
     }
 
-    /** As who they log in. Takes some milliseconds. */
+    /** Hashes the password, which takes a few milliseconds. */
     public User toUser() {
         return new User(name, password, role, loopbackOnly, access()).withLimits(limits);
     }
 
-    /** Without the password. */
+    /** Omits the password. */
     @Override
     public String toString() {
         return "UserConfig[name=" + name + ", virtualHosts=" + virtualHosts + ", loopbackOnly=" + loopbackOnly

@@ -14,19 +14,19 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 
-/** Who may log in and do what, in the configuration and in the file of users. Part of {@link ServerOptions}. */
+/** Declares the user options of the configuration file and the users file. */
 public final class UsersSection {
 
     public static final Option<String> USER_NAME =
-            Option.of("name", Names.NAME, "The name they log in with.").required()
+            Option.of("name", Names.NAME, "User name.").required()
                     .example("ann");
 
     public static final Option<String> USER_PASSWORD = Option.of(
             "password",
             OptionType.STRING.where(
-                    "a password of at least one character, none of them NUL",
+                    "a non-empty password without NUL characters",
                     text -> !text.isEmpty() && text.indexOf(0) < 0),
-            "The password they log in with. Quote it if it holds `#`, `:` or quotes.")
+            "Plain-text password. Quote it if it contains `#`, `:` or quotes.")
             .required()
             .secret()
             .example("change me");
@@ -34,21 +34,20 @@ public final class UsersSection {
     public static final Option<List<String>> USER_VIRTUAL_HOSTS = Option.of(
             "virtual-hosts",
             OptionType.listOf(Names.NAME),
-            "The virtual hosts they may enter, each one of the broker's. All of them if this is left out.")
+            "Virtual hosts the user may access. If unset, all of them.")
             .example("/");
 
     public static final Option<Boolean> USER_LOOPBACK_ONLY = Option.of(
             "loopback-only",
             OptionType.BOOLEAN,
-            "Whether they may log in only from the machine that the broker runs on.")
+            "Allow logins only from the broker's machine.")
             .defaultsTo(false);
 
     public static final Option<Role> USER_ROLE = Option.of(
             "role",
             OptionType.oneOf(Role.class),
-            "What they may do as an operator, beside what clients do. `monitor`: to look. `operator`: to act on queues and"
-                    + " connections as well. `administrator`: to change users and permissions as well. Nothing if this is left"
-                    + " out.")
+            "Admin role. `monitor`: read-only. `operator`: also manages queues and connections. `administrator`: also"
+                    + " manages users and permissions. If unset, the user has no admin access.")
             .example("monitor");
 
     private static final OptionType<String> NAME_PATTERN = OptionType.STRING.where(
@@ -56,73 +55,70 @@ public final class UsersSection {
             UsersSection::isNamePattern);
 
     public static final Option<String> PERMISSION_HOST = Option.of(
-            "virtual-host", Names.NAME, "In which virtual host.").required().example("/");
+            "virtual-host", Names.NAME, "Virtual host that the permissions apply to.").required().example("/");
 
     public static final Option<List<String>> CONFIGURE = Option.of(
             "configure",
             OptionType.listOf(NAME_PATTERN),
-            "Names of queues and exchanges that they may make and delete: patterns of words between dots, `*` for any word,"
-                    + " `#` for any number of words, or `regex:` and a regular expression. No pattern, no name.")
+            "Queues and exchanges the user may create and delete. Patterns are dot-separated words (`*` matches one,"
+                    + " `#` zero or more) or `regex:` and a regular expression. An empty list allows nothing.")
             .defaultsTo(List.of());
 
     public static final Option<List<String>> WRITE = Option.of(
             "write",
             OptionType.listOf(NAME_PATTERN),
-            "Names of addresses and exchanges that they may publish to, and of queues and exchanges that they may bind: patterns as"
+            "Addresses and exchanges the user may publish to, and queues and exchanges the user may bind. Patterns as"
                     + " in `configure`.")
             .defaultsTo(List.of());
 
     public static final Option<List<String>> READ = Option.of(
             "read",
             OptionType.listOf(NAME_PATTERN),
-            "Names of queues that they may consume from, and of exchanges and topics that they may bind from or subscribe to,"
-                    + " by patterns as in `configure`.")
+            "Queues the user may consume from, and exchanges and topics the user may bind from or subscribe to."
+                    + " Patterns as in `configure`.")
             .defaultsTo(List.of());
 
     public static final SectionList USER_PERMISSIONS = new SectionList(
             "permissions",
-            "What they may do, by virtual host; in others they may do nothing. Everything in all of `virtual-hosts` if this is left"
-                    + " out.",
+            "Permissions by virtual host; unlisted hosts allow nothing. If unset, full access to `virtual-hosts`.",
             PERMISSION_HOST,
             new Section("PERMISSIONS", "In one virtual host.", PERMISSION_HOST, CONFIGURE, WRITE, READ));
 
     public static final Option<Long> USER_MAX_CONNECTIONS = Option.of(
             "max-connections",
             OptionType.LONG.orNone(Quota.UNLIMITED),
-            "How many connections they may have into virtual hosts.")
+            "Maximum connections of the user, across all virtual hosts.")
             .atLeast(0L)
             .defaultsTo(Quota.UNLIMITED);
 
     public static final Option<Long> USER_MAX_CHANNELS = Option.of(
             "max-channels",
             OptionType.LONG.orNone(Quota.UNLIMITED),
-            "How many channels they may have open on all connections together, or sessions with AMQP 1.0.")
+            "Maximum channels (AMQP 1.0: sessions) across the user's connections.")
             .atLeast(0L)
             .defaultsTo(Quota.UNLIMITED);
 
     public static final Option<Long> USER_MAX_QUEUES = Option.of(
             "max-queues",
             OptionType.LONG.orNone(Quota.UNLIMITED),
-            "How many queues there may be that they have declared, of all virtual hosts.")
+            "Maximum queues declared by the user, across all virtual hosts.")
             .atLeast(0L)
             .defaultsTo(Quota.UNLIMITED);
 
     public static final Option<Long> USER_MAX_MESSAGE_SIZE = Option.of(
             "max-message-size",
             OptionType.SIZE.orNone(Quota.UNLIMITED),
-            "The size of the largest message that they may publish; `limits.max-message-size` holds, too.")
+            "Maximum size of a message the user publishes. `limits.max-message-size` also applies.")
             .atLeast(1L)
             .defaultsTo(Quota.UNLIMITED);
 
     public static final Option<Long> USER_MAX_KEPT_LINKS = Option.of(
             "max-kept-links",
             OptionType.LONG.orNone(Quota.UNLIMITED),
-            "AMQP 1.0: of how many links of theirs that have ended, on all connections, the deliveries may be kept for links that come"
-                    + " back.")
+            "Maximum detached AMQP 1.0 links of the user whose deliveries are retained for link resumption.")
             .atLeast(0L)
             .defaultsTo(Quota.UNLIMITED);
 
-    /** What limits of users are called, and may be. */
     public static final Map<UserLimit, Option<Long>> USER_LIMITS = Collections.unmodifiableMap(new EnumMap<>(Map.of(
             UserLimit.CONNECTIONS, USER_MAX_CONNECTIONS,
             UserLimit.CHANNELS, USER_MAX_CHANNELS,
@@ -132,8 +128,8 @@ public final class UsersSection {
 
     public static final SectionList USERS = new SectionList(
             "users",
-            "Who may log in, with passwords as they are: for tests, see [security](security.md). If there is none, nor a file of"
-                    + " users, `guest` with the password `guest` may, from the loopback interface only.",
+            "Users with plain-text passwords, intended for tests; see [security](security.md). Without users or a"
+                    + " users file, `guest` can log in from loopback with the password `guest`.",
             USER_NAME,
             new Section("USER", "One user.", USER_NAME, USER_PASSWORD, USER_VIRTUAL_HOSTS, USER_LOOPBACK_ONLY,
                     USER_ROLE, USER_PERMISSIONS, USER_MAX_CONNECTIONS, USER_MAX_CHANNELS, USER_MAX_QUEUES,
@@ -142,11 +138,10 @@ public final class UsersSection {
     public static final Option<Path> USERS_FILE = Option.of(
             "users-file",
             OptionType.PATH,
-            "The file with the users that `sluicemq user` has made, their passwords stored as salted slow hashes. `users.yaml` in"
-                    + " the data folder if this is left out, where it need not be there.")
+            "File of users managed by `sluicemq user`, with salted password hashes. If unset, `users.yaml` in"
+                    + " the data directory is used if it exists.")
             .example("users.yaml");
 
-    /** The name of that file in the data folder. */
     public static final String DEFAULT_USERS_FILE = "users.yaml";
 
     public static final Option<String> STORED_SHA_256 = Option.of(
@@ -161,7 +156,7 @@ public final class UsersSection {
 
     public static final SectionList STORED_USERS = new SectionList(
             "users",
-            "Who may log in.",
+            "Stored users.",
             USER_NAME,
             new Section("USER", "One user.", USER_NAME, STORED_SHA_256, STORED_SHA_512, USER_LOOPBACK_ONLY, USER_ROLE,
                     USER_PERMISSIONS, USER_MAX_CONNECTIONS, USER_MAX_CHANNELS, USER_MAX_QUEUES, USER_MAX_MESSAGE_SIZE,
@@ -170,10 +165,9 @@ public final class UsersSection {
     public static final Option<String> DECOY_SECRET = Option.of(
             "decoy-secret",
             OptionType.STRING,
-            "From what names that nobody has get salts, so that they can't be told from others.")
+            "Secret used to derive salts for unknown user names, which prevents user enumeration.")
             .secret();
 
-    /** All that a file of users may hold. */
     public static final Section USERS_FILE_ROOT =
             new Section("", "The users.", DECOY_SECRET, STORED_USERS);
 

@@ -5,7 +5,7 @@ import io.sluicemq.base.option.OptionType;
 import io.sluicemq.base.option.Section;
 import io.sluicemq.base.option.SectionList;
 
-/** What virtual hosts may hold: {@code virtual-host-limits}. Part of {@link ServerOptions}. */
+/** Declares the {@code virtual-host-limits} options. */
 public final class VirtualHostsSection {
 
     public static final Option<String> LIMITED_HOST =
@@ -15,26 +15,26 @@ public final class VirtualHostsSection {
     public static final Option<Long> HOST_MAX_SIZE_BYTES = Option.of(
             "max-size-bytes",
             OptionType.SIZE,
-            "How many bytes of messages all its addresses may hold together. Beyond that producers wait.")
+            "Maximum total size of the messages in the virtual host. Producers are blocked beyond it.")
             .atLeast(1L)
             .example("1GiB");
 
     public static final Option<Long> HOST_MAX_MESSAGES = Option.of(
             "max-messages",
             OptionType.LONG,
-            "How many messages all its addresses may hold together. Beyond that producers wait.")
+            "Maximum number of messages in the virtual host. Producers are blocked beyond it.")
             .counting("messages")
             .atLeast(1L)
             .example("1000000");
 
     public static final Option<Long> HOST_MAX_CONNECTIONS = Option.of(
-            "max-connections", OptionType.LONG, "How many connections into it there may be.")
+            "max-connections", OptionType.LONG, "Maximum connections to the virtual host.")
             .counting("connections")
             .atLeast(0L)
             .example("1000");
 
     public static final Option<Long> HOST_MAX_QUEUES = Option.of(
-            "max-queues", OptionType.LONG, "How many queues it may have. Those that are there stay.")
+            "max-queues", OptionType.LONG, "Maximum number of queues. Lowering it does not delete queues.")
             .counting("queues")
             .atLeast(0L)
             .example("10000");
@@ -42,14 +42,13 @@ public final class VirtualHostsSection {
     public static final Option<Long> HOST_MAX_MESSAGE_SIZE = Option.of(
             "max-message-size",
             OptionType.SIZE,
-            "The size of the largest message that is accepted there; `limits.max-message-size` holds, too.")
+            "Maximum message size in the virtual host. `limits.max-message-size` also applies.")
             .atLeast(1L)
             .example("1MiB");
 
     public static final SectionList VIRTUAL_HOST_LIMITS = new SectionList(
             "virtual-host-limits",
-            "What virtual hosts may hold. Can be changed while the broker runs: sizes and messages for those that have had such limits"
-                    + " since its start.",
+            "Limits by virtual host. Reloadable, but a host's first total size or message limit requires a restart.",
             LIMITED_HOST,
             new Section("HOST", "One virtual host.", LIMITED_HOST, HOST_MAX_SIZE_BYTES, HOST_MAX_MESSAGES,
                     HOST_MAX_CONNECTIONS, HOST_MAX_QUEUES, HOST_MAX_MESSAGE_SIZE));

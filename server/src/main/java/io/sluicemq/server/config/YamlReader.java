@@ -35,9 +35,9 @@ import org.snakeyaml.engine.v2.nodes.Tag;
 import org.snakeyaml.engine.v2.schema.CoreSchema;
 
 /**
- * Reads YAML (1.2) by a {@link Section}. It walks the composed nodes, not constructed objects, so that every value keeps its
- * line and column and its text as written: a password {@code 007} stays three characters. It goes on after a problem, to tell
- * all of them at once. One reader reads one text, on the caller's thread.
+ * Reads YAML 1.2 against a {@link Section}. It walks nodes rather than constructed objects, so each value keeps its
+ * line, column and literal text (a password {@code 007} stays three characters). It continues after a problem in order
+ * to report all of them.
  */
 public final class YamlReader {
 
@@ -49,10 +49,7 @@ public final class YamlReader {
         this.problems = problems;
     }
 
-    /**
-     * Reads a file by {@code root}. What is wrong with it is added to {@code problems}, in the order of the file; the settings
-     * hold what is right.
-     */
+    /** Returns the valid settings of a file and adds its errors to {@code problems}, in file order. */
     public static Settings read(Path file, Section root, List<Problem> problems) {
         String text;
         try {
@@ -65,18 +62,12 @@ public final class YamlReader {
         return read(text, file.toString(), root, problems);
     }
 
-    /** As {@link #read(Path, Section, List)} for text at hand; errors name {@code source}. */
+    /** Like {@link #read(Path, Section, List)}, for text; errors refer to {@code source}. */
     public static Settings read(String text, String source, Section root, List<Problem> problems) {
         return new YamlReader(source, problems).readRoot(text, root);
     }
 
-    /**
-     * Reads what one entry holds that is no option, in place of what its list held until now, or in addition to what is in its
-     * section.
-     *
-     * @param path the entry's key with those of the sections around it
-     * @param settings of the section that the entry is in
-     */
+    /** Reads one entry into the {@code settings} of its enclosing section. Lists are replaced, sections merged. */
     static void readInto(
             String text, String source, String path, Entry entry, Settings settings, List<Problem> problems) {
         YamlReader reader = new YamlReader(source, problems);
@@ -98,10 +89,10 @@ public final class YamlReader {
 
     private static String unreadable(Path file, IOException e) {
         return switch (e) {
-            case NoSuchFileException missing -> "there is no such file";
-            case CharacterCodingException encoding -> "it is not UTF-8 text";
-            case AccessDeniedException denied -> "there is no permission to read it";
-            default -> Files.isDirectory(file) ? "it is a folder, not a file" : "it can't be read: " + e.getMessage();
+            case NoSuchFileException missing -> "no such file";
+            case CharacterCodingException encoding -> "file is not valid UTF-8";
+            case AccessDeniedException denied -> "permission denied";
+            default -> Files.isDirectory(file) ? "is a directory, not a file" : "cannot read file: " + e.getMessage();
         };
     }
 
@@ -119,9 +110,9 @@ public final class YamlReader {
         return settings;
     }
 
-    /** Empty if there is nothing, or, with a problem, if it is no YAML. */
+    /** Returns empty for an empty document, or after reporting invalid YAML. */
     private Optional<Node> compose(String text) {
-        // Other keys than words are let in here, to be refused with all else that is wrong.
+        // Allow non-scalar keys here so that they are reported together with all other problems.
         LoadSettings load = LoadSettings.builder()
                 .setLabel(source)
                 .setSchema(new CoreSchema())
@@ -132,9 +123,9 @@ public final class YamlReader {
             return new Compose(load).composeString(text);
         } catch (MarkedYamlEngineException e) {
             Place place = e.getProblemMark().or(e::getContextMark).map(this::place).orElse(start);
-            problems.add(Problem.of(place, "", "this is not YAML: " + oneLine(e.getProblem()) + hint(e)));
+            problems.add(Problem.of(place, "", "invalid YAML: " + oneLine(e.getProblem()) + hint(e)));
         } catch (YamlEngineException e) {
-            problems.add(Problem.of(start, "", "this is not YAML: " + oneLine(e.getMessage())));
+            problems.add(Problem.of(start, "", "invalid YAML: " + oneLine(e.getMessage())));
         }
         return Optional.empty();
     }
@@ -164,7 +155,7 @@ public final class YamlReader {
         RequiredOptions.checkOne(prefix, settings, seen.keySet(), problems);
     }
 
-    /** The key's text, or null if it is no key or was given before. */
+    /** Returns null for a non-scalar or duplicate key. */
     private String readKey(Node node, String prefix, Map<String, Place> seen) {
         if (!(node instanceof ScalarNode scalar)) {
             problems.add(Problem.wrongShape(place(node), prefix.isEmpty() ? "a key" : "a key in " + prefix, found(node),
@@ -175,7 +166,7 @@ public final class YamlReader {
         Place first = seen.putIfAbsent(key, place(node));
         if (first != null) {
             String path = path(prefix, key);
-            problems.add(Problem.of(place(node), path, path + " is given twice, first in line " + first.line()));
+            problems.add(Problem.of(place(node), path, path + " is set twice, first on line " + first.line()));
             return null;
         }
         return key;
@@ -199,7 +190,7 @@ public final class YamlReader {
         }
     }
 
-    /** Reads those elements that are valid. */
+    /** Returns the valid elements only. */
     private List<Object> readElements(SequenceNode sequence, String path, Option<?> option) {
         OptionType<?> type = option.type().element();
         List<Object> elements = new ArrayList<>();
@@ -222,7 +213,7 @@ public final class YamlReader {
         if (node instanceof MappingNode mapping) {
             readSection(mapping, path, inner, settings.enter(inner, place));
         } else if (!isNothing(node)) {
-            problems.add(Problem.wrongShape(place(node), path, found(node), "a section with keys of its own"));
+            problems.add(Problem.wrongShape(place(node), path, found(node), "a section of keys"));
         }
     }
 
@@ -252,8 +243,7 @@ public final class YamlReader {
             if (value instanceof MappingNode inner) {
                 readSection(inner, itemPath, named.item(), item);
             } else if (!isNothing(value)) {
-                problems.add(
-                        Problem.wrongShape(place(value), itemPath, found(value), "a section with keys of its own"));
+                problems.add(Problem.wrongShape(place(value), itemPath, found(value), "a section of keys"));
             }
         }
     }
@@ -270,8 +260,7 @@ public final class YamlReader {
         for (Node element : sequence.getValue()) {
             String itemPath = path + "[" + index++ + "]";
             if (!(element instanceof MappingNode mapping)) {
-                problems.add(
-                        Problem.wrongShape(place(element), itemPath, found(element), "a section with keys of its own"));
+                problems.add(Problem.wrongShape(place(element), itemPath, found(element), "a section of keys"));
                 continue;
             }
             Settings item = settings.add(list, place(element));
@@ -280,7 +269,7 @@ public final class YamlReader {
                 Place here = item.place(list.identity());
                 Place first = seen.putIfAbsent(name, here);
                 if (first != null) {
-                    problems.add(Problem.of(here, itemPath, list.key() + " has '" + name + "' twice, first in line "
+                    problems.add(Problem.of(here, itemPath, list.key() + " contains '" + name + "' twice, first on line "
                             + first.line()));
                 }
             });
@@ -291,7 +280,6 @@ public final class YamlReader {
         return prefix.isEmpty() ? key : prefix + "." + key;
     }
 
-    /** Whether this is what YAML makes of no value at all, or of {@code null}. */
     private static boolean isNothing(Node node) {
         return node.getTag().equals(Tag.NULL);
     }
@@ -313,13 +301,13 @@ public final class YamlReader {
         return new Place(source, mark.getLine() + 1, mark.getColumn() + 1);
     }
 
-    /** A value that begins with * is an alias to YAML, which nobody means here. */
+    /** YAML parses a leading * as an alias, but the author most likely meant a pattern. */
     private static String hint(MarkedYamlEngineException e) {
         boolean isAlias = (e.getContext() + e.getProblem()).contains("alias");
-        return isAlias ? "; a value that begins with * has to be in quotes" : "";
+        return isAlias ? "; a value that begins with * must be quoted" : "";
     }
 
     private static String oneLine(String text) {
-        return text == null ? "it ends too early" : text.replaceAll("\\s+", " ").strip();
+        return text == null ? "unexpected end of input" : text.replaceAll("\\s+", " ").strip();
     }
 }

@@ -23,19 +23,17 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * A data folder that this process has open, alone, until {@link #close}. Opened and closed by the thread that starts and stops
- * the broker.
+ * A data directory, locked exclusively by this process until {@link #close}. Not thread-safe.
  *
  * <pre>
- * FOLDER/
- *   sluicemq.format   "sluicemq data folder, format 1" and a line feed: whose folder this is, and how to read it
- *   log/              durable queues and messages
- *   admin.sock        while a broker runs: how its administrators reach it
- *   users.yaml        users, their passwords stored as hashes; users.yaml.lock while it is changed
- *   sluicemq.lock     the process id of whoever has it open, in decimal; the lock is at byte 2^62, never at the text
+ * sluicemq.format   "sluicemq data folder, format 1" and a line feed
+ * log/              the journal
+ * admin.sock        the admin socket, while a broker runs
+ * users.yaml        users and password hashes; users.yaml.lock guards updates
+ * sluicemq.lock     the owner's process id in decimal; the locked byte is at offset 2^62
  * </pre>
  *
- * <p>Invariant: nothing is written into a folder that is not empty, unless its format file says that it is ours.
+ * <p>Invariant: a non-empty directory is never written to unless it has a valid format file.
  */
 public final class DataFolder implements AutoCloseable {
 
@@ -48,15 +46,12 @@ public final class DataFolder implements AutoCloseable {
     private static final Pattern FORMAT_PATTERN = Pattern.compile(FORMAT_TEXT + "(\\d{1,9})\\s*");
     private static final int MAX_FORMAT_BYTES = 1024;
 
-    /**
-     * What a folder may hold without being somebody else's: what a start that was cut short leaves behind, what the root
-     * of a file system has, and users that were made before the first start.
-     */
+    /** An "empty" directory may be a file system root, or hold users or leftovers of an interrupted start. */
     private static final Set<String> IGNORED = Set.of(
             LOCK_FILE, NEW_FORMAT_FILE, "lost+found", UsersSection.DEFAULT_USERS_FILE,
             UsersSection.DEFAULT_USERS_FILE + ".lock");
 
-    /** Beyond the text, so that others can read the process id where locks are mandatory. */
+    /** Past the text, so that the process id stays readable on systems with mandatory locks. */
     static final long LOCK_POSITION = 1L << 62;
 
     private static final int MAX_PID_BYTES = 20;
@@ -72,30 +67,28 @@ public final class DataFolder implements AutoCloseable {
     }
 
     /**
-     * Opens the folder, creating it if there is none.
+     * Opens the directory, creating it if necessary.
      *
-     * @throws DataFolderRefused if it is in use, not ours, of a format this version doesn't know, or can't be written; nothing
-     *     in it has been changed then
+     * @throws DataFolderRefused if it is in use, foreign, read-only or in an unknown format; it is left unchanged
      */
     public static DataFolder open(Path path) throws DataFolderRefused {
         try {
             return openFolder(path);
         } catch (ReadOnlyFileSystemException e) {
-            throw new DataFolderRefused("data folder " + path + " can't be used: its file system is read-only", e);
+            throw new DataFolderRefused("cannot use data directory " + path + ": read-only file system", e);
         } catch (IOException e) {
             throw refused(path, e);
         }
     }
 
-    /** What a failure means to whoever named the folder. */
     static DataFolderRefused refused(Path path, IOException failure) {
         String reason = switch (failure) {
-            case AccessDeniedException e -> "no permission for " + e.getFile();
+            case AccessDeniedException e -> "permission denied for " + e.getFile();
             case FileSystemException e ->
                 e.getFile() + ": " + (e.getReason() == null ? e.getClass().getSimpleName() : e.getReason());
             default -> failure.getMessage();
         };
-        return new DataFolderRefused("data folder " + path + " can't be used: " + reason, failure);
+        return new DataFolderRefused("cannot use data directory " + path + ": " + reason, failure);
     }
 
     private static DataFolder openFolder(Path path) throws IOException, DataFolderRefused {
@@ -103,14 +96,14 @@ public final class DataFolder implements AutoCloseable {
             create(path);
         }
         if (!Files.isWritable(path)) {
-            throw new DataFolderRefused("data folder " + path + " can't be used: this process may not write into it");
+            throw new DataFolderRefused("cannot use data directory " + path + ": not writable");
         }
         boolean ours = checkFormat(path);
         String openKey = claim(path);
         FileChannel channel = null;
         try {
             channel = lock(path);
-            // Another process may have begun a new folder between the look above and the lock.
+            // Another process may have initialized the directory between the check above and the lock.
             if (!ours && !checkFormat(path)) {
                 writeFormat(path);
             }
@@ -132,26 +125,25 @@ public final class DataFolder implements AutoCloseable {
         try {
             Files.createDirectories(path);
         } catch (FileAlreadyExistsException e) {
-            throw new DataFolderRefused("data folder " + path + " can't be used: " + e.getFile() + " is not a folder",
-                    e);
+            throw new DataFolderRefused(
+                    "cannot use data directory " + path + ": " + e.getFile() + " is not a directory", e);
         }
     }
 
-    /** Returns whether the folder is ours already; false if it is as good as empty. */
+    /** Returns true if the directory is initialized, false if it is empty. */
     static boolean checkFormat(Path path) throws IOException, DataFolderRefused {
         Path file = path.resolve(FORMAT_FILE);
         if (Files.exists(file)) {
             String text = Files.size(file) > MAX_FORMAT_BYTES ? "" : readLatin1(file);
             Matcher matcher = FORMAT_PATTERN.matcher(text);
             if (!matcher.matches()) {
-                throw new DataFolderRefused(
-                        "data folder " + path + " can't be used: " + file + " is damaged: expected '"
-                                + FORMAT_TEXT + FORMAT + "'");
+                throw new DataFolderRefused("cannot use data directory " + path + ": " + file
+                        + " is corrupt: expected '" + FORMAT_TEXT + FORMAT + "'");
             }
             int format = Integer.parseInt(matcher.group(1));
             if (format != FORMAT) {
-                throw new DataFolderRefused("data folder " + path + " has format " + format
-                        + ", but this version of SluiceMQ knows format " + FORMAT + " only");
+                throw new DataFolderRefused("data directory " + path + " has format " + format
+                        + ", but this version of SluiceMQ supports only format " + FORMAT);
             }
             return true;
         }
@@ -162,8 +154,8 @@ public final class DataFolder implements AutoCloseable {
                     .limit(1)
                     .toList();
             if (!foreign.isEmpty()) {
-                throw new DataFolderRefused("data folder " + path + " is not SluiceMQ's: it holds " + foreign.getFirst()
-                        + " and no " + FORMAT_FILE + "; name an empty or a new folder");
+                throw new DataFolderRefused(path + " is not a SluiceMQ data directory: it contains "
+                        + foreign.getFirst() + " but no " + FORMAT_FILE + "; use an empty or new directory");
             }
         }
         return false;
@@ -174,11 +166,10 @@ public final class DataFolder implements AutoCloseable {
     }
 
     /**
-     * Makes sure that no other broker in this JVM has the folder open, before its lock file is touched: closing any channel to
-     * that file, here or by another class loader's copy of this class, would give up the lock that this process holds on it
-     * (POSIX locks belong to processes). So the table of open folders is one that the whole JVM shares.
+     * Claims the directory within this JVM before the lock file is opened. POSIX locks belong to the process, so
+     * closing any channel to that file would release the lock. System properties are shared by all class loaders.
      *
-     * @return the key to remove from the JVM's properties in the end
+     * @return the system property to remove on close
      */
     static String claim(Path path) throws IOException, DataFolderRefused {
         Object fileKey = Files.readAttributes(path, BasicFileAttributes.class).fileKey();
@@ -186,7 +177,7 @@ public final class DataFolder implements AutoCloseable {
         Properties shared = System.getProperties();
         if (shared.putIfAbsent(key, path.toString()) != null) {
             throw DataFolderRefused.inUse(
-                    "data folder " + path + " is in use by this process (" + ownPid() + ") already");
+                    "data directory " + path + " is already in use by this process (" + ownPid() + ")");
         }
         return key;
     }
@@ -211,12 +202,12 @@ public final class DataFolder implements AutoCloseable {
         }
     }
 
-    /** That another process has the lock. Of one that only reads the file does not tell: it may name one that has ended. */
+    /** Read-only holders do not record their process id, so the id in the file may be stale. */
     static DataFolderRefused inUse(Path path, FileChannel lockFile) throws IOException {
         String pid = readPid(lockFile);
         boolean isThere = !pid.isEmpty() && ProcessHandle.of(Long.parseLong(pid)).isPresent();
         return DataFolderRefused.inUse(
-                "data folder " + path + " is in use by " + (isThere ? "process " + pid : "another process"));
+                "data directory " + path + " is in use by " + (isThere ? "process " + pid : "another process"));
     }
 
     private static long ownPid() {
@@ -231,7 +222,7 @@ public final class DataFolder implements AutoCloseable {
         return pid.matches("\\d{1,18}") ? pid : "";
     }
 
-    /** Writes the format file whole or not at all. */
+    /** Writes the format file atomically. */
     private static void writeFormat(Path path) throws IOException {
         Path fresh = path.resolve(NEW_FORMAT_FILE);
         ByteBuffer text = ByteBuffer.wrap((FORMAT_TEXT + FORMAT + "\n").getBytes(StandardCharsets.US_ASCII));
@@ -249,7 +240,7 @@ public final class DataFolder implements AutoCloseable {
         return path;
     }
 
-    /** Gives the folder up. The lock file stays, without a process id: to delete it could take it from its next owner. */
+    /** Releases the lock. The file is truncated, not deleted, because the next owner may already have opened it. */
     @Override
     public void close() throws IOException {
         if (!lockChannel.isOpen()) {

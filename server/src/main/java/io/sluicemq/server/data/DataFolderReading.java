@@ -7,11 +7,8 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 
 /**
- * A data folder that no broker can open until {@link #close}, because this process reads what is in it. Several processes may
- * read at the same time. Opened and closed by one thread.
- *
- * <p>Invariant: nothing in the folder is changed, so one that may not be written is good enough. A folder without a lock file,
- * a copy say, is read without a lock.
+ * A shared lock that keeps brokers out of a data directory until {@link #close}. It writes nothing, so read-only
+ * directories work. A directory without a lock file, such as a copy, is read unlocked. Not thread-safe.
  */
 public final class DataFolderReading implements AutoCloseable {
 
@@ -25,16 +22,12 @@ public final class DataFolderReading implements AutoCloseable {
         this.lockChannel = lockChannel;
     }
 
-    /** Whether a folder says of itself that it is a data folder, of whatever format. */
+    /** Whether the directory has a format file, of any version. */
     public static boolean isDataFolder(Path path) {
         return Files.exists(path.resolve(DataFolder.FORMAT_FILE));
     }
 
-    /**
-     * Keeps brokers out of the folder.
-     *
-     * @throws DataFolderRefused if a broker has it open, it is not ours, of a format this version doesn't know, or can't be read
-     */
+    /** @throws DataFolderRefused if the directory is in use, foreign, unreadable or in an unknown format */
     public static DataFolderReading open(Path path) throws DataFolderRefused {
         try {
             return openFolder(path);
@@ -45,7 +38,7 @@ public final class DataFolderReading implements AutoCloseable {
 
     private static DataFolderReading openFolder(Path path) throws IOException, DataFolderRefused {
         if (!DataFolder.checkFormat(path)) {
-            throw new DataFolderRefused(path + " is no data folder: it holds no " + DataFolder.FORMAT_FILE);
+            throw new DataFolderRefused(path + " is not a data directory: missing " + DataFolder.FORMAT_FILE);
         }
         String openKey = DataFolder.claim(path);
         FileChannel channel = null;

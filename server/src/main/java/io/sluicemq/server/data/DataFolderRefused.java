@@ -1,6 +1,6 @@
 package io.sluicemq.server.data;
 
-/** That a data folder can't be used. Its message is one line that says why and, where that helps, what to do. */
+/** Thrown when a data directory is unusable. The message is a single line. */
 public final class DataFolderRefused extends Exception {
 
     private static final long serialVersionUID = 1L;
@@ -25,7 +25,7 @@ public final class DataFolderRefused extends Exception {
         return new DataFolderRefused(message, true);
     }
 
-    /** Whether a broker has it open: what is to be done about that depends on what the folder was wanted for. */
+    /** Whether the directory is locked. The caller adds the remedy, which depends on the command. */
     public boolean isInUse() {
         return inUse;
     }

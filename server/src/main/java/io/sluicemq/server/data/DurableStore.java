@@ -21,29 +21,27 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Opens the log of a data folder: it is in the folder {@code log} there. */
+/** Opens the journal in the {@code log} subdirectory of a data directory. */
 public final class DurableStore {
 
     private static final Logger LOG = LoggerFactory.getLogger(DurableStore.class);
 
     private static final String LOG_FOLDER = "log";
-    /** Beside a message's body and its header there are its keys, its queues and its history. */
+    /** Record space for routing keys, queue ids and history, in addition to the message body and header. */
     private static final int MOST_BESIDE = 4 << 20;
 
     private DurableStore() {}
 
     /**
-     * Opens the log and reads what it has.
+     * Opens and recovers the journal.
      *
-     * @param virtualHosts those of the configuration
-     * @param limits those of the largest message
-     * @throws DataFolderRefused if the log is damaged, of another format, or has queues of other virtual hosts
+     * @throws DataFolderRefused if it is corrupt, has an unsupported format or refers to unknown virtual hosts
      */
     public static BrokerStore open(
             DataFolder folder, StorageConfig config, List<String> virtualHosts, LimitsConfig limits)
             throws DataFolderRefused {
         Path path = folder.path().resolve(LOG_FOLDER);
-        String refusal = "the log in " + path + " can't be used: ";
+        String refusal = "cannot use the journal in " + path + ": ";
         long began = System.nanoTime();
         BrokerStore store;
         try {
@@ -60,8 +58,8 @@ public final class DurableStore {
         for (String host : store.virtualHosts()) {
             if (!virtualHosts.contains(host)) {
                 store.close();
-                throw new DataFolderRefused(refusal + "it has queues or exchanges of the virtual host '" + host
-                        + "', which is not among virtual-hosts in the configuration");
+                throw new DataFolderRefused(refusal + "it contains queues or exchanges of virtual host '" + host
+                        + "', which is not listed in virtual-hosts");
             }
         }
         report(store, path, System.nanoTime() - began);
@@ -70,7 +68,7 @@ public final class DurableStore {
 
     private static String reason(IOException e) {
         return switch (e) {
-            case AccessDeniedException denied -> "no permission for " + denied.getFile();
+            case AccessDeniedException denied -> "permission denied for " + denied.getFile();
             case FileSystemException failure when failure.getReason() == null ->
                 failure.getFile() + ": " + failure.getClass().getSimpleName();
             default -> e.getMessage() == null ? e.getClass().getSimpleName() : e.getMessage();
@@ -83,7 +81,7 @@ public final class DurableStore {
                     case "always" -> new SyncMode.Always();
                     case "interval" -> new SyncMode.Interval(config.syncInterval().toMillis());
                     case "os" -> new SyncMode.Os();
-                    default -> throw new IllegalArgumentException("no sync mode is called " + config.sync());
+                    default -> throw new IllegalArgumentException("unknown storage.sync mode: " + config.sync());
                 };
         return LogOptions.defaults()
                 .withSync(sync)
@@ -96,7 +94,7 @@ public final class DurableStore {
     private static void report(BrokerStore store, Path path, long nanos) {
         RecoveryReport found = store.report();
         LogEvent.LOG_READ.log(LOG,
-                "the log in {} has {} queues with {} messages; read the checkpoint at {} and {} MiB behind it in {} ms",
+                "Recovered journal {}: {} queues, {} messages; checkpoint at {}, replayed {} MiB in {} ms",
                 path,
                 store.queues(),
                 store.messages(),

@@ -1,2 +1,2 @@
-/** The folder on disk that belongs to one broker: whose it is, in which format, and that nobody else has it open. */
+/** The data directory: format check, locking and opening the journal. */
 package io.sluicemq.server.data;

@@ -16,10 +16,10 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * A user as the file has them.
+ * An entry of the users file.
  *
- * @param password null for one who logs in by a certificate only
- * @param permissions by virtual host; they may not enter others
+ * @param password null for certificate-only login
+ * @param permissions grants by virtual host, with no access elsewhere
  */
 public record StoredUser(
         String name, StoredPassword password, Optional<Role> role, boolean loopbackOnly,
@@ -37,7 +37,7 @@ public record StoredUser(
         return new StoredUser(name, password, role, loopbackOnly, permissions, others);
     }
 
-    /** @param grant null for none there */
+    /** @param grant null revokes access to the virtual host */
     StoredUser withPermissions(String virtualHost, Grant grant) {
         Map<String, Grant> all = new LinkedHashMap<>(permissions);
         if (grant == null) {
@@ -58,7 +58,6 @@ public record StoredUser(
                 name, role, loopbackOnly, password != null, true, Optional.of(patterns(permissions)), limits);
     }
 
-    /** What grants are in words. */
     static Map<String, PermissionPatterns> patterns(Map<String, Grant> grants) {
         Map<String, PermissionPatterns> patterns = new TreeMap<>();
         grants.forEach((host, grant) -> patterns.put(host, new PermissionPatterns(

@@ -7,10 +7,10 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * All that a file of users holds. Immutable.
+ * The contents of a users file. Immutable.
  *
- * @param decoySecret by which names that nobody has are answered; not to be told
- * @param users in the order of the file, no two of one name
+ * @param decoySecret derives the salts of unknown user names; confidential
+ * @param users in file order; names are unique
  */
 public record StoredUsers(byte[] decoySecret, List<StoredUser> users) {
 
@@ -18,7 +18,6 @@ public record StoredUsers(byte[] decoySecret, List<StoredUser> users) {
         users = List.copyOf(users);
     }
 
-    /** Nobody. */
     static StoredUsers none() {
         return new StoredUsers(Users.newDecoySecret(), List.of());
     }
@@ -27,7 +26,7 @@ public record StoredUsers(byte[] decoySecret, List<StoredUser> users) {
         return users.stream().filter(user -> user.name().equals(name)).findFirst();
     }
 
-    /** The same with a user, in place of the one of that name if there is one. */
+    /** Returns a copy with the user added or replaced. */
     StoredUsers with(StoredUser user) {
         List<StoredUser> all = new ArrayList<>();
         boolean replaced = false;

@@ -37,15 +37,14 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
- * Changes a {@link UsersFile} for a command line, whether or not a broker runs, and has the broker read it if one does. Used by the thread
- * of the command line.
+ * Implements {@code sluicemq user}: edits the {@link UsersFile} and asks the broker, if running, to reload it. The
+ * public methods return exit codes. Not thread-safe.
  */
 public final class UserEditor {
 
-    /** It could not be done. */
     public static final int EXIT_FAILED = 1;
 
-    /** What was asked for makes no sense, or the file or the configuration is not valid. */
+    /** The request, the users file or the configuration is invalid. */
     public static final int EXIT_USAGE = 2;
 
     private static final Path DEFAULT_DATA = Path.of("data");
@@ -65,12 +64,8 @@ public final class UserEditor {
     }
 
     /**
-     * Finds the file.
-     *
-     * @param usersFile null for the one that the configuration names, or else the one in the data folder
-     * @param config null for none
-     * @param data null for the one that the configuration names, or else {@code data}
-     * @return null if the configuration is not valid, which {@code err} was told
+     * Locates the users file. Each path may be null: explicit paths override {@code config}, which overrides the
+     * default {@code data/users.yaml}. Returns null, after printing to {@code err}, if the configuration is invalid.
      */
     public static UserEditor of(Path usersFile, Path config, Path data, PrintWriter out, PrintWriter err) {
         Path folder = data;
@@ -93,7 +88,7 @@ public final class UserEditor {
         return new UserEditor(new UsersFile(path), folder, out, err);
     }
 
-    /** Makes a user who isn't there yet; one that has all permissions in some virtual hosts. Returns an exit code. */
+    /** Adds a new user with all permissions in {@code virtualHosts}. */
     public int add(String name, UserChange change, List<String> virtualHosts) {
         UnaryOperator<StoredUser> applied;
         try {
@@ -101,10 +96,10 @@ public final class UserEditor {
         } catch (UserRefused e) {
             return refused(e);
         }
-        return change("User '" + name + "' is added", users -> {
+        return change("User '" + name + "' added", users -> {
             if (users.find(name).isPresent()) {
-                throw new UserRefused(UserRefused.Reason.EXISTS, "there is a user '" + name
-                        + "': 'sluicemq user passwd' and 'sluicemq user grant' change them");
+                throw new UserRefused(UserRefused.Reason.EXISTS, "user '" + name
+                        + "' already exists: use 'sluicemq user passwd' or 'sluicemq user grant'");
             }
             StoredUser user = applied.apply(UserRegistry.newUser(name));
             Grant all = Grant.of(List.of("#"), List.of("#"), List.of("#"));
@@ -115,11 +110,7 @@ public final class UserEditor {
         });
     }
 
-    /**
-     * Changes a user who is there. Returns an exit code.
-     *
-     * @param limits those that change, as text; {@code none} or {@code -1} takes one away
-     */
+    /** Updates an existing user. A limit of {@code none} or {@code -1} removes that limit. */
     public int alter(String name, UserChange change, Map<UserLimit, String> limits) {
         UnaryOperator<StoredUser> applied;
         Map<UserLimit, Long> read = new EnumMap<>(UserLimit.class);
@@ -129,7 +120,7 @@ public final class UserEditor {
         } catch (UserRefused e) {
             return refused(e);
         }
-        return change("User '" + name + "' is changed",
+        return change("User '" + name + "' updated",
                 users -> {
                     StoredUser user = applied.apply(UserRegistry.required(users, name));
                     return users.with(user.withLimits(user.limits().with(read)));
@@ -145,19 +136,18 @@ public final class UserEditor {
             return option.parse(text);
         } catch (InvalidValue e) {
             throw new UserRefused(UserRefused.Reason.INVALID,
-                    limit.key() + " can't be '" + text + "': expected " + e.expected(), e);
+                    limit.key() + " cannot be '" + text + "': expected " + e.expected(), e);
         }
     }
 
-    /** Returns an exit code. */
     public int remove(String name) {
-        return change("User '" + name + "' is removed", users -> {
+        return change("User '" + name + "' removed", users -> {
             UserRegistry.required(users, name);
             return users.without(name);
         });
     }
 
-    /** Replaces permissions. Returns an exit code. */
+    /** Replaces the user's permissions in a virtual host. */
     public int grant(String name, String virtualHost, PermissionPatterns patterns) {
         Grant grant;
         try {
@@ -165,26 +155,24 @@ public final class UserEditor {
         } catch (UserRefused e) {
             return refused(e);
         }
-        return change("Permissions of user '" + name + "' in '" + virtualHost + "' are set",
+        return change("Permissions of user '" + name + "' for vhost '" + virtualHost + "' set",
                 users -> users.with(UserRegistry.required(users, name).withPermissions(virtualHost, grant)));
     }
 
-    /** Takes permissions. Returns an exit code. */
     public int revoke(String name, String virtualHost) {
-        return change("User '" + name + "' may not enter '" + virtualHost + "' any more",
+        return change("Permissions of user '" + name + "' for vhost '" + virtualHost + "' revoked",
                 users -> users.with(UserRegistry.required(users, name).withPermissions(virtualHost, null)));
     }
 
-    /** Prints who there is. Returns an exit code: {@link #EXIT_FAILED} if there is no file. */
+    /** Prints all users; fails if the file does not exist. */
     public int list() {
         if (!file.exists()) {
-            return failed("there is no file " + file.path() + ": 'sluicemq user add' makes it, and --data names another"
-                    + " folder");
+            return failed("users file " + file.path() + " not found: run 'sluicemq user add', or check --data");
         }
         try {
             StoredUsers users = file.read();
             if (users.users().isEmpty()) {
-                out.println(file.path() + " holds no users.");
+                out.println(file.path() + " contains no users.");
             }
             users.users().forEach(this::print);
             out.flush();
@@ -224,20 +212,19 @@ public final class UserEditor {
         } catch (ConfigException e) {
             return invalid(e);
         } catch (AccessDeniedException e) {
-            return failed(file.path() + " can't be changed: no permission for " + e.getFile());
+            return failed("cannot update " + file.path() + ": permission denied for " + e.getFile());
         } catch (IOException e) {
-            return failed(file.path() + " can't be changed: " + e);
+            return failed("cannot update " + file.path() + ": " + e);
         }
         out.println(done + " in " + file.path() + ".");
         out.flush();
         return tellBroker();
     }
 
-    /** Has the broker on the data folder read the file, if one runs there. */
     private int tellBroker() {
         if (!Files.exists(data.resolve(AdminSocket.FILE))) {
-            out.println("No broker runs on " + data + ": one that is started with it will know."
-                    + " --data names another folder.");
+            out.println("No broker is running on " + data + "; the change applies at the next start."
+                    + " Use --data for another directory.");
             out.flush();
             return 0;
         }
@@ -245,17 +232,17 @@ public final class UserEditor {
             JsonNode answer = AdminClient.ask(data, JSON.createObjectNode().put("command", "users"), LIMIT);
             if (answer.has("problems")) {
                 answer.path("problems").valueStream().map(JsonNode::asString).forEach(err::println);
-                return failed("the broker on " + data + " goes on with the users it had");
+                return failed("the broker on " + data + " did not reload its users");
             }
-            out.println("The broker on " + data + " knows.");
+            out.println("The broker on " + data + " reloaded its users.");
             out.flush();
             return 0;
         } catch (AdminUnreachable e) {
-            err.println("sluicemq user: no broker was told: " + e.getMessage());
+            err.println("sluicemq user: cannot notify the broker: " + e.getMessage());
             err.flush();
             return 0;
         } catch (AdminRefused e) {
-            return failed("the broker on " + data + " goes on with the users it had: " + e.getMessage());
+            return failed("the broker on " + data + " did not reload its users: " + e.getMessage());
         }
     }
 

@@ -37,8 +37,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The users of a broker that runs: those of its configuration and those of its {@link UsersFile file}; and {@code guest}, as long as there
- * is neither. It is the only one who publishes them. Any thread that may wait for a disk; one at a time changes something.
+ * The users of a running broker: those in the configuration and the {@link UsersFile}, or {@code guest} if neither
+ * exists. Only this class publishes user snapshots. Thread-safe; updates block on disk I/O.
  */
 public final class UserRegistry implements UserDirectory, AutoCloseable {
 
@@ -47,15 +47,10 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
     private final Published<Users> published;
     private final SaslAuthenticator authenticator;
     private final Runnable accessChanged;
-    /** Replaced as a whole by whoever holds this object's lock; read without. */
+    /** Replaced under this object's lock; read without it. */
     private volatile State state;
 
-    /**
-     * Where users come from.
-     *
-     * @param stored null if there is none, and never was
-     * @param file null if users can't be stored
-     */
+    /** {@code stored} is null if the users file has never existed; {@code file} is null if users cannot be stored. */
     private record State(List<UserConfig> configured, StoredUsers stored, UsersFile file) {
 
         static UsersFile fileOf(ServerConfig config) {
@@ -66,16 +61,15 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
             return configured.isEmpty() && stored == null;
         }
 
-        /** Those who are not in the file. */
         List<UserConfig> inConfiguration() {
             return hasOnlyGuest() ? List.of(ServerConfig.GUEST) : configured;
         }
     }
 
     /**
-     * @param stored what the file holds; null if it isn't there
-     * @param users what both come to, by {@link #assemble}
-     * @param accessChanged has what users may do hold for those who are connected
+     * @param stored the contents of the users file, or null
+     * @param users the result of {@link #assemble}
+     * @param accessChanged applies changed permissions to open connections
      */
     public UserRegistry(ServerConfig config, StoredUsers stored, Users users, Runnable accessChanged) {
         this.state = new State(config.users(), stored, State.fileOf(config));
@@ -87,12 +81,11 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
         warnOfOpenFile();
     }
 
-    /** By whom peers prove who they are. */
     public SaslAuthenticator authenticator() {
         return authenticator;
     }
 
-    /** Who may log in by a configuration and a file; throws {@link IllegalArgumentException} if two have the same name. */
+    /** Combines configured and stored users; throws {@link IllegalArgumentException} for a duplicate name. */
     public static Users assemble(List<UserConfig> configured, StoredUsers stored) {
         List<UserConfig> all = configured.isEmpty() && stored == null ? List.of(ServerConfig.GUEST) : configured;
         List<User> users = new ArrayList<>(all.stream().map(UserConfig::toUser).toList());
@@ -102,7 +95,6 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
         return Users.of(users, stored == null ? null : stored.decoySecret());
     }
 
-    /** Whether nobody but the built-in guest may log in. */
     public boolean hasOnlyGuest() {
         return state.hasOnlyGuest();
     }
@@ -111,32 +103,30 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
         try {
             if (state.stored != null && state.file.isOpenToOthers()) {
                 LogEvent.USERS_FILE_OPEN.log(LOG,
-                        "{}, which holds the hashes of passwords, can be read or changed by others than its"
-                                + " owner: it should have mode 600",
+                        "Users file {} contains password hashes and is accessible to other users; set mode 600",
                         state.file.path());
             }
         } catch (IOException e) {
-            LOG.debug("who may read {} is not known: {}", state.file.path(), e.toString());
+            LOG.debug("Cannot read the file permissions of {}: {}", state.file.path(), e.toString());
         }
     }
 
-    // ---- what was read again
+    // ---- reload
 
     /**
-     * Has a configuration and what its file holds be who may log in.
+     * Replaces all users after a configuration reload.
      *
-     * @param now null if the file isn't there
-     * @param all what both come to
-     * @param by who wants that
+     * @param now the contents of the users file, or null
+     * @param all the result of {@link #assemble}
      */
     public synchronized void replace(ServerConfig config, StoredUsers now, Users all, String by) {
-        // Whoever had users has no guest again by losing the file.
+        // Losing the users file must not re-enable guest.
         boolean lost = now == null && state.stored != null;
         StoredUsers kept = lost ? StoredUsers.none() : now;
         Users users = lost ? assemble(config.users(), kept) : all;
         tell(kept, by);
         if (!config.users().equals(state.configured)) {
-            Audit.changed(LogEvent.USERS_CHANGED, by, "the users of the configuration are others: "
+            Audit.changed(LogEvent.USERS_CHANGED, by, "configured users changed to: "
                     + String.join(", ", config.users().stream().map(UserConfig::name).toList()));
         }
         state = new State(config.users(), kept, State.fileOf(config));
@@ -145,11 +135,10 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
     }
 
     /**
-     * Reads the file again, which others may have changed.
+     * Reloads the users file and returns its number of users.
      *
-     * @return how many users it holds
-     * @throws ConfigException if it is not valid; then nothing has changed
-     * @throws UserRefused if it can't hold, since two users have the same name
+     * @throws ConfigException if the file is invalid; nothing is changed
+     * @throws UserRefused if two users have the same name
      */
     public synchronized int readAgain(String by) throws ConfigException {
         if (state.file == null || !state.file.exists()) {
@@ -180,7 +169,6 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
         accessChanged.run();
     }
 
-    /** Tells the audit log what is others than before. */
     private void tell(StoredUsers now, String by) {
         List<StoredUser> before = state.stored == null ? List.of() : state.stored.users();
         List<StoredUser> after = now == null ? List.of() : now.users();
@@ -191,7 +179,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
             } else if (!old.get().equals(user)) {
                 boolean password = !Objects.equals(old.get().password(), user.password());
                 Audit.changed(LogEvent.USERS_CHANGED, by,
-                        "user '" + user.name() + "' changed" + (password ? ", with another password" : "")
+                        "user '" + user.name() + "' changed" + (password ? ", with a new password" : "")
                                 + facts(user));
             }
         }
@@ -215,7 +203,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
         return role.map(Role::word).orElse("none");
     }
 
-    // ---- for administrators
+    // ---- admin operations
 
     @Override
     public List<UserView> list() {
@@ -258,7 +246,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
         change(name, by, users -> users.with(applied.apply(users.find(name).orElseGet(() -> newUser(name)))));
     }
 
-    /** What a change makes of a user; hashes the password. */
+    /** Hashes the new password, if any, and returns a function that applies the change. */
     static UnaryOperator<StoredUser> applied(UserChange change) {
         StoredPassword password = change.password() == null || change.password().isEmpty()
                 ? null
@@ -277,7 +265,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
             UsersSection.USER_NAME.check(name);
         } catch (InvalidValue e) {
             throw new UserRefused(UserRefused.Reason.INVALID,
-                    "'" + name + "' can't be a user's name: expected " + e.expected(), e);
+                    "invalid user name '" + name + "': expected " + e.expected(), e);
         }
         return new StoredUser(name, null, Optional.empty(), false, Map.of(), UserLimits.NONE);
     }
@@ -319,27 +307,27 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
 
     static StoredUser required(StoredUsers users, String name) {
         return users.find(name).orElseThrow(
-                () -> new UserRefused(UserRefused.Reason.NOT_FOUND, "there is no user '" + name + "'"));
+                () -> new UserRefused(UserRefused.Reason.NOT_FOUND, "user '" + name + "' not found"));
     }
 
     private synchronized void change(String name, String by, UsersFile.Change change) {
         if (state.configured.stream().anyMatch(user -> user.name().equals(name))) {
             throw new UserRefused(UserRefused.Reason.NOT_CHANGEABLE,
-                    "user '" + name + "' stands in the broker's configuration and is changed there");
+                    "user '" + name + "' is defined in the broker's configuration and must be changed there");
         }
         UsersFile file = state.file;
         if (file == null) {
             throw new UserRefused(UserRefused.Reason.NOT_CHANGEABLE,
-                    "this broker has no file of users: it has neither a data folder nor users-file");
+                    "cannot store users: the broker has neither a data directory nor a users-file");
         }
         try {
             install(file.change(change), by);
         } catch (IOException e) {
-            LogEvent.USERS_FILE_UNCHANGED.log(LOG, "{} can't be changed: {}", file.path(), e.toString());
-            throw new UserRefused(UserRefused.Reason.NOT_CHANGEABLE, file.path() + " can't be changed: " + e, e);
+            LogEvent.USERS_FILE_UNCHANGED.log(LOG, "Cannot update users file {}: {}", file.path(), e.toString());
+            throw new UserRefused(UserRefused.Reason.NOT_CHANGEABLE, "cannot update " + file.path() + ": " + e, e);
         } catch (ConfigException e) {
             e.problems().forEach(problem -> LogEvent.USERS_FILE_INVALID.log(LOG, "{}", problem));
-            throw new UserRefused(UserRefused.Reason.NOT_CHANGEABLE, file.path() + " is not valid: " + e.problems(), e);
+            throw new UserRefused(UserRefused.Reason.NOT_CHANGEABLE, file.path() + " is invalid: " + e.problems(), e);
         }
     }
 
@@ -354,7 +342,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
         return NamePattern.regexOf(patterns);
     }
 
-    /** Logins that wait are not answered any more. */
+    /** Pending logins never complete. */
     @Override
     public void close() {
         authenticator.close();

@@ -34,7 +34,7 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /**
- * The file in which users are stored: YAML, for the user who runs the broker and nobody else (mode 600).
+ * The YAML file that stores users, readable only by its owner (mode 600).
  *
  * <pre>
  * decoy-secret: "base 64"
@@ -50,9 +50,8 @@ import java.util.stream.Collectors;
  *         read: ["#"]
  * </pre>
  *
- * <p>It is changed as a whole: a new file is written beside it, brought to the disk, and renamed; so whoever reads it finds the old
- * or the new one, also after the loss of power. Who changes it holds a lock on a file of its own, among processes and threads. Any
- * thread that may wait for a disk.
+ * <p>Updates write, sync and rename a new file, so readers see the old or the new version even after a power failure.
+ * A separate lock file serializes writers. Thread-safe; blocks on disk I/O.
  */
 public final class UsersFile {
 
@@ -78,15 +77,14 @@ public final class UsersFile {
         return Files.exists(path);
     }
 
-    /** A change of what is stored. */
     @FunctionalInterface
     public interface Change {
 
-        /** @throws io.sluicemq.api.users.UserRefused if it makes no sense; then nothing changes */
+        /** May throw to reject the change, leaving the file unmodified. */
         StoredUsers apply(StoredUsers stored);
     }
 
-    /** Whether others than the user who owns it can read or change it; false also where the file system can't tell. */
+    /** Whether group or others can read or write the file; false on non-POSIX file systems. */
     public boolean isOpenToOthers() throws IOException {
         if (!Files.getFileStore(path).supportsFileAttributeView("posix")) {
             return false;
@@ -94,9 +92,8 @@ public final class UsersFile {
         return Files.getPosixFilePermissions(path).stream().anyMatch(OF_OTHERS::contains);
     }
 
-    // ---- reading
 
-    /** @throws ConfigException if it can't be read or is not valid; its problems name file and line, and nothing secret */
+    /** @throws ConfigException if the file is unreadable or invalid; problems give file and line, never a secret */
     public StoredUsers read() throws ConfigException {
         List<Problem> problems = new ArrayList<>();
         Settings settings = YamlReader.read(path, UsersSection.USERS_FILE_ROOT, problems);
@@ -130,7 +127,7 @@ public final class UsersFile {
         }
     }
 
-    /** Null if there is none, or if it is wrong. */
+    /** Returns null if absent or invalid. */
     private static StoredPassword password(Settings user, String name, List<Problem> problems) {
         Optional<String> sha256 = user.find(UsersSection.STORED_SHA_256);
         Optional<String> sha512 = user.find(UsersSection.STORED_SHA_512);
@@ -140,13 +137,13 @@ public final class UsersFile {
         Option<String> option = sha256.isPresent() ? UsersSection.STORED_SHA_256 : UsersSection.STORED_SHA_512;
         if (sha256.isEmpty() || sha512.isEmpty()) {
             problems.add(wrong(user, option,
-                    "user " + name + " has one of password-sha-256 and password-sha-512: expected both or none"));
+                    "user " + name + " has only one of password-sha-256 and password-sha-512: expected both or none"));
             return null;
         }
         try {
             return StoredPassword.parse(sha256.get(), sha512.get());
         } catch (IllegalArgumentException e) {
-            problems.add(wrong(user, option, "the stored password of user " + name + " is damaged: " + e.getMessage()));
+            problems.add(wrong(user, option, "the stored password of user " + name + " is corrupt: " + e.getMessage()));
             return null;
         }
     }
@@ -156,13 +153,11 @@ public final class UsersFile {
         return Problem.of(place, option.key(), message);
     }
 
-    // ---- changing
 
     /**
-     * Changes what is stored; the file is made if it isn't there.
+     * Applies a change durably, creating the file if necessary, and returns the new contents.
      *
-     * @return what is stored now, which is on the disk
-     * @throws IOException if it can't be written; then nothing has changed
+     * @throws IOException if the file cannot be written; nothing is changed
      */
     public StoredUsers change(Change change) throws IOException, ConfigException {
         Path target = exists() ? path.toRealPath() : path.toAbsolutePath();
@@ -211,11 +206,10 @@ public final class UsersFile {
             Files.deleteIfExists(fresh);
         }
         try (FileChannel folder = FileChannel.open(target.getParent(), StandardOpenOption.READ)) {
-            folder.force(true); // so that the name survives the loss of power
+            folder.force(true); // makes the rename durable
         }
     }
 
-    // ---- writing
 
     private static String text(StoredUsers stored) {
         StringBuilder out = new StringBuilder();

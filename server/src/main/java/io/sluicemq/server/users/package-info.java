@@ -1,5 +1,2 @@
-/**
- * The users of a broker: {@link io.sluicemq.server.users.UsersFile the file} in which they are stored, and {@link
- * io.sluicemq.server.users.UserRegistry} for those of a broker that runs.
- */
+/** User management: the users file, its command-line editor, and the registry of a running broker. */
 package io.sluicemq.server.users;

@@ -19,14 +19,14 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** Holds the written documentation against the options that there are. */
+/** Checks the documentation, sample file and schema against the declared options. */
 class ConfigurationDocsTest {
 
     private static final String BEGIN = "<!-- options:begin -->\n";
     private static final String END = "<!-- options:end -->";
 
     @Test
-    void shouldHaveTheReferenceOfTheOptionsThatThereAre() throws IOException {
+    void shouldHaveCurrentOptionReference() throws IOException {
         String document = Files.readString(Repository.file("docs/configuration.md"));
         String reference = OptionReference.of(ServerOptions.ROOT);
         String written = document.substring(document.indexOf(BEGIN) + BEGIN.length(), document.indexOf(END));
@@ -55,7 +55,7 @@ class ConfigurationDocsTest {
     }
 
     @Test
-    void shouldShipTheFileAndTheSchemaOfTheOptionsThatThereAre() throws IOException {
+    void shouldShipCurrentSampleAndSchema() throws IOException {
         sameAsWritten("dist/src/main/conf/sluicemq.yaml", ShippedFile.of(ServerOptions.ROOT));
         sameAsWritten("dist/src/main/conf/sluicemq.schema.json", JsonSchema.of(ServerOptions.ROOT));
     }
@@ -71,14 +71,14 @@ class ConfigurationDocsTest {
     }
 
     @Test
-    void shouldShipAFileThatChangesNothing() throws Exception {
+    void shouldShipSampleEqualToDefaults() throws Exception {
         assertThat(read(shippedFile()))
                 .isEqualTo(ServerConfig.of(new Settings(ServerOptions.ROOT, Place.of("")), List.of()));
     }
 
-    /** In the file that ships, {@code #key} is an option that is commented out, and {@code # word} is prose. */
+    /** In the sample, {@code #key} is a commented-out option and {@code # word} is prose. */
     @Test
-    void shouldShipAFileThatShowsEveryOption() throws Exception {
+    void shouldShipSampleWithEveryOption() throws Exception {
         String all = Pattern.compile("(?m)^( *)#(?=\\S)").matcher(shippedFile()).replaceAll("$1");
 
         ServerConfig config = read(all);

@@ -16,7 +16,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** What is configured about slow consumers, and what of that can't be meant. */
 class ConsumerRuleReaderTest {
 
     private static AddressSettings read(String yaml) throws ConfigException {
@@ -52,7 +51,7 @@ class ConsumerRuleReaderTest {
     }
 
     @Test
-    void shouldAskTopicsWhereNothingIsSaidOfTheQueue() throws ConfigException {
+    void shouldFallBackToTopicRules() throws ConfigException {
         AddressSettings settings = read("""
                 address-settings:
                   - {match: own, consumer: {rate: 1, policy: {name: notify}}}
@@ -68,7 +67,7 @@ class ConsumerRuleReaderTest {
     }
 
     @Test
-    void shouldLetRingsAndPagesCycleAndBlocksFlow() throws ConfigException {
+    void shouldAcceptCompatiblePolicies() throws ConfigException {
         assertThat(read("""
                 address-settings:
                   - {match: r, max-messages: 9, address-full-policy: ring,
@@ -88,15 +87,15 @@ class ConsumerRuleReaderTest {
         "{message-count: 1, policy: {name: drop}};"
                 + " f:3:47: address-settings[0].consumer.policy.name is 'drop': expected one of delete, cycle, flow, notify",
         "{message-count: 0, policy: {name: delete}}; f:3:29: address-settings[0].consumer.message-count is '0'",
-        "{rate: 5, policy: {name: cycle}}; f:3:38: address-settings[0].consumer.policy.name is 'cycle', but there is no size",
-        "{message-age: 1m, policy: {name: cycle}}; f:3:46: address-settings[0].consumer.policy.name is 'cycle', but",
+        "{rate: 5, policy: {name: cycle}}; f:3:38: address-settings[0].consumer.policy.name is 'cycle', which needs a size",
+        "{message-age: 1m, policy: {name: cycle}}; f:3:46: address-settings[0].consumer.policy.name is 'cycle', which",
         "{depth: 1k, policy: {name: flow, cut: consumer}};"
                 + " f:3:51: address-settings[0].consumer.policy.cut has no effect with 'flow'",
         "{depth: 1k, policy: {name: notify, delete-persistent: true}};"
                 + " f:3:67: address-settings[0].consumer.policy.delete-persistent has no effect with 'notify'",
         "{depth: 1k, check-period: 10ms, policy: {name: notify}}; f:3:39: address-settings[0].consumer.check-period is",
     })
-    void shouldRefuseWhatCanNotBeMeant(String consumer, String problem) {
+    void shouldRejectInvalidRule(String consumer, String problem) {
         assertThatThrownBy(() -> read("address-settings:\n- match: q\n  consumer: " + consumer))
                 .isInstanceOf(ConfigException.class)
                 .satisfies(refused -> assertThat(((ConfigException) refused).problems())
@@ -107,16 +106,16 @@ class ConsumerRuleReaderTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = ';', value = {
-        "block; cycle; expected address-full-policy ring, or page without page-limit-bytes, or no limit",
-        "fail; cycle; expected address-full-policy ring, or page without page-limit-bytes, or no limit",
+        "block; cycle; expected address-full-policy ring, page without page-limit-bytes, or no limit",
+        "fail; cycle; expected address-full-policy ring, page without page-limit-bytes, or no limit",
         "drop; flow; expected address-full-policy block or page, or no limit",
         "ring; flow; expected address-full-policy block or page, or no limit",
     })
-    void shouldRefuseAPolicyThatDoesNotGoWithThatOfAFullAddress(String full, String policy, String expected) {
+    void shouldRejectConflictWithAddressFullPolicy(String full, String policy, String expected) {
         String limits = "address-settings:\n- {match: 'q.*', max-messages: 9, address-full-policy: " + full + "}\n";
         assertThatThrownBy(() -> read(limits
                 + "- match: q.a\n  consumer: {message-count: 5, policy: {name: " + policy + "}}\n"))
-                .hasMessageContaining("4:47: address-settings[1].consumer.policy.name can't be: '" + policy + "'")
+                .hasMessageContaining("4:47: address-settings[1].consumer.policy.name is invalid: '" + policy + "'")
                 .hasMessageContaining(expected);
     }
 
@@ -126,26 +125,26 @@ class ConsumerRuleReaderTest {
         "- consumer: {rate: 1, policy: {name: notify}}; f:2:3: topics[0] has no 'key'",
         "- {key: 'a*', consumer: {rate: 1, policy: {name: notify}}}; f:2:9: topics[0].key 'a*' has a wildcard inside",
     })
-    void shouldRefuseTopicsThatSayNothing(String topics, String problem) {
+    void shouldRejectIncompleteTopics(String topics, String problem) {
         assertThatThrownBy(() -> read("topics:\n" + topics)).satisfies(refused -> assertThat(
                 ((ConfigException) refused).problems()).singleElement().asString().startsWith(problem));
     }
 
     @Test
-    void shouldRefuseATopicThatAnotherHasDecidedAbout() {
+    void shouldRejectShadowedTopic() {
         assertThatThrownBy(() -> read("""
                 topics:
                 - {key: "a.#", consumer: {rate: 1, policy: {name: notify}}}
                 - {key: "a.*", consumer: {rate: 2, policy: {name: notify}}}
-                """)).hasMessageContaining("3:9: topics[1].key 'a.*' has no effect behind 'a.#'");
+                """)).hasMessageContaining("3:9: topics[1].key 'a.*' is shadowed by the earlier entry 'a.#'");
     }
 
     @Test
-    void shouldRefuseATopicThatDoesNotGoWithWhatHoldsForAllAddresses() {
+    void shouldRejectTopicConflictingWithCatchAllLimits() {
         assertThatThrownBy(() -> read("""
                 address-settings: [{match: "#", max-messages: 9, address-full-policy: block}]
                 topics:
                 - {key: "a.#", consumer: {message-count: 1, policy: {name: cycle}}}
-                """)).hasMessageContaining("3:60: topics[0].consumer.policy.name can't be: 'cycle'");
+                """)).hasMessageContaining("3:60: topics[0].consumer.policy.name is invalid: 'cycle'");
     }
 }

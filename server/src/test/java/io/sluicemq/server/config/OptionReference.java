@@ -7,7 +7,7 @@ import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.Section;
 import io.sluicemq.base.option.SectionList;
 
-/** Writes the reference of a section's options in Markdown: a table for each section, the outermost first. */
+/** Generates the Markdown option reference: one table per section, top level first. */
 final class OptionReference {
 
     private final StringBuilder text = new StringBuilder();
@@ -16,13 +16,13 @@ final class OptionReference {
 
     static String of(Section root) {
         OptionReference reference = new OptionReference();
-        reference.section("The outermost keys", "", root);
+        reference.section("Top-level keys", "", root);
         return reference.text.toString();
     }
 
     private void section(String title, String prefix, Section section) {
         text.append("\n### ").append(title).append("\n\n");
-        text.append("| key | value | default | what it is |\n| --- | --- | --- | --- |\n");
+        text.append("| Key | Value | Default | Description |\n| --- | --- | --- | --- |\n");
         for (Entry entry : section.entries()) {
             switch (entry) {
                 case Option<?> option -> row(option.key(), option.expected(), defaultOf(option), option.doc());
@@ -53,7 +53,7 @@ final class OptionReference {
 
     private static String defaultOf(Option<?> option) {
         if (option.isRequired()) {
-            return "must be given";
+            return "required";
         }
         String text = option.defaultText();
         if (text == null) {
@@ -63,7 +63,7 @@ final class OptionReference {
             option.parse(text);
             return quoted(text);
         } catch (InvalidValue e) {
-            return text; // a default that depends on the machine, in words
+            return text; // describes a machine-dependent default
         }
     }
 

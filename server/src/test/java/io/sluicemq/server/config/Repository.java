@@ -3,12 +3,12 @@ package io.sluicemq.server.config;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** Where this repository's files are that belong to no module. */
+/** Locates repository files outside this module. */
 final class Repository {
 
     private Repository() {}
 
-    /** The file at {@code path} below the repository's root, which is the folder above that has a {@code docs}. */
+    /** Resolves a path against the repository root: the closest ancestor that contains {@code docs}. */
     static Path file(String path) {
         Path folder = Path.of("").toAbsolutePath();
         while (folder != null && !Files.isDirectory(folder.resolve("docs"))) {

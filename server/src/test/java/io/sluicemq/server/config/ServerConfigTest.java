@@ -31,14 +31,14 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class ServerConfigTest {
 
-    private static final String SECTION = "a section with keys of its own";
+    private static final String SECTION = "a section of keys";
     private static final String NAME = "a name of 1 to 255 bytes without control characters";
 
     private static final String NO_LIMIT =
-            " expected max-size-bytes or max-messages here, or in another match for these addresses";
+            " expected max-size-bytes or max-messages here or in an overlapping entry";
     private static final String MORE_ON_DISK =
-            " expected page-limit-bytes, what is in memory and on the disk, to be no less"
-                    + " than max-size-bytes, what is in memory";
+            " page-limit-bytes (memory and disk) must be at least max-size-bytes"
+                    + " (memory)";
 
     @TempDir
     Path folder;
@@ -46,7 +46,7 @@ class ServerConfigTest {
     @ParameterizedTest
     @ValueSource(strings = {"", "# nothing but a comment\n", "---\n", "limits:\nlisteners:\nusers:\n",
         "\uFEFFlimits: {}\n"})
-    void shouldTakeDefaultsForWhatIsNotWritten(String yaml) throws ConfigException {
+    void shouldUseDefaultsForMissingKeys(String yaml) throws ConfigException {
         ServerConfig config = read(yaml);
 
         assertThat(config.data()).isNull();
@@ -65,7 +65,7 @@ class ServerConfigTest {
     }
 
     @Test
-    void shouldReadAllThatMayBeWritten() throws ConfigException {
+    void shouldReadExplicitValues() throws ConfigException {
         ServerConfig config = read("""
                 data: /var/lib/sluicemq
                 loops: 3
@@ -118,7 +118,7 @@ class ServerConfigTest {
     }
 
     @Test
-    void shouldReadWhatIsSaidOfTls() throws ConfigException {
+    void shouldReadTlsSettings() throws ConfigException {
         ServerConfig config = read("""
                 listeners:
                   amqp: {}
@@ -191,14 +191,14 @@ class ServerConfigTest {
     }
 
     @Test
-    void shouldReadWhatIsParticularToAmqp10() throws ConfigException {
+    void shouldReadAmqp10Settings() throws ConfigException {
         assertThat(read("").amqp10()).isEqualTo(new Amqp10Config(true, 256 << 10, 1_000));
         assertThat(read("amqp10: {auto-create-queues: false, window: 1MiB, window-messages: 50}").amqp10())
                 .isEqualTo(new Amqp10Config(false, 1 << 20, 50));
     }
 
     @Test
-    void shouldReadWhatBecomesOfMessagesThatNobodyTakes() throws ConfigException {
+    void shouldReadDeadLetterSettings() throws ConfigException {
         ServerConfig config = read("""
                 address-settings:
                   - match: "#"
@@ -217,7 +217,7 @@ class ServerConfigTest {
     }
 
     @Test
-    void shouldFindTheKeysInWhichTwoConfigurationsDiffer() {
+    void shouldDiffConfigurations() {
         Settings one = settings("""
                 loops: 2
                 limits: {heartbeat: 60s, frame-max: 128KiB}
@@ -289,7 +289,7 @@ class ServerConfigTest {
                 wrong("virtual-hosts: [a, [b]]", "1:20: an element of virtual-hosts is a list: expected " + NAME),
                 wrong("virtual-hosts:\n- a\n-\n", "3:2: an element of virtual-hosts is empty: expected " + NAME),
                 wrong("virtual-hosts: []", "1:16: virtual-hosts is empty: expected at least one name"),
-                wrong("virtual-hosts: [a, b, a]", "1:16: virtual-hosts names 'a' twice"),
+                wrong("virtual-hosts: [a, b, a]", "1:16: virtual-hosts contains 'a' twice"),
                 // Keys
                 wrong("listner: {}", "1:1: unknown key 'listner': did you mean 'listeners'?"),
                 wrong("Data: x", "1:1: unknown key 'Data': did you mean 'data'?"),
@@ -318,16 +318,16 @@ class ServerConfigTest {
                         "3:48: listeners.a.tls.client-auth is 'maybe': expected one of none, optional, required"),
                 wrong(
                         "listeners:\n  a:\n    tls: {certificate: c, key: k, client-auth: required}",
-                        "3:48: listeners.a.tls asks for certificates of clients: expected client-ca, by whom they are"
-                                + " issued"),
+                        "3:48: listeners.a.tls requests client certificates but has no"
+                                + " client-ca"),
                 wrong(
                         "listeners:\n  a:\n    tls: {certificate: c, key: k, client-ca: i}",
-                        "3:46: listeners.a.tls has client-ca, but no client is asked for a certificate: expected"
-                                + " client-auth with optional or required"),
-                wrong("loops: 1\ndata: a\nloops: 2", "3:1: loops is given twice, first in line 1"),
+                        "3:46: listeners.a.tls has client-ca but requests no client certificates: set"
+                                + " client-auth to optional or required"),
+                wrong("loops: 1\ndata: a\nloops: 2", "3:1: loops is set twice, first on line 1"),
                 wrong("limits:\n  heartbeat: 1s\n  heartbeat: 1s",
-                        "3:3: limits.heartbeat is given twice, first in line 2"),
-                wrong("listeners:\n  a:\n  a:\n", "3:3: listeners.a is given twice, first in line 2"),
+                        "3:3: limits.heartbeat is set twice, first on line 2"),
+                wrong("listeners:\n  a:\n  a:\n", "3:3: listeners.a is set twice, first on line 2"),
                 wrong("[a]: 1", "1:1: a key is a list: expected a word"),
                 wrong("listeners: {\"\": {}}", "1:13: '' in listeners: expected " + NAME),
                 // Shapes
@@ -338,26 +338,26 @@ class ServerConfigTest {
                 wrong("listeners: {amqp: 5672}", "1:19: listeners.amqp is a single value: expected " + SECTION),
                 wrong("users: {name: ann}", "1:8: users is a section: expected a list, each element after a '- '"),
                 wrong("users: [ann]", "1:9: users[0] is a single value: expected " + SECTION),
-                // What must be there, and what does not fit together
+                // Required keys and conflicts
                 wrong(
                         "users:\n- name: ann",
-                        "2:3: users[0] has no 'password': expected a password of at least one character, none of them NUL"),
+                        "2:3: users[0] has no 'password': expected a non-empty password without NUL characters"),
                 wrong("users:\n- password: x", "2:3: users[0] has no 'name': expected " + NAME),
                 wrong(
                         "users:\n- {name: ann, password: ''}",
-                        "2:25: users[0].password is not valid: expected a password of at least one character, none of them NUL"),
+                        "2:25: users[0].password is not valid: expected a non-empty password without NUL characters"),
                 wrong(
                         "users:\n- {name: a, password: b}\n- {name: a, password: c}",
-                        "3:10: users has 'a' twice, first in line 2"),
+                        "3:10: users contains 'a' twice, first on line 2"),
                 wrong(
                         "virtual-hosts: [orders]\nusers: [{name: a, password: b, virtual-hosts: [order]}]",
-                        "2:47: user a may enter 'order', which does not exist: did you mean 'orders'?"),
+                        "2:47: user a refers to unknown virtual host 'order': did you mean 'orders'?"),
                 wrong(
                         "users: [{name: a, password: b, virtual-hosts: [order]}]",
-                        "1:47: user a may enter 'order', which does not exist: expected one of virtual-hosts: /"),
+                        "1:47: user a refers to unknown virtual host 'order': expected one of virtual-hosts: /"),
                 wrong(
                         "listeners: {a: {}, b: {port: 5672}}",
-                        "1:30: listeners a and b are both at 127.0.0.1:5672"),
+                        "1:30: listeners a and b both use 127.0.0.1:5672"),
                 // Limits of addresses and virtual hosts
                 wrong("address-settings:\n- max-messages: 1",
                         "2:3: address-settings[0] has no 'match': expected a pattern such as \"orders.#\", in quotes if it"
@@ -366,23 +366,23 @@ class ServerConfigTest {
                         "2:9: address-settings[0].match is empty: expected a pattern such as \"orders.#\", in quotes if"
                                 + " it begins with # or *"),
                 wrong("address-settings:\n- match: *\n  max-messages: 1",
-                        "2:11: this is not YAML: unexpected character found (10); a value that begins with * has to be in"
-                                + " quotes"),
+                        "2:11: invalid YAML: unexpected character found (10); a value that begins with * must be"
+                                + " quoted"),
                 wrong("address-settings: [{match: a, max-messages: many, address-full-policy: block}]",
                         "1:45: address-settings[0].max-messages is 'many': expected a whole number, or none, at least 1"),
                 wrong("address-settings: [{match: a, max-message: 5, address-full-policy: block}]",
                         "1:31: unknown key 'max-message' in address-settings[0]: did you mean 'max-messages'?"),
                 wrong("address-settings: [{match: ''}]",
-                        "1:28: address-settings[0].match '' has an empty word: expected words with a dot between them,"
+                        "1:28: address-settings[0].match '' has an empty word: expected dot-separated words,"
                                 + " such as orders.*"),
                 wrong("address-settings: [{match: 'a..b'}]",
-                        "1:28: address-settings[0].match 'a..b' has an empty word: expected words with a dot between"
-                                + " them, such as orders.*"),
+                        "1:28: address-settings[0].match 'a..b' has an empty word: expected dot-separated"
+                                + " words, such as orders.*"),
                 wrong("address-settings: [{match: 'a*'}]",
                         "1:28: address-settings[0].match 'a*' has a wildcard inside the word 'a*': expected '*' (one"
                                 + " word) or '#' (any number of words) between dots"),
                 wrong("address-settings:\n- {match: a}\n- {match: a}",
-                        "3:11: address-settings has 'a' twice, first in line 2"),
+                        "3:11: address-settings contains 'a' twice, first on line 2"),
                 wrong("address-settings: [{match: a, max-size-bytes: 0}]",
                         "1:47: address-settings[0].max-size-bytes is '0': expected a size such as 64KiB, 10MiB or a plain"
                                 + " number of bytes, or none, at least 1"),
@@ -406,36 +406,36 @@ class ServerConfigTest {
                         "1:56: address-settings[0].uncooperative-producers is 'close': expected one of pause,"
                                 + " close-channel"),
                 wrong("address-settings: [{match: a, address-full-policy: ring}]",
-                        "1:52: address-settings[0].address-full-policy is 'ring', but no address that matches can be full:"
+                        "1:52: address-settings[0].address-full-policy is 'ring', but no matching address has a limit:"
                                 + NO_LIMIT),
                 wrong("address-settings:\n- {match: '#', max-messages: 5}\n"
                         + "- {match: a, max-messages: none, address-full-policy: FAIL}",
-                        "3:55: address-settings[1].address-full-policy is 'fail', but no address that matches can be"
-                                + " full:" + NO_LIMIT),
+                        "3:55: address-settings[1].address-full-policy is 'fail', but no matching address has a"
+                                + " limit:" + NO_LIMIT),
                 wrong("address-settings:\n- {match: a.#, max-messages: 5}\n- {match: b.#, address-full-policy: DROP}",
-                        "3:37: address-settings[1].address-full-policy is 'drop', but no address that matches can be"
-                                + " full:" + NO_LIMIT),
+                        "3:37: address-settings[1].address-full-policy is 'drop', but no matching address has a"
+                                + " limit:" + NO_LIMIT),
                 wrong("address-settings: [{match: a, max-size-bytes: 10MiB, page-limit-bytes: 1MiB}]",
-                        "1:72: address-settings[0].page-limit-bytes makes page-limit-bytes 1048576 and max-size-bytes"
+                        "1:72: address-settings[0].page-limit-bytes results in page-limit-bytes 1048576 and max-size-bytes"
                                 + " 10485760:" + MORE_ON_DISK),
                 wrong("address-settings:\n- {match: '#', page-limit-bytes: 10}\n- {match: 'a.*', max-size-bytes: 11}",
-                        "3:34: address-settings[1].max-size-bytes makes page-limit-bytes 10 and max-size-bytes 11:"
+                        "3:34: address-settings[1].max-size-bytes results in page-limit-bytes 10 and max-size-bytes 11:"
                                 + MORE_ON_DISK),
                 wrong("address-settings:\n- {match: 'a.#', max-size-bytes: 11}\n"
                         + "- {match: 'a.#.b', page-limit-bytes: 10}",
-                        "3:38: address-settings[1].page-limit-bytes makes page-limit-bytes 10 and max-size-bytes 11:"
+                        "3:38: address-settings[1].page-limit-bytes results in page-limit-bytes 10 and max-size-bytes 11:"
                                 + MORE_ON_DISK),
                 wrong("address-settings:\n- {match: '#', max-size-bytes: 9, page-limit-bytes: 8, address-full-policy: block}",
-                        "2:53: address-settings[0].page-limit-bytes has no effect with address-full-policy block: expected"
-                                + " it with address-full-policy page only"),
+                        "2:53: address-settings[0].page-limit-bytes has no effect with address-full-policy block: it"
+                                + " requires address-full-policy page"),
                 wrong("address-settings: [{match: a, max-messages: 9, address-full-policy: ring, hold-limit: 5s}]",
-                        "1:87: address-settings[0].hold-limit has no effect with address-full-policy ring, with which"
-                                + " nobody waits: expected it with address-full-policy block or page only"),
+                        "1:87: address-settings[0].hold-limit has no effect with address-full-policy ring, which"
+                                + " never blocks producers: it requires address-full-policy block or page"),
                 wrong("address-settings: [{match: a, max-delivery-attempts: 0}]",
                         "1:54: address-settings[0].max-delivery-attempts is '0': expected a whole number, or none, at"
                                 + " least 1"),
                 wrong("address-settings: [{match: a, dead-letter-address: amq.x}]",
-                        "1:52: address-settings[0].dead-letter-address is 'amq.x': expected a queue's name that does not"
+                        "1:52: address-settings[0].dead-letter-address is 'amq.x': expected a queue name that does not"
                                 + " begin with amq., or none"),
                 wrong("amqp10: {window: 1}",
                         "1:18: amqp10.window is '1': expected a size such as 64KiB, 10MiB or a plain number of bytes, from"
@@ -447,22 +447,22 @@ class ServerConfigTest {
                 wrong("virtual-hosts: [orders]\nvirtual-host-limits: [{name: order, max-messages: 1}]",
                         "2:30: virtual-host-limits[0].name is 'order', which does not exist: did you mean 'orders'?"),
                 wrong("virtual-host-limits:\n- {name: /, max-messages: 1}\n- {name: /, max-messages: 2}",
-                        "3:10: virtual-host-limits has '/' twice, first in line 2"),
+                        "3:10: virtual-host-limits contains '/' twice, first on line 2"),
                 wrong("storage: {max-size: 256MiB}",
-                        "1:21: storage.max-size is '256MiB': expected at least 384MiB, three segments of 64MiB and room for"
-                                + " the largest message of 128MiB"),
+                        "1:21: storage.max-size is '256MiB': expected at least 384MiB, three segments of 64MiB plus the"
+                                + " maximum message size of 128MiB"),
                 wrong("storage: {max-size: 3MiB, segment-size: 1MiB}\nlimits: {max-message-size: 1000}",
-                        "1:21: storage.max-size is '3MiB': expected at least 4MiB, three segments of 1MiB and room for"
-                                + " the largest message of 1000"),
-                // What is not YAML
-                wrong("loops: [1", "1:10: this is not YAML: expected ',' or ']', but got <stream end>"),
-                wrong("a: b: c", "1:5: this is not YAML: mapping values are not allowed here"),
+                        "1:21: storage.max-size is '3MiB': expected at least 4MiB, three segments of 1MiB plus the"
+                                + " maximum message size of 1000"),
+                // Invalid YAML
+                wrong("loops: [1", "1:10: invalid YAML: expected ',' or ']', but got <stream end>"),
+                wrong("a: b: c", "1:5: invalid YAML: mapping values are not allowed here"),
                 wrong("loops: 1\n\tdata: x",
-                        "2:1: this is not YAML: found character '\\t(TAB)' that cannot start any token"
+                        "2:1: invalid YAML: found character '\\t(TAB)' that cannot start any token"
                                 + ". (Do not use \\t(TAB) for indentation)"),
                 wrong("loops: *x",
-                        "1:8: this is not YAML: found undefined alias x; a value that begins with * has to be in quotes"),
-                wrong("loops: 1\n---\nloops: 2", "2:1: this is not YAML: but found another document"));
+                        "1:8: invalid YAML: found undefined alias x; a value that begins with * must be quoted"),
+                wrong("loops: 1\n---\nloops: 2", "2:1: invalid YAML: but found another document"));
     }
 
     private static Arguments wrong(String yaml, String error) {
@@ -471,12 +471,12 @@ class ServerConfigTest {
 
     @ParameterizedTest
     @MethodSource("wrong")
-    void shouldSayWhereAndWhatIsWrong(String yaml, String error) {
+    void shouldReportErrorWithLocation(String yaml, String error) {
         assertThat(problems(yaml)).extracting(Problem::toString).containsExactly("sluicemq.yaml:" + error);
     }
 
     @Test
-    void shouldTellAllThatIsWrongAtOnceInTheOrderOfTheFile() {
+    void shouldReportAllErrorsInFileOrder() {
         List<Problem> problems = problems("""
                 users:
                   - name: ann
@@ -520,13 +520,13 @@ class ServerConfigTest {
     }
 
     @Test
-    void shouldSayThatAFileCannotBeRead() throws IOException {
+    void shouldReportUnreadableFile() throws IOException {
         Path missing = folder.resolve("missing.yaml");
         Path binary = Files.write(folder.resolve("binary.yaml"), "data: ä".getBytes(StandardCharsets.ISO_8859_1));
 
-        assertThat(problems(missing)).containsExactly(missing + ": there is no such file");
-        assertThat(problems(folder)).containsExactly(folder + ": it is a folder, not a file");
-        assertThat(problems(binary)).containsExactly(binary + ": it is not UTF-8 text");
+        assertThat(problems(missing)).containsExactly(missing + ": no such file");
+        assertThat(problems(folder)).containsExactly(folder + ": is a directory, not a file");
+        assertThat(problems(binary)).containsExactly(binary + ": file is not valid UTF-8");
     }
 
     private static List<String> problems(Path file) {

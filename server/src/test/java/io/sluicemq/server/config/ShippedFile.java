@@ -6,19 +6,16 @@ import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.Section;
 import io.sluicemq.base.option.SectionList;
 
-/**
- * Writes the configuration file that comes with the broker: every option with what it is for, commented out, so that it changes
- * nothing as it is. Used by one thread.
- */
+/** Generates the sample configuration file, in which every option is documented and commented out. */
 final class ShippedFile {
 
     private static final int WIDTH = 110;
 
     private static final String HEAD = """
-            # The configuration of SluiceMQ, for `sluicemq serve --config FILE`. `sluicemq config check --config FILE` tells what is wrong.
+            # SluiceMQ configuration for `sluicemq serve --config FILE`. Validate it with `sluicemq config check`.
             #
-            # What is commented out shows the default, or an example where there is none: take the # away to change it. Of a section
-            # take those of its keys' parents away, too.
+            # Commented-out keys show the default, or an example if there is none. To set a key, uncomment it
+            # and the sections that enclose it.
             # yaml-language-server: $schema=sluicemq.schema.json
             """;
 
@@ -35,7 +32,7 @@ final class ShippedFile {
         return file.text.toString();
     }
 
-    /** @param inItem whether it is in a section that is out of effect as a whole, as an example */
+    /** @param inItem whether the enclosing section is an example that is commented out as a whole */
     private void entry(String indent, Entry entry, boolean inItem) {
         doc(indent, entry.doc());
         switch (entry) {
@@ -51,7 +48,7 @@ final class ShippedFile {
                 named.item().entries().forEach(each -> entry(indent + "    ", each, true));
             }
             case SectionList list -> {
-                // One within an element of another is there only if that is.
+                // A section nested in a list element exists only if that element does.
                 line(indent, (inItem ? "#" : "") + list.key() + ":");
                 boolean first = true;
                 for (Entry each : list.item().entries()) {
@@ -67,7 +64,7 @@ final class ShippedFile {
         }
     }
 
-    /** Whether a section does something by being there. */
+    /** Whether the presence of the section enables a feature. */
     private static boolean isChoice(Section section) {
         return section.entries().stream().anyMatch(each -> each instanceof Option<?> option && option.isRequired());
     }

@@ -3,7 +3,7 @@ package io.sluicemq.server.data;
 import java.io.IOException;
 import java.nio.file.Path;
 
-/** A process that opens the data folder named by its argument, says so, and keeps it until its end. */
+/** A process that locks the given data directory, prints a line, and holds the lock until it exits. */
 public final class DataFolderHolder {
 
     private DataFolderHolder() {}

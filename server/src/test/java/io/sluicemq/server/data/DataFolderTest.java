@@ -29,7 +29,7 @@ class DataFolderTest {
     Path temp;
 
     @Test
-    void shouldCreateTheFolderAndMarkItAsItsOwn() throws Exception {
+    void shouldCreateDirectoryWithFormatFile() throws Exception {
         Path path = temp.resolve("a/b");
 
         try (DataFolder folder = DataFolder.open(path)) {
@@ -44,7 +44,7 @@ class DataFolderTest {
     }
 
     @Test
-    void shouldOpenItsFolderAgainWithWhateverItKeepsThere() throws Exception {
+    void shouldReopenDirectoryWithContents() throws Exception {
         DataFolder.open(temp).close();
         Files.writeString(temp.resolve("segment"), "kept");
 
@@ -55,7 +55,7 @@ class DataFolderTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"sluicemq.lock", "sluicemq.format.new", "lost+found"})
-    void shouldBeginAFolderThatIsAsGoodAsEmpty(String name) throws Exception {
+    void shouldInitializeDirectoryWithOnlyIgnoredFiles(String name) throws Exception {
         Files.writeString(temp.resolve(name), "");
 
         DataFolder.open(temp).close();
@@ -64,52 +64,52 @@ class DataFolderTest {
     }
 
     @Test
-    void shouldLeaveAForeignFolderAsItIs() throws IOException {
+    void shouldNotModifyForeignDirectory() throws IOException {
         Files.writeString(temp.resolve("thesis.tex"), "precious");
 
         assertThatThrownBy(() -> DataFolder.open(temp))
                 .isInstanceOf(DataFolderRefused.class)
-                .hasMessage("data folder " + temp + " is not SluiceMQ's: it holds thesis.tex and no sluicemq.format;"
-                        + " name an empty or a new folder");
+                .hasMessage(temp + " is not a SluiceMQ data directory: it contains thesis.tex but no sluicemq.format;"
+                        + " use an empty or new directory");
 
         assertThat(contents(temp)).isEqualTo(Map.of("thesis.tex", "precious"));
     }
 
     @Test
-    void shouldRefuseAFormatOfTheFuture() throws IOException {
+    void shouldRejectNewerFormat() throws IOException {
         Files.writeString(temp.resolve("sluicemq.format"), "sluicemq data folder, format 2\n");
 
         assertThatThrownBy(() -> DataFolder.open(temp))
-                .hasMessage("data folder " + temp + " has format 2, but this version of SluiceMQ knows format 1 only");
+                .hasMessage("data directory " + temp + " has format 2, but this version of SluiceMQ supports only format 1");
 
         assertThat(contents(temp)).hasSize(1);
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"", "1", "sluicemq data folder, format \n", "sluicemq data folder, format 99999999999\n"})
-    void shouldRefuseADamagedFormat(String text) throws IOException {
+    void shouldRejectCorruptFormatFile(String text) throws IOException {
         Path file = Files.writeString(temp.resolve("sluicemq.format"), text);
 
         assertThatThrownBy(() -> DataFolder.open(temp))
-                .hasMessage("data folder " + temp + " can't be used: " + file
-                        + " is damaged: expected 'sluicemq data folder, format 1'");
+                .hasMessage("cannot use data directory " + temp + ": " + file
+                        + " is corrupt: expected 'sluicemq data folder, format 1'");
 
         assertThat(contents(temp)).isEqualTo(Map.of("sluicemq.format", text));
     }
 
     @Test
-    void shouldRefuseAFile() throws IOException {
+    void shouldRejectRegularFile() throws IOException {
         Path file = Files.writeString(temp.resolve("file"), "");
 
         assertThatThrownBy(() -> DataFolder.open(file))
-                .hasMessage("data folder " + file + " can't be used: " + file + " is not a folder");
+                .hasMessage("cannot use data directory " + file + ": " + file + " is not a directory");
         assertThatThrownBy(() -> DataFolder.open(file.resolve("below")))
                 .isInstanceOf(DataFolderRefused.class)
-                .hasMessageStartingWith("data folder " + file + "/below can't be used: ");
+                .hasMessageStartingWith("cannot use data directory " + file + "/below: ");
     }
 
     @Test
-    void shouldRefuseAReadOnlyFileSystem() throws IOException {
+    void shouldRejectReadOnlyFileSystem() throws IOException {
         URI zip = URI.create("jar:" + temp.resolve("folder.zip").toUri());
         try (FileSystem writable = FileSystems.newFileSystem(zip, Map.of("create", "true"))) {
             Files.createDirectory(writable.getPath("/data"));
@@ -118,34 +118,34 @@ class DataFolderTest {
         try (FileSystem readOnly = FileSystems.newFileSystem(zip, Map.of("accessMode", "readOnly"))) {
             assertThatThrownBy(() -> DataFolder.open(readOnly.getPath("/data")))
                     .isInstanceOf(DataFolderRefused.class)
-                    .hasMessage("data folder /data can't be used: this process may not write into it");
+                    .hasMessage("cannot use data directory /data: not writable");
             assertThatThrownBy(() -> DataFolder.open(readOnly.getPath("/new")))
                     .isInstanceOf(DataFolderRefused.class)
-                    .hasMessage("data folder /new can't be used: its file system is read-only");
+                    .hasMessage("cannot use data directory /new: read-only file system");
         }
     }
 
     @Test
-    void shouldRefuseAFolderItMayNotWriteInto() throws IOException {
+    void shouldRejectUnwritableDirectory() throws IOException {
         Files.setPosixFilePermissions(temp, PosixFilePermissions.fromString("r-xr-xr-x"));
         assumeFalse(Files.isWritable(temp), "this user may write everywhere");
 
         assertThatThrownBy(() -> DataFolder.open(temp))
-                .hasMessage("data folder " + temp + " can't be used: this process may not write into it");
+                .hasMessage("cannot use data directory " + temp + ": not writable");
 
         assertThat(contents(temp)).isEmpty();
     }
 
     @Test
-    void shouldBeOpenOnceInOneProcess() throws Exception {
+    void shouldLockWithinProcess() throws Exception {
         Path real = Files.createDirectory(temp.resolve("real"));
         Path link = Files.createSymbolicLink(temp.resolve("link"), real);
 
         DataFolder folder = DataFolder.open(real);
         assertThatThrownBy(() -> DataFolder.open(link))
                 .isInstanceOf(DataFolderRefused.class)
-                .hasMessage("data folder " + link + " is in use by this process ("
-                        + ProcessHandle.current().pid() + ") already");
+                .hasMessage("data directory " + link + " is already in use by this process ("
+                        + ProcessHandle.current().pid() + ")");
 
         folder.close();
         DataFolder second = DataFolder.open(link);
@@ -155,23 +155,23 @@ class DataFolderTest {
     }
 
     @Test
-    void shouldBeOpenInOneProcessOnly() throws Exception {
+    void shouldLockAcrossProcesses() throws Exception {
         try (JavaProcess other = JavaProcess.start(temp, DataFolderHolder.class, temp.toString())) {
             assertThat(other.nextLine()).isEqualTo("open " + temp);
 
             assertThatThrownBy(() -> DataFolder.open(temp))
                     .isInstanceOf(DataFolderRefused.class)
-                    .hasMessage("data folder " + temp + " is in use by process " + other.pid());
+                    .hasMessage("data directory " + temp + " is in use by process " + other.pid());
 
             other.kill();
             other.exitCode();
-            // What a killed process leaves behind does not keep others out.
+            // The lock file of a killed process is not a lock.
             DataFolder.open(temp).close();
         }
     }
 
     @Test
-    void shouldNotOpenWhatIsBeingRead() throws Exception {
+    void shouldNotOpenWhileReadLocked() throws Exception {
         DataFolder.open(temp).close();
         Files.writeString(temp.resolve("sluicemq.lock"), "999999999\n");
         Map<String, String> before = contents(temp);
@@ -180,10 +180,10 @@ class DataFolderTest {
             assertThat(reading.path()).isEqualTo(temp);
             try (JavaProcess other = JavaProcess.start(temp, DataFolderHolder.class, temp.toString())) {
                 assertThat(other.exitCode()).isEqualTo(1);
-                // Not by the process that was the last to write its id there.
-                assertThat(other.err()).contains("data folder " + temp + " is in use by another process");
+                // The message must not name the stale process id in the lock file.
+                assertThat(other.err()).contains("data directory " + temp + " is in use by another process");
             }
-            assertThatThrownBy(() -> DataFolder.open(temp)).hasMessageContaining("is in use by this process");
+            assertThatThrownBy(() -> DataFolder.open(temp)).hasMessageContaining("is already in use by this process");
         }
 
         assertThat(contents(temp)).isEqualTo(before);
@@ -191,14 +191,14 @@ class DataFolderTest {
     }
 
     @Test
-    void shouldKeepOtherProcessesOutAlsoAfterASecondAttemptOfItsOwn() throws Exception {
+    void shouldKeepLockAfterFailedSecondOpen() throws Exception {
         try (DataFolder folder = DataFolder.open(temp)) {
             assertThatThrownBy(() -> DataFolder.open(temp)).isInstanceOf(DataFolderRefused.class);
 
             try (JavaProcess other = JavaProcess.start(temp, DataFolderHolder.class, temp.toString())) {
                 assertThat(other.exitCode()).isEqualTo(1);
                 assertThat(other.err())
-                        .contains("data folder " + folder.path() + " is in use by process "
+                        .contains("data directory " + folder.path() + " is in use by process "
                                 + ProcessHandle.current().pid());
             }
         }

@@ -15,7 +15,7 @@ import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What health and metrics say of a broker that has no room. Nobody logs in for that. */
+/** Unauthenticated health checks and metrics during resource alarms. */
 class HealthTest {
 
     @TempDir
@@ -52,7 +52,7 @@ class HealthTest {
     }
 
     @Test
-    void shouldNotBeReadyWhileTheLogIsAtItsLimitAndSoAgain() throws Exception {
+    void shouldNotBeReadyWhileJournalIsFull() throws Exception {
         try (SluiceMQ broker = start("""
                 data: %s
                 storage: {segment-size: 1MiB, max-size: 6MiB}
@@ -96,7 +96,7 @@ class HealthTest {
     }
 
     @Test
-    void shouldNotBeReadyWhileMessagesTakeAllTheirMemoryAndCountForHowLong() throws Exception {
+    void shouldNotBeReadyDuringMemoryAlarmAndMeasureIt() throws Exception {
         try (SluiceMQ broker = start("limits: {message-memory: 8MiB}");
                 Http http = new Http(broker).as(null, null);
                 Connection publishing = connect(broker);

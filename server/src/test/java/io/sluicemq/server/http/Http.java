@@ -13,7 +13,7 @@ import java.util.Base64;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
-/** Asks a broker over HTTP, as guest unless told otherwise. */
+/** Sends HTTP requests to a broker, as guest by default. */
 final class Http implements AutoCloseable {
 
     private static final JsonMapper JSON = JsonMapper.builder().build();
@@ -33,7 +33,6 @@ final class Http implements AutoCloseable {
         return this;
     }
 
-    /** What came back. */
     record Response(int status, HttpResponse<String> http) {
 
         JsonNode json() {

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
 
-/** Who gets what over HTTP, and what becomes of requests that are none. */
+/** HTTP authentication, authorization and malformed requests. */
 class HttpAccessTest {
 
     private static SluiceMQ broker;
@@ -33,7 +33,7 @@ class HttpAccessTest {
                 .httpPort(0)
                 .http(HttpSection.HTTP_MAX_REQUEST_SIZE, 64L << 10)
                 .http(HttpSection.HTTP_REQUEST_TIME_LIMIT, Duration.ofSeconds(2))
-                // All of these tests come from one address, and fail to log in on purpose.
+                // These tests fail logins on purpose, all from one address.
                 .limit(LimitsSection.LOGIN_FAILURES, 10_000)
                 .virtualHosts("/", "shop")
                 .user("ann", "secret")
@@ -64,11 +64,11 @@ class HttpAccessTest {
         }
     }
 
-    /** Health, and metrics where the server listens for this machine alone. */
+    /** Routes that need no login on a loopback server. */
     private static final Set<String> OPEN = Set.of("/metrics", "/health/live", "/health/ready");
 
     @Test
-    void shouldWantALoginForEveryRouteThatIsDescribedButThoseThatAreOpen() {
+    void shouldRequireLoginForAllNonPublicRoutes() {
         JsonNode paths = http.get("/api/openapi.json").json().path("paths");
         assertThat(paths.size()).isGreaterThan(40);
         paths.forEachEntry((path, methods) -> methods.forEachEntry((method, operation) -> assertThat(
@@ -90,7 +90,7 @@ class HttpAccessTest {
     }
 
     @Test
-    void shouldAnswerEveryRouteThatIsDescribed() {
+    void shouldServeEveryDocumentedRoute() {
         http.get("/api/openapi.json").json().path("paths").forEachEntry((path, methods) -> {
             String filled = path.replaceAll("\\{[^}]*}", "x");
             methods.forEachEntry((method, operation) -> {
@@ -106,7 +106,7 @@ class HttpAccessTest {
     }
 
     @Test
-    void shouldShowAUserTheirVirtualHostsAlone() {
+    void shouldShowOnlyAccessibleVirtualHosts() {
         try (Http shopper = new Http(broker).as("shopper", "s p:ä")) {
             http.put("/api/queues/shop/theirs", "{}");
             http.put("/api/queues/%2F/others", "{}");
@@ -115,8 +115,8 @@ class HttpAccessTest {
             assertThat(shopper.get("/api/queues?columns=name").http().body()).isEqualTo("[{\"name\":\"theirs\"}]");
             Http.Response closed = shopper.get("/api/queues/%2F");
             assertThat(closed.status()).isEqualTo(403);
-            assertThat(closed.reason()).startsWith("user 'shopper' may not use vhost '/': an administrator lets them by"
-                    + " 'sluicemq user grant shopper --virtual-host /'");
+            assertThat(closed.reason()).startsWith("user 'shopper' has no access to vhost '/'; an administrator can run"
+                    + " 'sluicemq user grant shopper --vhost /'");
             assertThat(shopper.get("/api/queues/nix").status()).as("whether it is there").isEqualTo(403);
             assertThat(shopper.get("/api/queues/%2F/others").status()).isEqualTo(403);
             assertThat(shopper.put("/api/queues/%2F/new", "{}").status()).isEqualTo(403);
@@ -128,25 +128,25 @@ class HttpAccessTest {
     }
 
     @Test
-    void shouldSayToAnAdministratorThatAVirtualHostIsNotThere() {
+    void shouldReportUnknownVirtualHostToAdministrator() {
         Http.Response missing = http.get("/api/queues/nix");
         assertThat(missing.status()).isEqualTo(404);
         assertThat(missing.reason()).isEqualTo("no vhost 'nix'");
     }
 
     @Test
-    void shouldTellAnyoneWhereHealthIs() {
+    void shouldPointToHealthEndpointsWithoutLogin() {
         try (Http nobody = new Http(broker).as(null, null)) {
             for (String path : new String[] {"/health", "/health/"}) {
                 Http.Response found = nobody.get(path);
                 assertThat(found.status()).isEqualTo(404);
-                assertThat(found.reason()).isEqualTo("health is at /health/live and at /health/ready");
+                assertThat(found.reason()).isEqualTo("health checks are at /health/live and /health/ready");
             }
         }
     }
 
     @Test
-    void shouldLetEachRoleDoWhatItIsForAndNoMore() {
+    void shouldEnforceRoles() {
         http.put("/api/queues/%2F/roles", "{}");
         try (Http looker = new Http(broker).as("looker", "look"); Http client = new Http(broker).as("client", "only")) {
             assertThat(looker.get("/api/queues/%2F/roles").status()).isEqualTo(200);
@@ -155,7 +155,7 @@ class HttpAccessTest {
             assertThat(looker.get("/api/users").status()).isEqualTo(403);
             assertThat(client.get("/api/overview").status()).isEqualTo(403);
             assertThat(client.get("/api/overview").reason()).isEqualTo(
-                    "user 'client' is not allowed to: it needs the role monitor, which an administrator gives by"
+                    "user 'client' needs the role monitor; an administrator can run"
                             + " 'sluicemq user alter client --role monitor'");
         }
         assertThat(http.get("/api/users").json()).hasSize(4);
@@ -168,7 +168,7 @@ class HttpAccessTest {
     }
 
     @Test
-    void shouldSendHeadersThatKeepBrowsersFromHarm() {
+    void shouldSendSecurityHeaders() {
         Http.Response overview = http.get("/api/overview");
 
         assertThat(overview.header("X-Content-Type-Options")).isEqualTo("nosniff");
@@ -181,7 +181,7 @@ class HttpAccessTest {
     }
 
     @Test
-    void shouldRefuseWhatAnotherSiteSends() {
+    void shouldRejectCrossSiteRequests() {
         String path = "/api/queues/%2F/evil";
         assertThat(http.send("PUT", path, "{}", "Origin", "https://evil.example").status()).isEqualTo(403);
         assertThat(http.send("PUT", path, "{}", "Sec-Fetch-Site", "cross-site").status()).isEqualTo(403);
@@ -194,7 +194,7 @@ class HttpAccessTest {
     }
 
     @Test
-    void shouldAnswerNobodyWhoCallsItByAnotherName() throws IOException {
+    void shouldRejectUnexpectedHostHeader() throws IOException {
         assertThat(raw("GET /api/overview HTTP/1.1\r\nHost: evil.example\r\nConnection: close\r\n\r\n"))
                 .startsWith("HTTP/1.1 421 ");
         assertThat(raw("GET /api/overview HTTP/1.1\r\nHost: localhost:1\r\nConnection: close\r\n\r\n"))
@@ -215,7 +215,7 @@ class HttpAccessTest {
     }
 
     @Test
-    void shouldRefuseWhatIsTooLarge() throws IOException {
+    void shouldRejectOversizedRequests() throws IOException {
         Http.Response tooLarge =
                 http.put("/api/queues/%2F/large", "{\"arguments\":{\"x\":\"" + "a".repeat(70_000) + "\"}}");
         assertThat(tooLarge.status()).isEqualTo(413);
@@ -227,12 +227,12 @@ class HttpAccessTest {
     }
 
     @Test
-    void shouldAnswerWhatIsNoHttpWithAnErrorOfItsOwn() throws IOException {
+    void shouldReturnOwnErrorForMalformedHttp() throws IOException {
         assertThat(raw("AMQP\0\0\u0009\u0001 hello\r\n\r\n")).contains(" 400 ").contains("\"error\"");
     }
 
     @Test
-    void shouldCutWhoTricklesARequest() throws Exception {
+    void shouldDisconnectSlowRequest() throws Exception {
         URI uri = URI.create(broker.httpUri().orElseThrow());
         try (Socket socket = new Socket(uri.getHost(), uri.getPort())) {
             socket.setSoTimeout(100);
@@ -245,7 +245,7 @@ class HttpAccessTest {
                     out.write('a');
                     cut = socket.getInputStream().read() < 0;
                 } catch (java.net.SocketTimeoutException e) {
-                    cut = false; // nothing was said yet: one more byte
+                    cut = false; // no response yet: send one more byte
                 } catch (IOException e) {
                     cut = true;
                 }
@@ -255,15 +255,15 @@ class HttpAccessTest {
     }
 
     @Test
-    void shouldAnswerAHeadRequestWithoutABody() throws IOException {
+    void shouldOmitBodyForHeadRequest() throws IOException {
         String answer = raw("HEAD /api/whoami HTTP/1.1\r\nHost: 127.0.0.1\r\nAuthorization: Basic YW5uOnNlY3JldA==\r\n"
                 + "Connection: close\r\n\r\n");
         assertThat(answer).startsWith("HTTP/1.1 200 ").endsWith("\r\n\r\n");
     }
 
-    /** More strangers than there is room for bodies at a time, each of whom says that theirs is of the largest size, and sends none of it. */
+    /** More unauthenticated clients than body buffers each announce a maximum-size body and send nothing. */
     @Test
-    void shouldTakeNoBodyFromWhoHasNotLoggedIn() throws IOException {
+    void shouldNotReadBodyBeforeAuthentication() throws IOException {
         URI uri = URI.create(broker.httpUri().orElseThrow());
         List<Socket> strangers = new ArrayList<>();
         try {

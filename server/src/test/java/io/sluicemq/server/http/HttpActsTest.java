@@ -24,7 +24,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
 
-/** What can be done over HTTP. */
 class HttpActsTest {
 
     @TempDir
@@ -211,12 +210,12 @@ class HttpActsTest {
     }
 
     @Test
-    void shouldSayWhatIsWrongWithAPublish() {
+    void shouldReportInvalidPublish() {
         String path = "/api/exchanges/%2F/amq.default/publish";
         assertThat(http.post(path, "{\"routing_key\":\"nowhere\",\"payload\":\"\"}").json().path("routed").asBoolean())
                 .isFalse();
         assertThat(http.post("/api/exchanges/%2F/none/publish", "{\"payload\":\"\"}").status()).isEqualTo(404);
-        assertThat(http.post(path, "{\"routing_key\":\"q\"}").reason()).isEqualTo("payload is missing in the body");
+        assertThat(http.post(path, "{\"routing_key\":\"q\"}").reason()).isEqualTo("payload is missing from the request body");
         assertThat(http.post(path, "{\"payload\":\"*\",\"payload_encoding\":\"base64\"}").status()).isEqualTo(400);
         assertThat(http.post(path, "{\"payload\":\"\",\"properties\":{\"user_id\":\"ann\"}}").status()).isEqualTo(400);
         assertThat(http.post(path, "{\"payload\":\"\",\"properties\":{\"colour\":\"red\"}}").status()).isEqualTo(400);
@@ -226,7 +225,7 @@ class HttpActsTest {
     }
 
     @Test
-    void shouldGetBytesThatAreNoTextAsBase64AndShorten() throws Exception {
+    void shouldEncodeBinaryAsBase64AndTruncate() throws Exception {
         http.put("/api/queues/%2F/q", "{}");
         channel.basicPublish("", "q", null, new byte[] {(byte) 0xff, 1});
         publish("q", "grüße");
@@ -235,7 +234,7 @@ class HttpActsTest {
         assertThat(messages.get(0).path("payload_encoding").asString()).isEqualTo("base64");
         assertThat(Base64.getDecoder().decode(messages.get(0).path("payload").asString()))
                 .containsExactly(0xff, 1);
-        // The third byte would have been the first half of a letter.
+        // Truncating at the third byte would split a character.
         assertThat(messages.get(1).path("payload").asString()).isEqualTo("gr");
         assertThat(messages.get(1).path("payload_bytes").asInt()).isEqualTo(7);
         assertThat(channel.messageCount("q")).as("both were returned").isEqualTo(2);
@@ -245,7 +244,7 @@ class HttpActsTest {
     }
 
     @Test
-    void shouldBrowseAndLeaveMessagesAsTheyAre() throws Exception {
+    void shouldBrowseWithoutChangingMessages() throws Exception {
         http.put("/api/queues/%2F/q", "{}");
         publish("q", "a", "b", "c");
 
@@ -291,7 +290,7 @@ class HttpActsTest {
     }
 
     @Test
-    void shouldSendDeadLettersBackToWhereTheyDied() throws Exception {
+    void shouldReturnDeadLetteredMessagesToOriginalQueue() throws Exception {
         channel.queueDeclare("letters", true, false, false, null);
         channel.queueDeclare("work", true, false, false,
                 Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", "letters"));
@@ -353,7 +352,7 @@ class HttpActsTest {
     }
 
     @Test
-    void shouldRaiseALimitThatAProducerWaitsFor() throws Exception {
+    void shouldUnblockProducerWhenLimitIsRaised() throws Exception {
         assertThat(http.put("/api/address-settings/small.%23",
                 "{\"max-messages\":1,\"address-full-policy\":\"block\"}").status()).isEqualTo(204);
         assertThat(http.get("/api/address-settings").http().body()).isEqualTo("[{\"match\":\"small.#\",\"value\":"
@@ -369,7 +368,7 @@ class HttpActsTest {
         assertThat(waiting.path("limit").asString()).isEqualTo("max-messages 1");
         JsonNode one = http.get("/api/connections").json().get(0);
         assertThat(one.path("state").asString()).isEqualTo("flow");
-        assertThat(one.path("waits_for").asString()).isEqualTo("room in 'small.q' (max-messages 1)");
+        assertThat(one.path("waits_for").asString()).isEqualTo("capacity in 'small.q' (max-messages 1)");
         assertThat(http.get("/api/queues/%2F/small.q").json().path("state").asString()).isEqualTo("flow");
 
         assertThat(http.put("/api/address-settings/small.%23",
@@ -386,7 +385,7 @@ class HttpActsTest {
     }
 
     @Test
-    void shouldRefuseAPublishForWhichThereIsNoRoom() throws Exception {
+    void shouldRejectPublishToFullAddress() throws Exception {
         http.put("/api/address-settings/full", "{\"max-messages\":1,\"address-full-policy\":\"fail\"}");
         http.put("/api/queues/%2F/full", "{}");
         publish("full", "first");
@@ -399,7 +398,7 @@ class HttpActsTest {
     }
 
     @Test
-    void shouldRefuseToMoveMessagesToWhereTheyAre() throws Exception {
+    void shouldRejectMoveToSameQueue() throws Exception {
         http.put("/api/queues/%2F/q", "{}");
         publish("q", "a");
 
@@ -409,7 +408,7 @@ class HttpActsTest {
             Http.Response refused = http.post("/api/queues/%2F/q/move", body);
             assertThat(refused.status()).isEqualTo(400);
             assertThat(refused.reason()).isEqualTo(
-                    "queue 'q' in vhost '/': its messages are there already: they can't be moved onto itself");
+                    "queue 'q' in vhost '/': cannot move messages from a queue to itself");
         }
         assertThat(bodiesIn("q")).isEqualTo("a");
     }
@@ -420,7 +419,7 @@ class HttpActsTest {
     }
 
     @Test
-    void shouldLeaveNothingBehind() {
+    void shouldNotLeakResources() {
         http.put("/api/queues/%2F/q", "{}");
         for (int i = 0; i < 50; i++) {
             http.post("/api/exchanges/%2F/amq.default/publish", "{\"routing_key\":\"q\",\"payload\":\"x\"}");

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
 
-/** What there is, over HTTP, of a broker with a client. */
+/** The read-only HTTP endpoints of a broker with one client. */
 class HttpListsTest {
 
     private static SluiceMQ broker;
@@ -62,7 +62,7 @@ class HttpListsTest {
     }
 
     @Test
-    void shouldTellTheBrokersNumbers() {
+    void shouldReportOverview() {
         JsonNode overview = http.get("/api/overview").json();
 
         assertThat(overview.path("product_name").asString()).isEqualTo("SluiceMQ");
@@ -78,7 +78,7 @@ class HttpListsTest {
     }
 
     @Test
-    void shouldListAllQueuesInTheOrderOfTheirNames() {
+    void shouldListQueuesByName() {
         JsonNode queues = http.get("/api/queues").json();
 
         assertThat(queues.isArray()).isTrue();
@@ -126,14 +126,14 @@ class HttpListsTest {
     }
 
     @Test
-    void shouldAnswerTheColumnsThatAreWanted() {
+    void shouldReturnRequestedColumns() {
         JsonNode row = http.get("/api/queues?columns=name,message_stats.publish,nothing&name=orders").json().get(0);
 
         assertThat(row.toString()).isEqualTo("{\"name\":\"orders\",\"message_stats\":{\"publish\":3}}");
     }
 
     @Test
-    void shouldRefuseWhatMakesNoSense() {
+    void shouldRejectInvalidQuery() {
         assertThat(http.get("/api/queues?sort=colour").status()).isEqualTo(400);
         assertThat(http.get("/api/queues?sort=colour").reason()).startsWith("sort is 'colour': expected one of name,");
         assertThat(http.get("/api/queues?page=1&page_size=501").status()).isEqualTo(400);
@@ -171,7 +171,7 @@ class HttpListsTest {
     }
 
     @Test
-    void shouldTellOfConnectionsChannelsAndConsumers() {
+    void shouldListConnectionsChannelsAndConsumers() {
         JsonNode one = http.get("/api/connections").json().get(0);
         String name = one.path("name").asString();
         assertThat(name).matches("127\\.0\\.0\\.1:\\d+ -> 127\\.0\\.0\\.1:" + broker.amqpPort() + " the lister");
@@ -201,7 +201,7 @@ class HttpListsTest {
     }
 
     @Test
-    void shouldTellOfVirtualHostsUsersAndWhoAsks() {
+    void shouldListVirtualHostsUsersAndCurrentUser() {
         assertThat(names(http.get("/api/vhosts").json())).containsExactly("/", "other");
         JsonNode host = http.get("/api/vhosts/%2F").json();
         assertThat(host.path("messages_ready").asInt()).isEqualTo(3);
@@ -216,7 +216,7 @@ class HttpListsTest {
     }
 
     @Test
-    void shouldTellWhatItWouldBeMadeAgainFrom() {
+    void shouldExportDefinitions() {
         JsonNode definitions = http.get("/api/definitions").json();
 
         assertThat(names(definitions.path("queues"))).containsExactly("orders");
@@ -226,7 +226,7 @@ class HttpListsTest {
     }
 
     @Test
-    void shouldTellOfAddressesAndWhatHasHappened() {
+    void shouldListAddressesAndEvents() {
         JsonNode orders = http.get("/api/addresses/%2F/orders").json().get(0);
         assertThat(orders.path("kind").asString()).isEqualTo("queue");
         assertThat(orders.path("used_messages").asInt()).isEqualTo(3);
@@ -241,7 +241,7 @@ class HttpListsTest {
     }
 
     @Test
-    void shouldTellTheSettingsWithoutSecrets() {
+    void shouldListSettingsWithoutSecrets() {
         JsonNode settings = http.get("/api/settings").json();
 
         assertThat(settings.path("limits.heartbeat").asString()).isEqualTo("60s");

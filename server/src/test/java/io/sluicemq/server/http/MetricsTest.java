@@ -16,7 +16,6 @@ import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What Prometheus scrapes of a broker with clients. */
 class MetricsTest {
 
     private static final String OPEN_METRICS = "application/openmetrics-text;version=1.0.0,text/plain;q=0.5";
@@ -43,7 +42,7 @@ class MetricsTest {
         return Scrape.of(response.http().body());
     }
 
-    /** Scrapes until it is so: those within a second of another tell the same. */
+    /** Scrapes until the condition holds, because results are cached for one second. */
     private static Scrape scrapeUntil(Http http, Predicate<Scrape> isSo) {
         return Awaitility.await()
                 .atMost(Duration.ofSeconds(30))
@@ -52,7 +51,7 @@ class MetricsTest {
     }
 
     @Test
-    void shouldCountWhatPassesThroughTheBrokerAndItsLog() throws Exception {
+    void shouldCountBrokerAndJournalTraffic() throws Exception {
         try (SluiceMQ broker = start("data: " + folder.resolve("data"));
                 Http http = new Http(broker);
                 Connection connection = connect(broker)) {
@@ -69,7 +68,7 @@ class MetricsTest {
             channel.basicReject(channel.basicGet("orders", false).getEnvelope().getDeliveryTag(), true);
             assertThat(channel.basicGet("orders", false).getEnvelope().isRedeliver()).isTrue();
             channel.basicReject(channel.basicGet("orders", false).getEnvelope().getDeliveryTag(), false);
-            channel.queueDeclarePassive("orders"); // all before it is done
+            channel.queueDeclarePassive("orders"); // waits for the preceding commands
 
             Scrape scrape = scrapeUntil(
                     http, each -> each.value("sluicemq_messages_dropped_total", "reason=\"rejected\"") == 1);
@@ -118,7 +117,7 @@ class MetricsTest {
     }
 
     @Test
-    void shouldShowAProducerThatIsHeldAndForHowLongItWas() throws Exception {
+    void shouldReportBlockedProducerAndDuration() throws Exception {
         try (SluiceMQ broker = start("""
                 address-settings:
                 - match: full
@@ -166,7 +165,7 @@ class MetricsTest {
     }
 
     @Test
-    void shouldCountWhatIsRefusedAndDroppedByPolicy() throws Exception {
+    void shouldCountPolicyRejectionsAndDrops() throws Exception {
         try (SluiceMQ broker = start("""
                 address-settings:
                 - match: ring
@@ -203,7 +202,7 @@ class MetricsTest {
     }
 
     @Test
-    void shouldTellOfSoManyQueuesByThemselvesAndAddTheOthersUp() throws Exception {
+    void shouldAggregateQueuesBeyondLimit() throws Exception {
         try (SluiceMQ broker = start("http: {metrics-queues: 5}");
                 Http http = new Http(broker);
                 Connection connection = connect(broker)) {
@@ -236,7 +235,7 @@ class MetricsTest {
     }
 
     @Test
-    void shouldSpeakOpenMetricsToWhoeverAcceptsThatWithNamesOfAnyCharacters() throws Exception {
+    void shouldNegotiateOpenMetricsAndEscapeNames() throws Exception {
         try (SluiceMQ broker = start("data: " + folder.resolve("data"));
                 Http http = new Http(broker).as(null, null);
                 Connection connection = connect(broker)) {
@@ -257,7 +256,7 @@ class MetricsTest {
     }
 
     @Test
-    void shouldGatherOnceForScrapesWithinASecond() throws Exception {
+    void shouldCacheScrapesForOneSecond() throws Exception {
         try (SluiceMQ broker = start("");
                 Http http = new Http(broker)) {
             scrape(http); // the first loads classes
@@ -274,7 +273,7 @@ class MetricsTest {
     }
 
     @Test
-    void shouldAskForALoginWhereTheConfigurationSaysSo() throws Exception {
+    void shouldRequireLoginIfConfigured() throws Exception {
         try (SluiceMQ broker = start("http: {metrics-access: monitor}");
                 Http http = new Http(broker)) {
             assertThat(http.get("/metrics").status()).isEqualTo(200);

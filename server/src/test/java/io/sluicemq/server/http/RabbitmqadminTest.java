@@ -17,7 +17,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** RabbitMQ's own command line for its management API, from Debian's package rabbitmq-server, where that is there. */
+/** Runs RabbitMQ's management CLI, from the Debian package rabbitmq-server, against the HTTP API. */
 class RabbitmqadminTest {
 
     private static final Path SCRIPT = Path.of("/usr/bin/rabbitmqadmin");

@@ -11,10 +11,10 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * What was scraped, read strictly: OpenMetrics 1.0 as its ABNF says it (the parts that are used), or the text format 0.0.4. Immutable.
+ * A strictly parsed scrape in OpenMetrics 1.0 (the used subset of its ABNF) or text format 0.0.4. Immutable.
  *
- * @param types of metric families, by their names
- * @param samples values by name and labels, as in {@code up{a="1",b="2"}}, in the order of appearance
+ * @param types metric family types by name
+ * @param samples values by series, such as {@code up{a="1",b="2"}}, in order of appearance
  */
 record Scrape(Map<String, String> types, Map<String, Double> samples) {
 
@@ -119,7 +119,7 @@ record Scrape(Map<String, String> types, Map<String, Double> samples) {
         };
     }
 
-    /** The value of one; fails if there is none. */
+    /** Returns one sample's value; fails if it is missing. */
     double value(String name, String... labels) {
         String key = name + (labels.length == 0 ? "" : "{" + String.join(",", labels) + "}");
         Double found = samples.get(key);
@@ -130,7 +130,7 @@ record Scrape(Map<String, String> types, Map<String, Double> samples) {
         return found;
     }
 
-    /** All of a name, by their labels. */
+    /** Returns all series of a metric. */
     List<String> seriesOf(String name) {
         return samples.keySet().stream().filter(each -> each.startsWith(name + "{") || each.equals(name)).toList();
     }

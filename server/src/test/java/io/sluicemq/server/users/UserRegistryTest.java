@@ -25,7 +25,6 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What administrators see of users of a broker that runs, and change. */
 class UserRegistryTest {
 
     private static final Peer NEAR = new Peer("127.0.0.1:50123", true);
@@ -60,7 +59,7 @@ class UserRegistryTest {
     }
 
     @Test
-    void shouldHaveGuestAsLongAsThereIsNobodyElse() {
+    void shouldHaveGuestOnlyWithoutOtherUsers() {
         assertThat(users.list()).extracting(UserView::name).containsExactly("guest");
         assertThat(users.find("guest")).get().extracting(UserView::role).isEqualTo(Optional.of(Role.ADMINISTRATOR));
         assertThat(login("guest", "guest", NEAR)).contains("guest");
@@ -74,7 +73,7 @@ class UserRegistryTest {
     }
 
     @Test
-    void shouldChangeWhatIsSaidAndLeaveTheRest() {
+    void shouldChangeOnlyGivenAttributes() {
         users.put("ann", new UserChange(Optional.of("pencil"), Optional.of(Role.MONITOR), true), BY);
         assertThat(login("ann", "pencil", NEAR)).contains("ann");
         assertThat(login("ann", "pencil", FAR)).isEmpty();
@@ -103,7 +102,7 @@ class UserRegistryTest {
     }
 
     @Test
-    void shouldRefuseWhatMakesNoSense() {
+    void shouldRejectInvalidChanges() {
         assertThatThrownBy(() -> users.remove("nobody", BY)).isInstanceOfSatisfying(UserRefused.class,
                 refused -> assertThat(refused.reason()).isEqualTo(UserRefused.Reason.NOT_FOUND));
         assertThatThrownBy(() -> users.put("a\nb", password("pencil"), BY)).isInstanceOf(UserRefused.class);
@@ -116,7 +115,7 @@ class UserRegistryTest {
     }
 
     @Test
-    void shouldTellTheAuditLogWhoHasChangedWhat() {
+    void shouldAuditChanges() {
         users.put("ann", new UserChange(Optional.of("pencil"), Optional.of(Role.MONITOR), null), BY);
         users.grant("ann", "/", new PermissionPatterns(List.of(), List.of("a"), List.of()), BY);
         users.put("ann", password("brush"), BY);
@@ -124,7 +123,7 @@ class UserRegistryTest {
         assertThat(log.messages(Level.INFO)).containsSubsequence(
                 "the test: user 'ann' added, role monitor",
                 "the test: user 'ann' changed, role monitor, in vhost '/' configure [] write [a] read []",
-                "the test: user 'ann' changed, with another password, role monitor, in vhost '/' configure [] write [a]"
+                "the test: user 'ann' changed, with a new password, role monitor, in vhost '/' configure [] write [a]"
                         + " read []",
                 "the test: user 'ann' removed");
         assertThat(log.messages(Level.INFO).toString()).doesNotContain("pencil").doesNotContain("brush");
@@ -141,7 +140,7 @@ class UserRegistryTest {
     }
 
     @Test
-    void shouldLeaveUsersOfTheConfigurationAlone() {
+    void shouldNotChangeConfiguredUsers() {
         try (SluiceMQ other =
                 SluiceMQ.builder().port(0).data(folder.resolve("other")).user("bob", "secret").start()) {
             assertThat(other.users().list()).extracting(UserView::changeable).containsExactly(false);

@@ -52,7 +52,7 @@ class UsersFileTest {
     }
 
     @Test
-    void shouldReadWhatItHasWritten() throws Exception {
+    void shouldRoundTripUsers() throws Exception {
         StoredUsers written = file.change(users -> users
                 .with(user("ann"))
                 .with(user("\"quo\\ted\": é\u200b#"))
@@ -62,7 +62,7 @@ class UsersFileTest {
     }
 
     @Test
-    void shouldBeForItsOwnerAlone() throws Exception {
+    void shouldRestrictFileToOwner() throws Exception {
         file.change(users -> users.with(user("ann")));
         assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file.path()))).isEqualTo("rw-------");
         assertThat(file.isOpenToOthers()).isFalse();
@@ -73,7 +73,7 @@ class UsersFileTest {
     }
 
     @Test
-    void shouldLeaveNothingButTheFileAndItsLock() throws Exception {
+    void shouldLeaveNoTemporaryFiles() throws Exception {
         file.change(users -> users.with(user("ann")));
         try (var files = Files.list(folder)) {
             assertThat(files.map(each -> each.getFileName().toString()))
@@ -92,7 +92,7 @@ class UsersFileTest {
     }
 
     @Test
-    void shouldLoseNoChangeOfSeveralAtATime() throws Exception {
+    void shouldNotLoseConcurrentUpdates() throws Exception {
         List<Thread> threads = IntStream.range(0, 8)
                 .mapToObj(i -> Thread.ofPlatform().start(() -> {
                     try {
@@ -119,14 +119,14 @@ class UsersFileTest {
     }
 
     @Test
-    void shouldSayWhereItIsDamagedAndNothingOfTheHashes() throws Exception {
+    void shouldLocateCorruptionWithoutRevealingHashes() throws Exception {
         file.change(users -> users.with(user("ann")));
         String text = Files.readString(file.path());
         String salt = password.sha256().split(":")[1];
         Files.writeString(file.path(), text.replace("password-sha-256: \"600000:", "password-sha-256: \"6:"));
         ConfigException wrong = catchThrowableOfType(ConfigException.class, file::read);
         assertThat(wrong.problems()).extracting(Problem::toString)
-                .containsExactly(file.path() + ":7:23: the stored password of user ann is damaged: expected 4096 to"
+                .containsExactly(file.path() + ":7:23: the stored password of user ann is corrupt: expected 4096 to"
                         + " 10000000 iterations");
         assertThat(wrong.problems().toString()).doesNotContain(salt);
         Files.writeString(file.path(), text.replaceFirst("    password-sha-512: .*\n", ""));
@@ -138,7 +138,7 @@ class UsersFileTest {
     }
 
     @Test
-    void shouldGiveTheSameSaltsToNamesThatNobodyHas() throws Exception {
+    void shouldKeepSaltsOfUnknownUsersStable() throws Exception {
         byte[] secret = file.change(users -> users.with(user("ann"))).decoySecret();
         assertThat(secret).hasSize(32);
         assertThat(file.change(users -> users.with(user("bob"))).decoySecret()).isEqualTo(secret);

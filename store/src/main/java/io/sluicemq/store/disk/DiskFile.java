@@ -4,24 +4,22 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 
-/**
- * An open file of a {@link Disk}. Safe for use by several threads as long as they touch different bytes.
- */
+/** An open file of a {@link Disk}. Threads may access disjoint ranges concurrently. */
 public interface DiskFile extends Closeable {
 
     String name();
 
     long sizeBytes() throws IOException;
 
-    /** Writes all that remains in {@code source} at {@code offset}. Readers see it at once, a crash may undo it until {@link #sync}. */
+    /** Writes all remaining bytes. They are visible immediately but durable only after {@link #sync}. */
     void write(ByteBuffer source, long offset) throws IOException;
 
-    /** Reads until {@code target} is full or the file ends; returns how many bytes. */
+    /** Reads until {@code target} is full or the file ends; returns the byte count. */
     int read(ByteBuffer target, long offset) throws IOException;
 
-    /** Makes sure that the bytes from {@code offset} on exist, are zeros, and have their place on the disk. */
+    /** Allocates the range on disk and fills it with zeros. */
     void allocateZeros(long offset, long lengthBytes) throws IOException;
 
-    /** Returns when all that was written before survives a crash. */
+    /** Blocks until all earlier writes are durable. */
     void sync() throws IOException;
 }

@@ -2,7 +2,7 @@ package io.sluicemq.store.disk;
 
 import java.io.IOException;
 
-/** The disk, or this user's share of it, has no room for what was to be written. */
+/** Thrown when the disk is full or the user's quota is exceeded. */
 public final class DiskFull extends IOException {
 
     private static final long serialVersionUID = 1L;

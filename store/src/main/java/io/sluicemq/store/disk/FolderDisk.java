@@ -13,22 +13,18 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
 
-/**
- * A real folder. Holds no state but its path; safe from any thread.
- *
- * <p>The threads that use it must not be interrupted: that would close the file they are at.
- */
+/** A {@link Disk} backed by a real directory. Do not interrupt its callers: that closes the file channel. */
 public final class FolderDisk implements Disk {
 
-    /** What new segments are filled with; never written to. Only duplicates are used, so threads can share it. */
+    /** Shared between threads through duplicates. */
     private static final ByteBuffer ZEROS = ByteBuffer.allocateDirect(1 << 20).asReadOnlyBuffer();
 
-    /** Below this much room a failed allocation is taken for a full disk, whatever words the system has for it. */
+    /** Below this free space, any failed write counts as a full disk, whatever the OS error text. */
     private static final long NEARLY_NOTHING_BYTES = 64 << 10;
 
     private final Path folder;
 
-    /** @param folder exists already */
+    /** @param folder must exist */
     public FolderDisk(Path folder) {
         this.folder = folder;
     }
@@ -111,7 +107,6 @@ public final class FolderDisk implements Disk {
         return full ? new DiskFull("no space left in " + folder, e) : e;
     }
 
-    /** A file by its channel. */
     private final class OpenFile implements DiskFile {
 
         private final String name;
@@ -157,10 +152,7 @@ public final class FolderDisk implements Disk {
             return total;
         }
 
-        /**
-         * Writes the zeros, rather than reserve the space: an overwrite of written blocks needs no change of the file system's
-         * tables, so that the syncs of the log are several times faster.
-         */
+        /** Writes real zeros: overwriting them needs no metadata update, which makes syncs several times faster. */
         @Override
         public void allocateZeros(long offset, long lengthBytes) throws IOException {
             ByteBuffer zeros = ZEROS.duplicate();

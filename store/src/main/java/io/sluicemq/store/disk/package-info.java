@@ -1,5 +1,2 @@
-/**
- * The little that the log needs of a disk: {@link io.sluicemq.store.disk.Disk one folder of files} with explicit syncs, so that
- * a test can put a disk below it that crashes, tears, fills up and fails.
- */
+/** The journal's file system abstraction, which lets tests inject crashes, torn writes, full disks and I/O errors. */
 package io.sluicemq.store.disk;

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.function.LongSupplier;
 import java.util.random.RandomGenerator;
 
-/** Workers that the test drives, a step at a time, on its own thread. */
+/** Runs workers one step at a time on the test thread. */
 public final class ManualWorkers implements Workers {
 
     private static final int MAX_STEPS = 1_000_000;
@@ -31,7 +31,7 @@ public final class ManualWorkers implements Workers {
         return clock.getAsLong();
     }
 
-    /** Whether a worker has something to do now. */
+    /** Whether any worker is runnable. */
     public boolean isReady() {
         return workers.stream().anyMatch(ManualWorker::isReady);
     }

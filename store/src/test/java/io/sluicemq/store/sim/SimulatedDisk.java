@@ -14,24 +14,24 @@ import java.util.TreeMap;
 import java.util.random.RandomGenerator;
 
 /**
- * A disk in memory that does the worst a real one may do. At a {@link #crash} each sector of what was written since the last sync
- * of its file is kept or lost by itself, and of the changes to the folder since its last sync a first part is kept. It can be
- * full, and fail a write, a sync or reads when told to. Safe for several threads.
+ * A thread-safe in-memory disk with fault injection. A {@link #crash} keeps or loses each unsynced sector
+ * independently, and keeps a prefix of the unsynced directory changes.
  *
- * <p>Invariant: {@code files} is what the process sees; {@code onDisk} with the pending lists is what may be left of it.
+ * <p>{@code files} is the state visible to the process; {@code onDisk} and the pending lists determine the state after
+ * a crash.
  */
 public final class SimulatedDisk implements Disk {
 
-    /** What is written or lost as one. */
+    /** The unit of atomic writes. */
     public static final int SECTOR_BYTES = 512;
 
-    /** How much of what was not synced a crash leaves. */
+    /** Which unsynced writes survive a crash. */
     public enum Loss {
         /** Nothing. */
         ALL,
-        /** All of it: the process was killed, the machine was not. */
+        /** All of them, as when only the process is killed. */
         NONE,
-        /** A first part, in the order of writing, to a sector. */
+        /** A prefix in write order, ending at a sector boundary. */
         SUFFIX,
         /** Any sectors. */
         ANY
@@ -48,7 +48,7 @@ public final class SimulatedDisk implements Disk {
     private boolean failReads;
     private int epoch;
 
-    /** A file's bytes, as the process sees them and as they are on disk. */
+    /** The visible and the durable contents of a file. */
     private static final class Content {
         private byte[] seen = {};
         private byte[] synced = {};
@@ -57,22 +57,22 @@ public final class SimulatedDisk implements Disk {
 
     private record Write(int offset, byte[] bytes) {}
 
-    /** Sets how many bytes all files may have together. */
+    /** Sets the total disk size. */
     public synchronized void setCapacityBytes(long bytes) {
         capacityBytes = bytes;
     }
 
-    /** Lets the {@code n}-th sync from now on fail, 1 for the next. It may have written any part. */
+    /** Fails the {@code n}-th next sync, counting from 1. The sync may persist any subset of the data. */
     public synchronized void failSync(int n) {
         failSyncAt = syncs + n;
     }
 
-    /** Lets the {@code n}-th write from now on fail. */
+    /** Fails the {@code n}-th next write. */
     public synchronized void failWrite(int n) {
         failWriteAt = writes + n;
     }
 
-    /** Lets all reads fail, or no more. */
+    /** Enables or disables read failures. */
     public synchronized void failReads(boolean fail) {
         failReads = fail;
     }
@@ -85,7 +85,7 @@ public final class SimulatedDisk implements Disk {
         return files.values().stream().mapToLong(each -> each.seen.length).sum();
     }
 
-    /** Takes the power away and gives it back: open files are of no use any more. */
+    /** Simulates a power cycle, invalidating all open files. */
     public synchronized void crash(RandomGenerator random, Loss loss) {
         epoch++;
         int kept = switch (loss) {
@@ -142,7 +142,7 @@ public final class SimulatedDisk implements Disk {
         return files.get(name).seen.clone();
     }
 
-    /** Replaces a file, as if it had always been so: for damage. Other names are new files. */
+    /** Durably replaces or creates a file, to inject corruption. */
     public synchronized void put(String name, byte[] bytes) {
         Content content = new Content();
         content.seen = bytes.clone();
@@ -151,14 +151,14 @@ public final class SimulatedDisk implements Disk {
         onDisk.put(name, content);
     }
 
-    /** An independent disk with what is to be seen here. */
+    /** Returns an independent copy of the visible state. */
     public synchronized SimulatedDisk copy() {
         SimulatedDisk copy = new SimulatedDisk();
         files.forEach((name, content) -> copy.put(name, content.seen));
         return copy;
     }
 
-    /** An independent disk with what a crash would leave that loses all that was not synced. */
+    /** Returns an independent copy of the synced state. */
     public synchronized SimulatedDisk copySynced() {
         SimulatedDisk copy = new SimulatedDisk();
         onDisk.forEach((name, content) -> copy.put(name, content.synced));
@@ -232,7 +232,7 @@ public final class SimulatedDisk implements Disk {
         return "simulated";
     }
 
-    /** A handle on a file; good until the next crash. */
+    /** Valid until the next crash. */
     private final class OpenFile implements DiskFile {
 
         private final String name;

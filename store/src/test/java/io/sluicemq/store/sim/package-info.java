@@ -1,2 +1,2 @@
-/** A disk and workers without files and threads: one seed is one run, with crashes and faults where the test wants them. */
+/** A deterministic disk and worker scheduler for simulation tests. */
 package io.sluicemq.store.sim;

@@ -6,9 +6,9 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Holds the product's classes against the rules, and the table of modules against the build. */
+/** Checks production classes against the architecture rules, and the module table against the build. */
 class ArchitectureTest {
-    /** Core packages: one loop owns what is in them. */
+    /** Packages whose objects are confined to one event loop. */
     private static final String[] OWNED_BY_LOOPS = {"io.sluicemq.broker..", "io.sluicemq.protocol.."};
 
     private static final String LOG_EVENT = "io.sluicemq.base.LogEvent";
@@ -21,7 +21,7 @@ class ArchitectureTest {
         assertThat(table.modules()).extracting(Module::folder).containsExactlyInAnyOrderElementsOf(built);
     }
 
-    /** A module that this one doesn't depend on would pass every rule unseen. */
+    /** A module missing from this module's dependencies would silently pass every rule. */
     @Test
     void shouldSeeTheClassesOfEveryModule() {
         for (Module module : table.modules()) {
@@ -71,7 +71,7 @@ class ArchitectureTest {
         Rules.noClockAndSleepIn(OWNED_BY_LOOPS).check(Product.CLASSES);
     }
 
-    /** Whatever comes into a queue has passed the accounts that it counts in: there is no other way. */
+    /** No message may enter a queue without passing admission control. */
     @Test
     void shouldHaveOneWayIntoQueues() {
         String engine = "io.sluicemq.broker.engine.";
@@ -82,23 +82,23 @@ class ArchitectureTest {
         Rules.onlyFrom(queue, "enqueuePromised", engine + "TransactionWork").check(Product.CLASSES);
         Rules.onlyFrom(engine + "QueueProxy", "enqueue", engine + "Publishes", engine + "DeadLetters")
                 .check(Product.CLASSES);
-        // These do it when room is reserved: in an arrival's admitted(), or at once for what has its room.
+        // These enqueue only after capacity has been reserved.
         Rules.onlyFrom(engine + "Arrival", "admitted", engine + "Entrance").check(Product.CLASSES);
     }
 
-    /** So that whoever reads or watches the log can go by ids, and finds each in docs/log-events.md. */
+    /** Operators search and alert by the IDs in docs/log-events.md. */
     @Test
-    void shouldGiveEveryLineOfTheLogAnId() {
+    void shouldGiveEveryLogLineAnId() {
         Rules.linesOnlyBy(LOG_EVENT).check(Product.CLASSES);
         assertThat(methodsOf(LOG_EVENT)).contains("log");
     }
 
     @Test
-    void shouldHaveNoLogEventThatNeverAppears() {
+    void shouldUseEveryLogEvent() {
         Rules.constantsInUse(LOG_EVENT).check(Product.CLASSES);
     }
 
-    /** A method that has another name by now would pass the rule unseen. */
+    /** A renamed method would silently pass its rule. */
     private static List<String> methodsOf(String type) {
         return Product.CLASSES.get(type).getMethods().stream().map(method -> method.getName()).toList();
     }

@@ -7,19 +7,15 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The modules and the arrows between them, as the table in {@code docs/architecture.md} has them. A row may name only
- * modules of rows above it, so the arrows can't form a circle. What a row names that has a dot is the package of a
- * library; a library without one ({@code picocli}) may not bear the name of a module.
+ * The allowed module dependencies from {@code docs/architecture.md}. A row may name only modules above it, which rules
+ * out cycles. A name with a dot is a library package; a library without one ({@code picocli}) must not share a module's
+ * name.
  */
 record ModuleTable(List<Module> modules) {
     static final String BEGIN = "<!-- modules:begin -->";
     static final String END = "<!-- modules:end -->";
 
-    /**
-     * Reads the table between the two markers of a document.
-     *
-     * @throws IllegalArgumentException if there is no such table, or a row is not understood
-     */
+    /** Parses the table between the markers; throws {@link IllegalArgumentException} if it is missing or malformed. */
     static ModuleTable parse(String document) {
         int begin = document.indexOf(BEGIN);
         int end = document.indexOf(END);
@@ -70,12 +66,12 @@ record ModuleTable(List<Module> modules) {
         return Arrays.stream(cell.split(",")).map(String::strip).filter(name -> !name.isEmpty());
     }
 
-    /** The module whose package the given one is in. */
+    /** Returns the module that contains the package. */
     Optional<Module> owner(String packageName) {
         return modules.stream().filter(module -> module.owns(packageName)).findFirst();
     }
 
-    /** Whether a class in a module's package may use one in another package. */
+    /** Returns whether the module may import from the package. */
     boolean allows(Module from, String packageName) {
         Optional<Module> target = owner(packageName);
         if (target.isPresent()) {

@@ -24,7 +24,7 @@ class ModuleTableTest {
     }
 
     @Test
-    void shouldRefuseATableThatIsNotUnderstood() {
+    void shouldRejectMalformedTable() {
         assertRefused("has no rows");
         assertRefused("three cells", "| a | io.sluicemq.a |");
         assertRefused("folder and package differ", "| a | io.sluicemq.b | |");

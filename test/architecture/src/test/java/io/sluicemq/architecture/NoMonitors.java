@@ -16,10 +16,7 @@ import java.lang.reflect.AccessFlag;
 import java.net.URI;
 import java.util.Set;
 
-/**
- * Finds the use of monitors. ArchUnit knows of {@code synchronized} methods but doesn't look at instructions, so the
- * class file itself is read for {@code synchronized} blocks.
- */
+/** Detects monitor use. ArchUnit does not inspect instructions, so this reads class files to find blocks. */
 final class NoMonitors extends ArchCondition<JavaClass> {
     private static final Set<String> WAITING = Set.of("wait", "notify", "notifyAll");
 

@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** What the tests look at: the checkout with its sources and documents, and the product's compiled classes. */
+/** Gives the tests access to the sources, documents and compiled production classes. */
 final class Product {
     private static final String OWN_PACKAGE = "/io/sluicemq/architecture/";
 
@@ -23,7 +23,7 @@ final class Product {
 
     private Product() {}
 
-    /** The folder above the working directory that has the table of modules. */
+    /** Finds the ancestor directory that contains the module table. */
     private static Path findRoot() {
         for (Path folder = Path.of("").toAbsolutePath(); folder != null; folder = folder.getParent()) {
             if (Files.exists(folder.resolve("docs/architecture.md"))) {
@@ -37,12 +37,12 @@ final class Product {
         return ModuleTable.parse(read(ROOT.resolve("docs/architecture.md")));
     }
 
-    /** The folders of all modules that the build has, the test modules among them. */
+    /** Returns the directories of all Maven modules, including test modules. */
     static List<String> builtModules() {
         return MODULE.matcher(read(ROOT.resolve("pom.xml"))).results().map(result -> result.group(1)).toList();
     }
 
-    /** The Java files of one of a module's source folders, for example {@code src/main/java}; none if it has none. */
+    /** Returns the Java files in a source directory such as {@code src/main/java}; empty if it does not exist. */
     static List<Path> sources(String module, String sourceFolder) {
         Path folder = ROOT.resolve(module).resolve(sourceFolder);
         if (!Files.isDirectory(folder)) {

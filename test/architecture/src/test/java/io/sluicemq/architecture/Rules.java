@@ -24,10 +24,7 @@ import com.tngtech.archunit.lang.SimpleConditionEvent;
 import java.util.List;
 import java.util.stream.Stream;
 
-/**
- * The rules of the code base. Each takes the package it holds for, so that {@link RulesTest} can show on samples that
- * it is able to fail.
- */
+/** The architecture rules. Each takes its packages as a parameter so that tests can prove it fails on samples. */
 final class Rules {
     private static final List<String> ALWAYS_ALLOWED =
             List.of("java", "javax", "jdk", "com.sun.management", "org.slf4j");
@@ -37,12 +34,12 @@ final class Rules {
             "java.util.concurrent.CompletableFuture",
             "java.util.concurrent.CompletionStage");
 
-    /** SLF4J's methods that write a line at INFO or above, or may. */
+    /** SLF4J methods that can log at INFO or above. */
     private static final String LINES = "info|warn|error|log|at(Info|Warn|Error|Level)|makeLoggingEventBuilder";
 
     private Rules() {}
 
-    /** Every class is in a module of the table and imports only what its row says. */
+    /** Every class belongs to a listed module and imports only that module's allowed dependencies. */
     static ArchRule arrowsOf(ModuleTable table) {
         return classes().should(new ArchCondition<>("import only what the table of modules allows") {
             @Override
@@ -77,7 +74,7 @@ final class Rules {
         return slices().matching(root + ".(*)..").should().notDependOnEachOther().allowEmptyShould(true);
     }
 
-    /** {@code io.netty.channel} is known to one package: sessions and queues see neither channels nor pipelines. */
+    /** Only one package may use {@code io.netty.channel}. */
     static ArchRule channelsOnlyIn(String packageName) {
         return noClasses().that().resideOutsideOfPackage(packageName + "..")
                 .should().dependOnClassesThat().resideInAPackage("io.netty.channel..")
@@ -85,8 +82,8 @@ final class Rules {
     }
 
     /**
-     * Ownership by a loop leaves nothing to lock or share. Of {@code java.util.concurrent} only units of time are of use,
-     * and a {@code CompletableFuture} as the answer to another thread.
+     * Code confined to an event loop needs no concurrency utilities, except time units and a {@code CompletableFuture}
+     * for returning a result to another thread.
      */
     static ArchRule noSharingIn(String... packages) {
         return noClasses().that().resideInAnyPackage(packages)
@@ -96,7 +93,7 @@ final class Rules {
                 .allowEmptyShould(true);
     }
 
-    /** Of a {@code VarHandle} only plain reads and writes, as of bytes that are taken for a long. */
+    /** Allows only plain {@code VarHandle} accesses, such as byte array views. */
     static ArchRule noOrderedAccessIn(String... packages) {
         return noClasses().that().resideInAnyPackage(packages)
                 .should().callMethodWhere(
@@ -116,7 +113,7 @@ final class Rules {
         return classes().that().resideInAnyPackage(packages).should(new NoMonitors()).allowEmptyShould(true);
     }
 
-    /** Time comes from the loop, so that a test or a simulation decides what it is; and nothing sleeps. */
+    /** Time comes from the event loop, so that tests and simulations control it. Blocking is forbidden. */
     static ArchRule noClockAndSleepIn(String... packages) {
         return noClasses().that().resideInAnyPackage(packages)
                 .should().callMethodWhere(calls("java.lang.System", "currentTimeMillis|nanoTime")
@@ -132,11 +129,7 @@ final class Rules {
                 .allowEmptyShould(true);
     }
 
-    /**
-     * A method is called, and referred to, by these classes and what is inside them only.
-     *
-     * @param callers full names of top-level classes
-     */
+    /** Only the given top-level classes (fully qualified) and their nested classes may call or reference the method. */
     static ArchRule onlyFrom(String ownerName, String method, String... callers) {
         DescribedPredicate<JavaClass> others = describe("are none of " + List.of(callers), type -> Stream.of(callers)
                 .noneMatch(caller -> type.getName().equals(caller) || type.getName().startsWith(caller + "$")));
@@ -147,11 +140,7 @@ final class Rules {
                                 && access.getTarget().getName().equals(method)));
     }
 
-    /**
-     * Lines of the log at INFO and above are written by one class, which gives each its id.
-     *
-     * @param writer its full name
-     */
+    /** Only the given class (fully qualified), which attaches event IDs, may log at INFO or above. */
     static ArchRule linesOnlyBy(String writer) {
         return noClasses().that(describe("are not " + writer, type -> !type.getName().equals(writer)))
                 .should()
@@ -161,7 +150,7 @@ final class Rules {
                 .allowEmptyShould(true);
     }
 
-    /** Every constant of an enum is named somewhere outside it. */
+    /** Every constant of the enum is used outside it. */
     static ArchRule constantsInUse(String enumName) {
         return fields()
                 .that(describe("are constants of " + enumName, field -> field.getOwner().getName().equals(enumName)
@@ -183,7 +172,7 @@ final class Rules {
         return target(owner(nameMatching(ownerPattern))).and(target(nameMatching(methodPattern))).forSubtype();
     }
 
-    /** Names that say nothing about what a class is for. */
+    /** Forbids class names that do not state a role. */
     static ArchRule noEmptyNamesIn(String root) {
         return noClasses().that().resideInAPackage(root + "..")
                 .should().haveNameMatching(".*[.$](Abstract\\w*|\\w*(Impl|Manager|Helper|Utils?))")

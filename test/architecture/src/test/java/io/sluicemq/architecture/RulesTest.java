@@ -8,12 +8,12 @@ import com.tngtech.archunit.lang.ArchRule;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Shows on samples made for it that each rule fails where it should, and passes where it should. */
+/** Verifies on sample classes that each rule detects violations and accepts valid code. */
 class RulesTest {
     private static final String SAMPLES = "io.sluicemq.architecture.samples";
 
     @Test
-    void shouldFindArrowsThatTheTableDoesNotHave() {
+    void shouldFindUnlistedDependencies() {
         ModuleTable table = ModuleTable.parse("""
                 <!-- modules:begin -->
                 | module | package | may import |
@@ -29,14 +29,14 @@ class RulesTest {
     }
 
     @Test
-    void shouldFindClassesOfNoModule() {
+    void shouldFindClassesOutsideModules() {
         ModuleTable table = new ModuleTable(List.of());
         assertThat(violations(Rules.arrowsOf(table), "good"))
                 .anyMatch(line -> line.endsWith("in no module of the table"));
     }
 
     @Test
-    void shouldAllowArrowsOfTheTable() {
+    void shouldAllowListedDependencies() {
         ModuleTable table = ModuleTable.parse("""
                 <!-- modules:begin -->
                 | module | package | may import |
@@ -55,7 +55,7 @@ class RulesTest {
     }
 
     @Test
-    void shouldFindArrowsBetweenProtocols() {
+    void shouldFindDependenciesBetweenProtocols() {
         ArchRule rule = Rules.noArrowsBetweenPartsOf(SAMPLES + ".protocols");
         assertThat(violations(rule, "protocols")).isNotEmpty();
         assertThat(violations(rule, "good")).isEmpty();
@@ -98,8 +98,8 @@ class RulesTest {
     void shouldFindMonitors() {
         assertThat(violations(Rules.noMonitorsIn(SAMPLES + ".."), "core"))
                 .hasSize(3)
-                .anyMatch(line -> line.endsWith("Shares.method is synchronized"))
-                .anyMatch(line -> line.endsWith("Shares.block is synchronized"))
+                .anyMatch(line -> line.endsWith("SharedStateSample.method is synchronized"))
+                .anyMatch(line -> line.endsWith("SharedStateSample.block is synchronized"))
                 .anyMatch(line -> line.contains("Object.wait()"));
         assertThat(violations(Rules.noMonitorsIn(SAMPLES + ".."), "good")).isEmpty();
     }
@@ -119,39 +119,39 @@ class RulesTest {
     }
 
     @Test
-    void shouldFindNamesThatSayNothing() {
+    void shouldFindVagueNames() {
         assertThat(violations(Rules.noEmptyNamesIn(SAMPLES), "names")).hasSize(3);
         assertThat(violations(Rules.noEmptyNamesIn(SAMPLES), "good")).isEmpty();
     }
 
     @Test
-    void shouldFindWaysAroundTheOneWayIn() {
-        String store = SAMPLES + ".way.Store";
-        assertThat(violations(Rules.onlyFrom(store, "add", SAMPLES + ".way.Entry"), "way"))
+    void shouldFindForbiddenCallers() {
+        String store = SAMPLES + ".way.RestrictedTarget";
+        assertThat(violations(Rules.onlyFrom(store, "add", SAMPLES + ".way.AllowedCaller"), "way"))
                 .hasSize(4)
-                .anyMatch(line -> line.contains("Around.call"))
-                .anyMatch(line -> line.contains("Around.later"))
-                .anyMatch(line -> line.contains("Around.reference"))
-                .anyMatch(line -> line.contains("EntryFee.call"))
-                .noneMatch(line -> line.contains("Entry$Part"));
+                .anyMatch(line -> line.contains("ForbiddenCaller.call"))
+                .anyMatch(line -> line.contains("ForbiddenCaller.later"))
+                .anyMatch(line -> line.contains("ForbiddenCaller.reference"))
+                .anyMatch(line -> line.contains("AllowedCallerLookalike.call"))
+                .noneMatch(line -> line.contains("AllowedCaller$Part"));
         assertThat(violations(Rules.onlyFrom(
-                store, "add", SAMPLES + ".way.Entry", SAMPLES + ".way.Around", SAMPLES + ".way.EntryFee"), "way"))
+                store, "add", SAMPLES + ".way.AllowedCaller", SAMPLES + ".way.ForbiddenCaller", SAMPLES + ".way.AllowedCallerLookalike"), "way"))
                 .isEmpty();
     }
 
     @Test
-    void shouldFindLinesOfTheLogWithoutAnId() {
-        assertThat(violations(Rules.linesOnlyBy(SAMPLES + ".log.Happening"), "log"))
+    void shouldFindLogLinesWithoutId() {
+        assertThat(violations(Rules.linesOnlyBy(SAMPLES + ".log.SampleLogEvent"), "log"))
                 .hasSize(4)
-                .allMatch(line -> line.contains("Speaks."))
+                .allMatch(line -> line.contains("DirectLoggingSample."))
                 .noneMatch(line -> line.contains("debug"));
-        assertThat(violations(Rules.linesOnlyBy(SAMPLES + ".log.Speaks"), "log")).singleElement().asString()
-                .contains("Happening.log");
+        assertThat(violations(Rules.linesOnlyBy(SAMPLES + ".log.DirectLoggingSample"), "log")).singleElement().asString()
+                .contains("SampleLogEvent.log");
     }
 
     @Test
-    void shouldFindConstantsThatNobodyUses() {
-        assertThat(violations(Rules.constantsInUse(SAMPLES + ".log.Happening"), "log"))
+    void shouldFindUnusedConstants() {
+        assertThat(violations(Rules.constantsInUse(SAMPLES + ".log.SampleLogEvent"), "log"))
                 .containsExactly("NOWHERE is used nowhere");
     }
 

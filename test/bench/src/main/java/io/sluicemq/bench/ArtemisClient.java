@@ -27,14 +27,12 @@ import org.apache.activemq.artemis.api.core.client.ServerLocator;
 import org.apache.activemq.artemis.api.core.client.SessionFailureListener;
 
 /**
- * The load by the client of Artemis in its own protocol, Core, as {@link io.sluicemq.cli.bench.AmqpClient} has it in
- * AMQP: sends that do not wait, with an acknowledgement for each that comes later; one acknowledgement for many
- * deliveries. Runs in a process of its own, with the libraries of the broker's distribution. Owned by the thread of the
- * run; callbacks run on the library's threads.
+ * Generates load over the Artemis Core protocol, equivalent to {@link io.sluicemq.cli.bench.AmqpClient}: asynchronous
+ * confirmed sends and batched acknowledgements. Runs in its own process with the Artemis libraries.
  */
 public final class ArtemisClient implements LoadClient {
 
-    /** What the client's windows count for a message beside its body, at most. */
+    /** Upper bound of the per-message overhead that counts against the client's windows. */
     private static final int OVERHEAD_BYTES = 256;
 
     private final BenchPlan plan;
@@ -70,21 +68,21 @@ public final class ArtemisClient implements LoadClient {
                 .setBlockOnAcknowledge(false)
                 .setReconnectAttempts(0)
                 .setInitialConnectAttempts(1)
-                // Without the window the library calls an acknowledgement handler at once, whatever became of the message.
+                // Without this window, the library reports every send as acknowledged immediately.
                 .setConfirmationWindowSize(bytes(plan.confirmWindow()))
                 .setConsumerWindowSize(bytes(plan.prefetch()));
         if (plan.confirmWindow() > 0) {
-            // What is in flight is bounded by the window of confirms; asking for credit would only cost.
+            // The confirm window already bounds in-flight messages; producer credit would only add overhead.
             locator.setProducerWindowSize(-1);
         }
     }
 
-    /** {@code sluicemq bench} by this client. */
+    /** Runs {@code sluicemq bench} with this client. */
     public static void main(String[] arguments) {
         System.exit(BenchCommand.commandLine(ArtemisClient::new).execute(arguments));
     }
 
-    /** A window of so many messages; -1 is the library's word for none. */
+    /** Converts a window from messages to bytes; -1 disables it. */
     private int bytes(int messages) {
         return messages == 0 ? -1 : Math.toIntExact((long) messages * (plan.size() + OVERHEAD_BYTES));
     }
@@ -150,14 +148,14 @@ public final class ArtemisClient implements LoadClient {
                 queuesDeclared = i + 1;
             }
         } catch (ActiveMQException e) {
-            throw new BenchFailure("cannot declare the queues of the run: " + FirstFailure.reason(e), e);
+            throw new BenchFailure("cannot declare the benchmark queues: " + FirstFailure.reason(e), e);
         }
     }
 
     @Override
     public void delete() throws BenchFailure {
         try {
-            // A queue that has consumers is not deleted.
+            // Artemis does not delete a queue that has consumers.
             for (ClientSessionFactory connection : connections.subList(1, connections.size())) {
                 connection.close();
             }
@@ -166,8 +164,7 @@ public final class ArtemisClient implements LoadClient {
                 queuesDeclared--;
             }
         } catch (ActiveMQException e) {
-            throw new BenchFailure(
-                    "could not delete the queues " + prefix + "-* of the run: " + FirstFailure.reason(e), e);
+            throw new BenchFailure("cannot delete queues " + prefix + "-*: " + FirstFailure.reason(e), e);
         }
     }
 
@@ -213,7 +210,7 @@ public final class ArtemisClient implements LoadClient {
                 byte[] body = new byte[plan.size()];
                 ClientConsumer each = session.createConsumer(queue(queues[i]));
                 each.setMessageHandler(message -> {
-                    // All of the run's bodies have one size; another one is not of this run.
+                    // Only a foreign message has a different size.
                     int size = message.getBodyBuffer().readableBytes();
                     byte[] read = size == body.length ? body : new byte[size];
                     message.getBodyBuffer().readBytes(read);
@@ -228,7 +225,7 @@ public final class ArtemisClient implements LoadClient {
         }
     }
 
-    /** Acknowledges a message with those before it; it would be the library's to log what goes wrong in a handler. */
+    /** Acknowledges cumulatively and reports errors, which the library would only log. */
     private void acknowledge(int consumer, ClientMessage message) {
         try {
             message.acknowledge();
@@ -260,7 +257,7 @@ public final class ArtemisClient implements LoadClient {
         locator.close();
     }
 
-    /** The broker's answers to one session's sends: they come in the order of the sends, so counting tells which. */
+    /** Confirms arrive in send order, so a counter yields the tag. */
     private static final class Answers implements SendAcknowledgementHandler {
         private final ConfirmWindow confirms;
         private long answered;

@@ -14,10 +14,7 @@ import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/**
- * Apache ActiveMQ Artemis, an instance made by its own {@code create} with one acceptor on loopback and no console. It
- * does not speak AMQP 0-9-1, so that load comes by its own client. Owned by the thread of the comparison.
- */
+/** An ActiveMQ Artemis instance with one loopback acceptor. AMQP 0-9-1 scenarios use its Core client instead. */
 final class ArtemisPeer implements Peer {
 
     private static final PeerArchive ARCHIVE = new PeerArchive("org.apache.activemq", "apache-artemis", "2.40.0");
@@ -54,7 +51,7 @@ final class ArtemisPeer implements Peer {
     @Override
     public void prepare(Sandbox sandbox) throws PeerFailure, InterruptedException {
         jdk = Jdk.newest(OLDEST_JAVA, NEWEST_JAVA)
-                .orElseThrow(() -> new PeerFailure("it needs a Java from " + OLDEST_JAVA + " to " + NEWEST_JAVA));
+                .orElseThrow(() -> new PeerFailure("Artemis requires Java " + OLDEST_JAVA + " to " + NEWEST_JAVA));
         home = ARCHIVE.unpacked(sandbox, checkout).resolve("apache-artemis-" + ARCHIVE.version());
     }
 
@@ -104,7 +101,7 @@ final class ArtemisPeer implements Peer {
                 : LoadTool.measure(sandbox, running, scenario, timing, home.resolve("lib"), ArtemisClient.class);
     }
 
-    /** What its {@code create} chose for this machine: asynchronous writes by the kernel where it has the library. */
+    /** Returns the journal settings that {@code artemis create} chose for this machine. */
     private static String journal(Path configuration) throws PeerFailure {
         try {
             Matcher setting = JOURNAL.matcher(Files.readString(configuration));
@@ -118,7 +115,7 @@ final class ArtemisPeer implements Peer {
         }
     }
 
-    /** Whether it answers the protocol header of AMQP 1.0, which its all-protocols acceptor knows. */
+    /** Probes the acceptor with an AMQP 1.0 protocol header. */
     private static boolean answers(int port) {
         try (Socket socket = new Socket()) {
             socket.connect(new InetSocketAddress(InetAddress.getLoopbackAddress(), port), PROBE_MILLIS);

@@ -21,10 +21,8 @@ import java.util.stream.IntStream;
 import org.HdrHistogram.SingleWriterRecorder;
 
 /**
- * Numbered persistent messages in durable queues, put there with confirms by {@link #fill} and taken out again by
- * {@link #drain}, which checks that all are there, once, whole and in order. Number n goes to queue n modulo the number
- * of queues; the body is the number and then bytes that follow from it. Owned by one thread; the client library's
- * threads bring confirms and deliveries.
+ * Fills durable queues with numbered persistent messages, then drains them and checks for loss, duplicates, corruption
+ * and reordering. Message n goes to queue n modulo the queue count; its body is derived from n.
  */
 final class Backlog {
 
@@ -43,9 +41,8 @@ final class Backlog {
     private final int window;
 
     /**
-     * @param port   of the broker, on 127.0.0.1
-     * @param size   bytes of a body, at least 8
-     * @param window messages unconfirmed at most
+     * @param size body size in bytes, at least 8
+     * @param window maximum unconfirmed messages
      */
     Backlog(int port, int queues, int size, int window) {
         this.port = port;
@@ -55,11 +52,7 @@ final class Backlog {
         this.window = window;
     }
 
-    /**
-     * How fast messages went, and how slow in the slowest five seconds, if it took as long.
-     *
-     * @param slowestPerSecond the same as {@code perSecond} where it took less
-     */
+    /** @param slowestPerSecond the rate of the slowest five-second interval; {@code perSecond} for shorter runs */
     record Pace(long messages, double seconds, double perSecond, double slowestPerSecond) {}
 
     private Connection connect() throws PeerFailure {
@@ -85,7 +78,7 @@ final class Backlog {
         }
     }
 
-    /** What is ready in all queues. */
+    /** Returns the total number of ready messages. */
     long depth() throws PeerFailure {
         try (Connection connection = connect()) {
             Channel channel = connection.createChannel();
@@ -95,7 +88,7 @@ final class Backlog {
             }
             return depth;
         } catch (IOException | ShutdownSignalException e) {
-            throw new PeerFailure("a queue is not there: " + FirstFailure.reason(e), e);
+            throw new PeerFailure("queue not found: " + FirstFailure.reason(e), e);
         }
     }
 
@@ -120,11 +113,7 @@ final class Backlog {
         return true;
     }
 
-    /**
-     * Publishes the numbers from {@code from} to {@code to - 1}; when it returns all are confirmed.
-     *
-     * @param progress is told now and then how many are published
-     */
+    /** Publishes messages {@code from} to {@code to - 1} and waits for all confirms. */
     Pace fill(long from, long to, LongConsumer progress) throws PeerFailure, InterruptedException {
         ConfirmWindow confirms = new ConfirmWindow(window, new SingleWriterRecorder(HIGHEST_MICROS, 2));
         AtomicReference<String> lost = new AtomicReference<>();
@@ -155,7 +144,6 @@ final class Backlog {
                 channel.basicPublish("", names[(int) (n % queues)], PERSISTENT, body(n, body));
                 meter.look(n + 1 - from);
             }
-            // The last ones: room for a whole window is there when nothing is unconfirmed.
             long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(STALLED_SECONDS);
             while (confirms.acked() < to - from && lost.get() == null && confirms.nacked() == 0) {
                 if (System.nanoTime() > end) {
@@ -164,7 +152,7 @@ final class Backlog {
                 TimeUnit.MILLISECONDS.sleep(1);
             }
             if (confirms.nacked() > 0) {
-                throw new PeerFailure(confirms.nacked() + " messages were refused");
+                throw new PeerFailure(confirms.nacked() + " messages were rejected");
             }
             if (lost.get() != null) {
                 throw new PeerFailure("the connection was lost while messages were published: " + lost.get());
@@ -175,11 +163,7 @@ final class Backlog {
         }
     }
 
-    /**
-     * Consumes all numbers below {@code expected}, with an ack for each 50, and leaves the queues empty.
-     *
-     * @throws PeerFailure if one is missing, comes twice, out of order or damaged, or if more are there
-     */
+    /** Consumes messages 0 to {@code expected - 1} and verifies that the queues are then empty. */
     Pace drain(long expected, LongConsumer progress) throws PeerFailure, InterruptedException {
         AtomicLong received = new AtomicLong();
         AtomicReference<String> wrong = new AtomicReference<>();
@@ -207,7 +191,7 @@ final class Backlog {
                     meter.look(now);
                 } else if (System.nanoTime() - moved > TimeUnit.SECONDS.toNanos(STALLED_SECONDS)) {
                     throw new PeerFailure(String.format(
-                            "%,d of %,d messages came, then none for %d s", now, expected, STALLED_SECONDS));
+                            "received %,d of %,d messages, then stalled for %d s", now, expected, STALLED_SECONDS));
                 }
             }
             pace = meter.pace(last);
@@ -220,12 +204,12 @@ final class Backlog {
         }
         long left = depth();
         if (left > 0) {
-            throw new PeerFailure(left + " messages are left that nobody published, or whose acks were lost");
+            throw new PeerFailure(left + " messages left after the drain: unexpected messages or lost acks");
         }
         return pace;
     }
 
-    /** The consumer of one queue; the library's thread. It acknowledges by the count of all of the channel. */
+    /** Verifies one queue on the library's thread. Acknowledgements are batched across the channel. */
     private final class Check extends DefaultConsumer {
         private final int queue;
         private final long expected;
@@ -246,12 +230,12 @@ final class Backlog {
         public void handleDelivery(String tag, Envelope envelope, BasicProperties properties, byte[] body)
                 throws IOException {
             if (!isWhole(body)) {
-                wrong.compareAndSet(null, "a message of " + names[queue] + " is damaged, where " + next + " was due");
+                wrong.compareAndSet(null, "corrupt message in " + names[queue] + "; expected message " + next);
                 return;
             }
             long number = ByteBuffer.wrap(body).getLong(0);
             if (number != next) {
-                wrong.compareAndSet(null, names[queue] + " gave message " + number + ", where " + next + " was due");
+                wrong.compareAndSet(null, names[queue] + " delivered message " + number + "; expected " + next);
                 return;
             }
             next += queues;
@@ -264,11 +248,10 @@ final class Backlog {
 
         @Override
         public void handleCancel(String tag) {
-            wrong.compareAndSet(null, names[queue] + " is gone");
+            wrong.compareAndSet(null, names[queue] + " was deleted");
         }
     }
 
-    /** Counts messages over time. Owned by the thread that moves them. */
     private static final class Meter {
         private final LongConsumer progress;
         private final long begun = System.nanoTime();

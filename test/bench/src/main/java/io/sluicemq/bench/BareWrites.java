@@ -7,10 +7,8 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 
 /**
- * One thread that writes pieces of a file one after the other, and syncs each (fdatasync): what the disk does without a log.
- * It writes over zeros, as the log does, which is the faster way on most file systems; to make them is not counted.
- *
- * @param pieceBytes how much is written and synced as one
+ * The disk baseline: sequential writes, each followed by fdatasync. Like the journal, it overwrites a preallocated
+ * file; the preallocation is not timed.
  */
 record BareWrites(int pieceBytes) implements DiskLoad {
 
@@ -18,7 +16,7 @@ record BareWrites(int pieceBytes) implements DiskLoad {
 
     @Override
     public String label() {
-        return "bare loop, " + (pieceBytes >> 10) + " KiB a sync";
+        return "raw writes, " + (pieceBytes >> 10) + " KiB per sync";
     }
 
     @Override
@@ -30,7 +28,7 @@ record BareWrites(int pieceBytes) implements DiskLoad {
                 write(file, piece, at);
             }
             file.force(true);
-            // Not zeros: a disk might know them.
+            // Use random data; storage may optimize zeros away.
             new java.util.Random(1).ints(pieceBytes / Integer.BYTES).forEach(piece.clear()::putInt);
             long written = 0;
             long start = System.nanoTime();

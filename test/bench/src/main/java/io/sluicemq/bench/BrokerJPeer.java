@@ -9,16 +9,15 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Apache Qpid Broker-J with the virtual host of its default configuration, a port on loopback and no HTTP management.
- * The garbage collector is the one of its launcher; heap and direct memory (where it keeps messages) are both more
- * than its launcher gives. Owned by the thread of the comparison.
+ * Apache Qpid Broker-J with its default virtual host and garbage collector, and no HTTP management. It gets more heap
+ * and direct memory (which holds its messages) than its launcher's defaults.
  */
 final class BrokerJPeer implements Peer {
 
     private static final PeerArchive ARCHIVE = new PeerArchive("org.apache.qpid", "apache-qpid-broker-j", "9.2.1");
     private static final Duration START_LIMIT = Duration.ofMinutes(1);
 
-    /** From Java 23 on it fails at its start, on Subject.getSubject. */
+    /** Startup fails in Subject.getSubject on Java 23 and later. */
     private static final int NEWEST_JAVA = 22;
 
     private static final int OLDEST_JAVA = 17;
@@ -79,8 +78,8 @@ final class BrokerJPeer implements Peer {
     @Override
     public void prepare(Sandbox sandbox) throws PeerFailure, InterruptedException {
         jdk = Jdk.newest(OLDEST_JAVA, NEWEST_JAVA)
-                .orElseThrow(() -> new PeerFailure("it needs a Java from " + OLDEST_JAVA + " to " + NEWEST_JAVA
-                        + ", and none was found; on Debian: apt-get install openjdk-17-jre-headless"));
+                .orElseThrow(() -> new PeerFailure("Broker-J requires Java " + OLDEST_JAVA + " to " + NEWEST_JAVA
+                        + "; on Debian: apt-get install openjdk-17-jre-headless"));
         libraries = ARCHIVE.unpacked(sandbox, checkout).resolve("qpid-broker/" + ARCHIVE.version() + "/lib");
     }
 

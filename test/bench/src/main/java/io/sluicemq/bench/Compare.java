@@ -23,23 +23,21 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
 /**
- * What {@code bin/compare} runs: brokers one at a time, each freshly started and alone on the machine, in turn with one
- * another over several rounds, all under the load of the same tool. Runs on the thread of the command line; the hook
- * of an interrupt only closes the sandbox of the moment.
+ * {@code test/run compare}: benchmarks freshly started brokers one at a time, in interleaved rounds.
  *
- * <p>Exit codes: 0 done, 1 a broker could not be started or measured (the others are in the table), 2 a wrong option.
+ * <p>Exit codes: 0 success, 1 a broker failed (the others are still reported), 2 usage error.
  */
 @Command(
         name = "compare",
         sortOptions = false,
-        description = "Compare SluiceMQ with other brokers on this machine, on loopback, each alone and in turn.",
+        description = "Benchmark SluiceMQ and other brokers on this machine, one at a time.",
         footer = {
             "",
-            "Peers: sluicemq (this checkout), sluicemq-limits (the same with limits of every",
-            "address that are never reached), rabbitmq (Debian's rabbitmq-server), broker-j",
-            "and artemis (from Maven Central, kept in ~/.cache/sluicemq-peers or in",
-            "$SLUICEMQ_PEERS), tcp-relay (no broker: the limit). What is missing is fetched.",
-            "All processes and folders are gone at the end, also after Ctrl-C."
+            "Peers: sluicemq (this checkout), sluicemq-limits (with address limits that are",
+            "never reached), rabbitmq (Debian's rabbitmq-server), broker-j and artemis (from",
+            "Maven Central, cached in ~/.cache/sluicemq-peers or $SLUICEMQ_PEERS), tcp-relay",
+            "(no broker; an upper bound). Missing peers are installed automatically.",
+            "Processes and temporary directories are cleaned up, even after Ctrl-C."
         })
 public final class Compare implements Callable<Integer> {
 
@@ -48,14 +46,14 @@ public final class Compare implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
 
-    @Option(names = {"-h", "--help"}, usageHelp = true, description = "Show this text and end.")
+    @Option(names = {"-h", "--help"}, usageHelp = true, description = "Show this help message and exit.")
     private boolean help;
 
     @Option(
             names = "--peers",
             paramLabel = "NAME",
             split = ",",
-            description = "Which, with commas between (default: ${DEFAULT-VALUE}).",
+            description = "Comma-separated peers (default: ${DEFAULT-VALUE}).",
             defaultValue = "sluicemq,rabbitmq,broker-j,artemis,tcp-relay")
     private List<String> peerNames;
 
@@ -63,55 +61,52 @@ public final class Compare implements Callable<Integer> {
             names = "--scenario",
             paramLabel = "NAME",
             split = ",",
-            description = "Which loads, with commas between (default: transient-1x1,topic-20). All: ${sys:scenarios}.",
+            description = "Comma-separated scenarios (default: transient-1x1,topic-20). All: ${sys:scenarios}.",
             defaultValue = "transient-1x1,topic-20")
     private List<String> scenarioNames;
 
     @Option(
             names = "--rounds",
             paramLabel = "N",
-            description = "How often each is measured; the table has medians (default: ${DEFAULT-VALUE}).",
+            description = "Number of rounds; the table shows medians (default: ${DEFAULT-VALUE}).",
             defaultValue = "3")
     private int rounds;
 
     @Option(
             names = "--seconds",
             paramLabel = "N",
-            description = "Measured part of each run (default: ${DEFAULT-VALUE}).",
+            description = "Measurement duration of each run (default: ${DEFAULT-VALUE}).",
             defaultValue = "10")
     private int seconds;
 
     @Option(
             names = "--warmup",
             paramLabel = "SECONDS",
-            description = "Load before it that is not counted (default: ${DEFAULT-VALUE}).",
+            description = "Warm-up duration of each run (default: ${DEFAULT-VALUE}).",
             defaultValue = "8")
     private int warmup;
 
     @Option(
-            names = "--folder",
+            names = "--dir",
             paramLabel = "DIR",
-            description = {
-                "Where brokers keep their data, all on the same disk (default: the system's temporary",
-                "folder)."
-            },
+            description = "Parent of the data directories (default: the system temporary directory).",
             defaultValue = "${sys:java.io.tmpdir}")
     private Path folder;
 
-    @Option(names = "--markdown", paramLabel = "FILE", description = "Write the tables to a file too, in Markdown.")
+    @Option(names = "--markdown", paramLabel = "FILE", description = "Also write the tables to a Markdown file.")
     private Path markdown;
 
     @Option(
             names = "--serve",
             paramLabel = "PEER",
-            description = "Measure nothing: start one peer, print its port, and stop it on Ctrl-C.")
+            description = "Only start one peer and print its port; stop it with Ctrl-C.")
     private String served;
 
     private final AtomicReference<Sandbox> current = new AtomicReference<>();
     private volatile boolean interrupted;
     private boolean failed;
 
-    /** Runs the comparison; the property {@code sluicemq.checkout} is the folder of this checkout. */
+    /** The system property {@code sluicemq.checkout} locates the source tree. */
     public static void main(String[] arguments) {
         System.setProperty("scenarios", Scenario.labels());
         CommandLine line = new CommandLine(new Compare()).setParameterExceptionHandler(new OneLineErrors());
@@ -172,12 +167,12 @@ public final class Compare implements Callable<Integer> {
 
     private void checkFolder(List<Scenario> scenarios) throws IOException {
         if (!Files.isDirectory(folder)) {
-            throw new ParameterException(spec.commandLine(), "--folder " + folder + " is no folder");
+            throw new ParameterException(spec.commandLine(), "--dir " + folder + " is not a directory");
         }
         if (scenarios.stream().anyMatch(Scenario::isPersistent) && Machine.isMemory(folder)) {
             throw new ParameterException(
                     spec.commandLine(),
-                    folder + " is in memory, where nothing is persistent: give a --folder on a disk");
+                    folder + " is an in-memory file system; persistent scenarios need a --dir on a disk");
         }
     }
 
@@ -196,7 +191,7 @@ public final class Compare implements Callable<Integer> {
                     .findFirst()
                     .orElseThrow(() -> new ParameterException(
                             spec.commandLine(),
-                            "no peer '" + name + "': there are "
+                            "unknown peer '" + name + "': expected one of "
                                     + String.join(", ", all.stream().map(Peer::name).toList()))));
         }
         return chosen;
@@ -224,7 +219,7 @@ public final class Compare implements Callable<Integer> {
         out().flush();
     }
 
-    /** Those that can take part; one that can't be had is left out with a line that says why. */
+    /** Returns the available peers and reports the others. */
     private List<Peer> prepared(List<Peer> peers) throws InterruptedException {
         List<Peer> ready = new ArrayList<>();
         for (Peer peer : peers) {
@@ -233,7 +228,7 @@ public final class Compare implements Callable<Integer> {
                 say(peer.name() + ": " + peer.details());
                 ready.add(peer);
             } catch (PeerFailure e) {
-                say(peer.name() + " is left out: " + e.getMessage());
+                say(peer.name() + " skipped: " + e.getMessage());
                 failed = true;
             }
         }
@@ -260,7 +255,7 @@ public final class Compare implements Callable<Integer> {
             for (Peer peer : peers) {
                 Optional<String> absence = peer.absence(scenario);
                 if (absence.isPresent()) {
-                    say(scenario.label() + ": " + peer.name() + " is left out: " + absence.get());
+                    say(scenario.label() + ": " + peer.name() + " skipped: " + absence.get());
                 } else {
                     ofScenario.put(peer, new ArrayList<>());
                     runs += rounds;
@@ -272,7 +267,7 @@ public final class Compare implements Callable<Integer> {
         Machine.busy().ifPresent(this::say);
         for (int round = 0; round < rounds; round++) {
             for (Scenario scenario : scenarios) {
-                // Another one is first in each round, so that none always comes after the same.
+                // Rotate the order to cancel out ordering effects.
                 List<Peer> order = new ArrayList<>(found.get(scenario).keySet());
                 Collections.rotate(order, -round);
                 for (Peer peer : order) {

@@ -22,25 +22,23 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
 /**
- * What {@code bin/deep-backlog} runs: a broker is filled, killed by SIGKILL, started again and drained. Runs on the
- * thread of the command line; the hook of an interrupt only closes the sandbox.
+ * {@code test/run deep-backlog}: fills a broker, kills it with SIGKILL, restarts it and drains it.
  *
- * <p>Exit codes: 0 all is there and within the limits given, 1 it is not, 2 a wrong option.
+ * <p>Exit codes: 0 success, 1 verification failed or a threshold was missed, 2 usage error.
  */
 @Command(
         name = "deep-backlog",
         sortOptions = false,
         description = {
-            "Fill a broker with persistent messages, kill it with SIGKILL, start it again and",
-            "drain it: how long until it is ready, whether all is there and in order, and",
-            "how fast it comes, compared with a flow through empty queues."
+            "Fill a broker with persistent messages, kill it with SIGKILL, restart and drain",
+            "it. Verifies the messages and reports the recovery time and the drain rate."
         },
         footer = {
             "",
             "  deep-backlog                              10 million messages of 100 bytes",
             "  deep-backlog --queues 1000                the same over 1,000 queues",
-            "  deep-backlog --idle 0 --tail 256          killed while 256 MiB of bodies are new",
-            "  deep-backlog --ready-within 2 --least-ratio 0.5"
+            "  deep-backlog --idle 0 --tail 256          publish 256 MiB just before the kill",
+            "  deep-backlog --ready-within 2 --min-ratio 0.5"
         })
 public final class DeepBacklog implements Callable<Integer> {
 
@@ -51,98 +49,98 @@ public final class DeepBacklog implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
 
-    @Option(names = {"-h", "--help"}, usageHelp = true, description = "Show this text and end.")
+    @Option(names = {"-h", "--help"}, usageHelp = true, description = "Show this help message and exit.")
     private boolean help;
 
     @Option(
             names = "--messages",
             paramLabel = "N",
-            description = "How many (default: ${DEFAULT-VALUE}).",
+            description = "Number of messages (default: ${DEFAULT-VALUE}).",
             defaultValue = "10000000")
     private long messages;
 
     @Option(
             names = "--size",
             paramLabel = "BYTES",
-            description = "Body of each, at least 16 (default: ${DEFAULT-VALUE}).",
+            description = "Message body size, at least 16 (default: ${DEFAULT-VALUE}).",
             defaultValue = "100")
     private int size;
 
     @Option(
             names = "--queues",
             paramLabel = "N",
-            description = "Durable queues they are spread over (default: ${DEFAULT-VALUE}).",
+            description = "Number of durable queues (default: ${DEFAULT-VALUE}).",
             defaultValue = "1")
     private int queues;
 
     @Option(
             names = "--confirm",
             paramLabel = "N",
-            description = "Unconfirmed at most (default: ${DEFAULT-VALUE}).",
+            description = "Maximum unconfirmed messages (default: ${DEFAULT-VALUE}).",
             defaultValue = "2000")
     private int window;
 
     @Option(
             names = "--heap",
             paramLabel = "SIZE",
-            description = "The broker's, as the JVM's -Xmx has it (default: ${DEFAULT-VALUE}).",
+            description = "Broker heap size, as for -Xmx (default: ${DEFAULT-VALUE}).",
             defaultValue = "1g")
     private String heap;
 
     @Option(
             names = "--idle",
             paramLabel = "SECONDS",
-            description = "Rest before the kill (or before the tail), in which a broker may write a checkpoint (default: ${DEFAULT-VALUE}).",
+            description = "Idle time after filling, which allows a checkpoint (default: ${DEFAULT-VALUE}).",
             defaultValue = "30")
     private int idle;
 
     @Option(
             names = "--tail",
             paramLabel = "MIB",
-            description = "More bodies, published after the rest and right before the kill (default: ${DEFAULT-VALUE}).",
+            description = "Data to publish between the idle time and the kill (default: ${DEFAULT-VALUE}).",
             defaultValue = "0")
     private int tail;
 
     @Option(
             names = "--flow-seconds",
             paramLabel = "N",
-            description = "Length of the flow to compare with, after as long a warm-up (default: ${DEFAULT-VALUE}).",
+            description = "Duration of the empty-queue baseline, and of its warm-up (default: ${DEFAULT-VALUE}).",
             defaultValue = "10")
     private int flowSeconds;
 
     @Option(
             names = "--serve-option",
             paramLabel = "OPTION",
-            description = "One more word for sluicemq serve; may be repeated.")
+            description = "Extra argument for sluicemq serve. Repeatable.")
     private List<String> serveOptions = new ArrayList<>();
 
     @Option(
-            names = "--folder",
+            names = "--dir",
             paramLabel = "DIR",
-            description = "Where the broker keeps its data (default: the system's temporary folder).",
+            description = "Parent of the data directory (default: the system temporary directory).",
             defaultValue = "${sys:java.io.tmpdir}")
     private Path folder;
 
     @Option(
             names = "--ready-within",
             paramLabel = "SECONDS",
-            description = "Fail if the start after the kill takes longer (default: no limit).")
+            description = "Fail if recovery takes longer (default: no limit).")
     private Double readyWithin;
 
     @Option(
-            names = "--least-ratio",
+            names = "--min-ratio",
             paramLabel = "X",
-            description = "Fail if the drain is slower than X times the flow (default: no limit).")
+            description = "Fail if the drain rate is below X times the baseline (default: no limit).")
     private Double leastRatio;
 
-    /** Runs the measurement; the property {@code sluicemq.checkout} is the folder of this checkout. */
+    /** The system property {@code sluicemq.checkout} locates the source tree. */
     public static void main(String[] arguments) {
         System.exit(new CommandLine(new DeepBacklog())
                 .setParameterExceptionHandler(new OneLineErrors())
                 .execute(arguments));
     }
 
-    /** A broker that runs, and how long its start took. */
+    /** @param seconds the startup time */
     private record Started(Process process, Peer.Running running, double seconds) {}
 
     @Override
@@ -170,7 +168,7 @@ public final class DeepBacklog implements Callable<Integer> {
                             + " --idle and --tail 0 or more");
         }
         if (!Files.isDirectory(folder) || Machine.isMemory(folder)) {
-            throw new ParameterException(spec.commandLine(), "--folder " + folder + " is no folder on a disk");
+            throw new ParameterException(spec.commandLine(), "--dir " + folder + " is not a directory on a disk");
         }
     }
 
@@ -183,12 +181,12 @@ public final class DeepBacklog implements Callable<Integer> {
         say(Machine.description());
         say(Machine.disk(folder));
         Started first = start(sandbox, peer, port, data);
-        say(String.format(Locale.ROOT, "started with an empty data folder in %.2f s", first.seconds()));
+        say(String.format(Locale.ROOT, "started with an empty data directory in %.2f s", first.seconds()));
 
         Measurement flow = flow(sandbox, first.running());
         say(String.format(
                 Locale.ROOT,
-                "flow through empty queues: %,.0f/s, %.2f µs CPU a message, p99 %.2f ms",
+                "baseline with empty queues: %,.0f/s, %.2f µs CPU per message, p99 %.2f ms",
                 flow.consumedPerSecond(),
                 flow.brokerCpuMicros(),
                 flow.p99Millis()));
@@ -204,7 +202,7 @@ public final class DeepBacklog implements Callable<Integer> {
         if (heapBefore.isPresent() && heapAfter.isPresent()) {
             say(String.format(
                     Locale.ROOT,
-                    "heap after a collection: %,d MiB, %.1f bytes a message more than without them",
+                    "live heap: %,d MiB, %.1f additional bytes per message",
                     DiskUse.mebibytes(heapAfter.getAsLong()),
                     (heapAfter.getAsLong() - heapBefore.getAsLong()) / (double) messages));
         }
@@ -218,16 +216,16 @@ public final class DeepBacklog implements Callable<Integer> {
         Started second = start(sandbox, peer, port, data);
         say(String.format(
                 Locale.ROOT,
-                "killed, and ready again in %.2f s (%.2f s with an empty data folder)",
+                "killed, and ready again in %.2f s (%.2f s with an empty data directory)",
                 second.seconds(),
                 first.seconds()));
         ProcessProbe again = new ProcessProbe(second.running().pids());
         say(state(backlog.depth(), data, again));
         Backlog.Pace drain = backlog.drain(messages + more, count -> say(state(count, data, again)));
-        tell("drained, whole and in order,", drain);
+        tell("drained and verified", drain);
         double ratio = drain.perSecond() / flow.consumedPerSecond();
         say(String.format(
-                Locale.ROOT, "drain: %.2f × the flow; data folder %,d MiB",
+                Locale.ROOT, "drain: %.2f × the baseline; data directory %,d MiB",
                 ratio,
                 DiskUse.mebibytes(DiskUse.bytes(data))));
         return verdict(second.seconds(), ratio);
@@ -235,15 +233,15 @@ public final class DeepBacklog implements Callable<Integer> {
 
     private int verdict(double readySeconds, double ratio) throws PeerFailure {
         if (readyWithin != null && readySeconds > readyWithin) {
-            throw new PeerFailure("ready after " + readySeconds + " s, which is more than " + readyWithin);
+            throw new PeerFailure("recovery took " + readySeconds + " s; the limit is " + readyWithin);
         }
         if (leastRatio != null && ratio < leastRatio) {
-            throw new PeerFailure("drained at " + ratio + " times the flow, which is less than " + leastRatio);
+            throw new PeerFailure("drain rate is " + ratio + " times the baseline; the minimum is " + leastRatio);
         }
         return CommandLine.ExitCode.OK;
     }
 
-    /** From the start of the process to the first login that succeeds. */
+    /** Measures the time from process start to the first successful login. */
     private Started start(Sandbox sandbox, SluiceMqPeer peer, int port, Path data)
             throws PeerFailure, InterruptedException {
         long begun = System.nanoTime();
@@ -273,16 +271,16 @@ public final class DeepBacklog implements Callable<Integer> {
                 Integer.toString(FLOW_ACK_EVERY));
         Measurement flow = LoadTool.result(sandbox, LoadTool.begin(sandbox, running, options, timing), timing);
         if (flow.problem() != null) {
-            throw new PeerFailure("the flow failed: " + flow.problem());
+            throw new PeerFailure("the load failed: " + flow.problem());
         }
         return flow;
     }
 
-    /** How things stand at a number of messages; what can't be read is left out, since the broker may be gone. */
+    /** Formats a progress line, tolerating a broker that has exited. */
     private static String state(long count, Path data, ProcessProbe probe) {
         String line = String.format(Locale.ROOT, "  %,13d messages", count);
         try {
-            line += String.format(Locale.ROOT, "   data folder %,6d MiB", DiskUse.mebibytes(DiskUse.bytes(data)));
+            line += String.format(Locale.ROOT, "   data directory %,6d MiB", DiskUse.mebibytes(DiskUse.bytes(data)));
             line += String.format(
                     Locale.ROOT, "   resident %,6d MiB", DiskUse.mebibytes(probe.read().rssBytes()));
         } catch (PeerFailure | BenchFailure gone) {

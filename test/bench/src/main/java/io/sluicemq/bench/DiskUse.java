@@ -10,14 +10,14 @@ import java.nio.file.attribute.BasicFileAttributes;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** What a folder takes of its disk, as {@code du} counts it: blocks, also of files made in advance. Stateless. */
+/** Measures a directory's disk usage with {@code du}, which includes preallocated blocks. */
 final class DiskUse {
 
     private static final Pattern KIBIBYTES = Pattern.compile("^(\\d+)\\s");
 
     private DiskUse() {}
 
-    /** Bytes now. A file that goes while {@code du} is looking is not counted and no failure. */
+    /** Ignores files that are deleted during the scan. */
     static long bytes(Path folder) throws PeerFailure, InterruptedException {
         try {
             Process du = new ProcessBuilder("du", "-sk", folder.toString())
@@ -35,7 +35,7 @@ final class DiskUse {
         }
     }
 
-    /** Files in it now, at any depth. */
+    /** Counts files recursively. */
     static long files(Path folder) throws IOException {
         long[] count = new long[1];
         Files.walkFileTree(folder, new SimpleFileVisitor<>() {
@@ -47,7 +47,7 @@ final class DiskUse {
 
             @Override
             public FileVisitResult visitFileFailed(Path file, IOException gone) {
-                // It was there a moment ago: the broker has just deleted it.
+                // The broker deleted the file during the scan.
                 return FileVisitResult.CONTINUE;
             }
         });

@@ -11,11 +11,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/**
- * An installed JDK or JRE.
- *
- * @param feature the first number of its version
- */
+/** An installed JDK or JRE and its feature (major) version. */
 record Jdk(Path home, int feature) {
 
     private static final Pattern VERSION = Pattern.compile("(?m)^JAVA_VERSION=\"(?:1\\.)?(\\d+)");
@@ -24,7 +20,7 @@ record Jdk(Path home, int feature) {
         return home.resolve("bin/java");
     }
 
-    /** The newest one installed whose version is within the bounds: in JAVA_HOME, on the PATH or in a usual folder. */
+    /** Finds the newest installation within a version range, in JAVA_HOME or a standard location. */
     static Optional<Jdk> newest(int least, int most) {
         return installed(places()).stream()
                 .filter(jdk -> jdk.feature() >= least && jdk.feature() <= most)
@@ -44,7 +40,7 @@ record Jdk(Path home, int feature) {
                     found.add(new Jdk(home, Integer.parseInt(version.group(1))));
                 }
             } catch (IOException unreadable) {
-                // Then this one can't be started either; another may do.
+                // Skip unusable installations.
                 continue;
             }
         }

@@ -8,7 +8,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** What a JVM has on its heap after a collection, asked by the JDK's {@code jcmd}. Stateless. */
+/** Measures another JVM's live heap with {@code jcmd}. */
 final class LiveHeap {
 
     private static final Pattern TOTAL = Pattern.compile("(?m)^Total\\s+\\d+\\s+(\\d+)\\s*$");
@@ -18,10 +18,9 @@ final class LiveHeap {
     private LiveHeap() {}
 
     /**
-     * Bytes of all objects that are reachable; empty if the process is no JVM or does not answer within a minute, or if
-     * this Java has no {@code jcmd}.
+     * Returns the size of all reachable objects; empty if {@code jcmd} is missing, fails or times out.
      *
-     * @param folder for the answer, which is long
+     * @param folder receives the class histogram
      */
     static OptionalLong bytes(long pid, Path folder) throws InterruptedException {
         Path answer = folder.resolve("live-heap-" + pid + ".log");

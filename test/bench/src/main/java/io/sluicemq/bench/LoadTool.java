@@ -11,7 +11,7 @@ import java.util.stream.Collectors;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.json.JsonMapper;
 
-/** Runs {@code sluicemq bench} in a process of its own, the same way for every broker. Stateless. */
+/** Runs {@code sluicemq bench} in a separate process. */
 final class LoadTool {
 
     private static final String NAME = "bench";
@@ -20,7 +20,7 @@ final class LoadTool {
 
     private LoadTool() {}
 
-    /** A command that runs a class of this program on this Java, with settings that cost little of the machine. */
+    /** Builds a low-overhead JVM command for a class on this class path. */
     static List<String> java(Class<?> main, List<String> arguments) {
         return java("", main, arguments);
     }
@@ -37,17 +37,16 @@ final class LoadTool {
         return command;
     }
 
-    /** The load by the protocol of the scenario. */
     static Measurement measure(Sandbox sandbox, Peer.Running running, Scenario scenario, Timing timing)
             throws PeerFailure, InterruptedException {
         return result(sandbox, begin(sandbox, running, scenario.options(), timing), timing);
     }
 
     /**
-     * The load by another client.
+     * Measures with another client library.
      *
-     * @param libraries its class path, which comes before this program's
-     * @param main      takes the options of {@code sluicemq bench} and prints its result
+     * @param libraries a directory of JARs to prepend to the class path
+     * @param main accepts the options of {@code sluicemq bench} and prints the same result
      */
     static Measurement measure(
             Sandbox sandbox, Peer.Running running, Scenario scenario, Timing timing, Path libraries, Class<?> main)
@@ -56,7 +55,7 @@ final class LoadTool {
         return result(sandbox, begin(sandbox, running, scenario.options(), timing, before, main), timing);
     }
 
-    /** Starts a load by AMQP 0-9-1, whose {@link #result} is to be waited for. */
+    /** Starts the load without waiting; see {@link #result}. */
     static Process begin(Sandbox sandbox, Peer.Running running, List<String> options, Timing timing)
             throws PeerFailure {
         return begin(sandbox, running, options, timing, "", BenchCommand.class);
@@ -87,21 +86,21 @@ final class LoadTool {
         return sandbox.startWithErrorsApart(NAME, java(librariesBefore, main, arguments));
     }
 
-    /** Waits for the end of a load and reads its figures. */
+    /** Waits for the process and parses its output. */
     static Measurement result(Sandbox sandbox, Process process, Timing timing)
             throws PeerFailure, InterruptedException {
         long limit = timing.warmupSeconds() + timing.seconds() + DRAIN_SECONDS + SLACK_SECONDS;
         if (!process.waitFor(limit, TimeUnit.SECONDS)) {
-            throw new PeerFailure("the load tool did not end within " + limit + " s");
+            throw new PeerFailure("the load tool timed out after " + limit + " s");
         }
         try {
             String json = Files.readString(sandbox.log(NAME));
             if (json.isBlank()) {
-                // The last line is the tool's own; before it a library may have had something to say.
+                // Earlier lines may be library logging.
                 String reason = Files.readString(sandbox.folder().resolve(NAME + ".err"))
                         .lines()
                         .filter(line -> !line.isBlank())
-                        .reduce("it said nothing", (before, line) -> line);
+                        .reduce("no error output", (before, line) -> line);
                 throw new PeerFailure("the load tool failed: " + reason);
             }
             return Measurement.of(new JsonMapper().readTree(json));

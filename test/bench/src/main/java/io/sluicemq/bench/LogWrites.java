@@ -21,12 +21,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /**
- * The log, in the sync mode {@code always}, with two loops that keep so many records under way: a record counts when its loop was
- * told that it is durable. Only payloads count, though the log writes its own bytes with them, and the segments' zeros
- * meanwhile.
+ * Appends to the journal from two event loops in sync mode {@code always}. Counts only durable payload bytes, not
+ * record headers or segment preallocation.
  *
- * @param payloadBytes of each record
- * @param window records under way, of each loop
+ * @param window records in flight per event loop
  */
 record LogWrites(int payloadBytes, int window) implements DiskLoad {
 
@@ -35,8 +33,8 @@ record LogWrites(int payloadBytes, int window) implements DiskLoad {
 
     @Override
     public String label() {
-        return "log, " + (payloadBytes >> 10) + " KiB records, " + (LOOPS * window * (payloadBytes >> 10))
-                + " KiB under way";
+        return "journal, " + (payloadBytes >> 10) + " KiB records, " + (LOOPS * window * (payloadBytes >> 10))
+                + " KiB in flight";
     }
 
     @Override
@@ -58,7 +56,7 @@ record LogWrites(int payloadBytes, int window) implements DiskLoad {
         } catch (ExecutionException e) {
             throw new IOException(e.getCause().getMessage(), e);
         } catch (TimeoutException e) {
-            throw new IOException("the log does not go on: " + log.state(), e);
+            throw new IOException("journal writes stalled: " + log.state(), e);
         } finally {
             for (Appender each : appenders) {
                 each.loop.close();
@@ -67,7 +65,7 @@ record LogWrites(int payloadBytes, int window) implements DiskLoad {
         }
     }
 
-    /** One loop's part. Runs on that loop, but for {@code done}, which tells how many bytes became durable. */
+    /** Runs on one event loop and completes {@code done} with the number of durable bytes. */
     private static final class Appender implements LogListener {
 
         private final CompletableFuture<Long> done = new CompletableFuture<>();
@@ -75,7 +73,7 @@ record LogWrites(int payloadBytes, int window) implements DiskLoad {
         private final Log log;
         private final LogPort port;
         private final byte[] payload;
-        /** Positions of what is under way, a ring. */
+        /** A ring of the positions of in-flight records. */
         private final long[] underWay;
 
         private long endNanos;
@@ -159,7 +157,6 @@ record LogWrites(int payloadBytes, int window) implements DiskLoad {
         }
     }
 
-    /** Takes what an empty folder holds. */
     private static final class Nothing implements LogVisitor {
 
         @Override

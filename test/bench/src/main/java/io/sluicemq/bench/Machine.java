@@ -13,7 +13,7 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
 
-/** What the figures were taken on. Stateless. */
+/** Describes the machine on which a benchmark runs. */
 final class Machine {
 
     private static final int SYNCS = 100;
@@ -48,22 +48,22 @@ final class Machine {
         }
     }
 
-    /** A warning if the machine does other work, which makes figures noise. */
+    /** Returns a warning if the machine is busy. */
     static Optional<String> busy() {
         double load = ManagementFactory.getOperatingSystemMXBean().getSystemLoadAverage();
         return load > 0.5
                 ? Optional.of(String.format(
-                        Locale.ROOT, "other work is running on this machine (load average %.1f): figures are noise",
+                        Locale.ROOT, "this machine is busy (load average %.1f); results will be unreliable",
                         load))
                 : Optional.empty();
     }
 
-    /** Whether what is written to a folder stays in memory, where a sync costs nothing and means nothing. */
+    /** Returns whether the directory is on an in-memory file system, where syncs are meaningless. */
     static boolean isMemory(Path folder) throws IOException {
         return Set.of("tmpfs", "ramfs").contains(Files.getFileStore(folder).type());
     }
 
-    /** The file system of a folder, and how long it takes to write 64 KiB in place and have them on the disk. */
+    /** Describes the file system and the latency of overwriting and syncing 64 KiB. */
     static String disk(Path folder) throws IOException {
         FileStore store = Files.getFileStore(folder);
         long[] nanos = new long[SYNCS];
@@ -71,7 +71,7 @@ final class Machine {
         try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
             ByteBuffer block = ByteBuffer.allocateDirect(SYNC_BYTES);
             for (int i = -SYNCS; i < SYNCS; i++) {
-                // The first time round the file grows, which a log that has its segments made in advance does not pay.
+                // The first pass extends the file and is not timed, because journal segments are preallocated.
                 long begun = System.nanoTime();
                 channel.write(block.clear(), (long) Math.floorMod(i, SYNCS) * SYNC_BYTES);
                 channel.force(false);

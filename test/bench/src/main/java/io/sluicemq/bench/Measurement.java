@@ -3,18 +3,15 @@ package io.sluicemq.bench;
 import tools.jackson.databind.JsonNode;
 
 /**
- * What one run of the load found on one broker.
+ * The result of one run against one broker. Confirm values are 0 without confirms.
  *
- * @param confirmedPerSecond  messages acked by the broker; 0 without confirms
- * @param consumedPerSecond   deliveries, where each message has several
- * @param brokerCpuMicros     user and system time for one consumed message
- * @param p50Millis           from publish, or from its intended time, to delivery
- * @param p99Millis           the same
- * @param confirmP99Millis    from publish to confirm; 0 without confirms
- * @param brokerRssBytes      highest in the measured time
- * @param backlogPeak         highest number of deliveries owed
- * @param clientCpuMicros     the load tool's own time for one consumed message
- * @param problem             why the run does not count, or null
+ * @param consumedPerSecond counts every delivery of a message
+ * @param brokerCpuMicros user and system time per consumed message
+ * @param p50Millis from the actual or scheduled publish to delivery
+ * @param brokerRssBytes peak resident set size
+ * @param backlogPeak peak number of outstanding deliveries
+ * @param clientCpuMicros the load generator's CPU time per consumed message
+ * @param problem the reason the run failed; null on success
  */
 record Measurement(
         double publishedPerSecond,

@@ -6,10 +6,10 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeoutException;
 
-/** A broker (or the bare relay) that can be started alone on loopback. */
+/** A broker, or the TCP relay, that a benchmark can start on loopback. */
 sealed interface Peer permits SluiceMqPeer, RabbitMqPeer, BrokerJPeer, ArtemisPeer, RelayPeer {
 
-    /** The most memory a broker on a JVM may use for its heap: the same for all of them. */
+    /** The heap limit for every JVM-based broker. */
     String HEAP = "-Xmx2g";
 
     int PROBE_MILLIS = 1_000;
@@ -17,45 +17,35 @@ sealed interface Peer permits SluiceMqPeer, RabbitMqPeer, BrokerJPeer, ArtemisPe
     /** The name on the command line and in the table. */
     String name();
 
-    /** Version, platform and settings that matter, once {@link #prepare} is done. */
+    /** Returns the version, platform and relevant settings. Valid after {@link #prepare}. */
     String details();
 
-    /** Why it does not take part in a scenario; empty if it does. */
+    /** Returns why a scenario is unsupported; empty if it is supported. */
     Optional<String> absence(Scenario scenario);
 
-    /**
-     * Has everything ready to start, fetching and building what is missing.
-     *
-     * @throws PeerFailure if it can't be had on this machine
-     */
+    /** Downloads or builds whatever is missing; fails if the peer is unavailable on this machine. */
     void prepare(Sandbox sandbox) throws PeerFailure, InterruptedException;
 
     /**
-     * Starts it with empty data in the sandbox, whose end is its end.
+     * Starts the peer with no data. Closing the sandbox stops it.
      *
-     * @param subscribers copies of each message that a relay is to send; of no meaning to a broker
+     * @param subscribers the relay's fan-out; ignored by brokers
      */
     Running start(Sandbox sandbox, int subscribers) throws PeerFailure, InterruptedException;
 
-    /** Puts the load of a scenario on it, when it runs. */
     default Measurement measure(Sandbox sandbox, Running running, Scenario scenario, Timing timing)
             throws PeerFailure, InterruptedException {
         return LoadTool.measure(sandbox, running, scenario, timing);
     }
 
-    /**
-     * A started peer.
-     *
-     * @param port on 127.0.0.1
-     * @param pids all its processes
-     */
+    /** A started peer's loopback port and process IDs. */
     record Running(int port, List<Long> pids) {
         public Running {
             pids = List.copyOf(pids);
         }
     }
 
-    /** Whether a client can log in on the port by AMQP 0-9-1: a broker may listen before its virtual host is there. */
+    /** Attempts an AMQP 0-9-1 login, because a broker may listen before its virtual host is ready. */
     static boolean acceptsClients(int port) {
         ConnectionFactory factory = new ConnectionFactory();
         factory.setHost("127.0.0.1");

@@ -8,18 +8,12 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 
-/**
- * A broker's distribution, fetched from Maven Central once and kept unpacked in a cache.
- *
- * @param group    Maven group
- * @param artifact Maven artifact; its {@code tar.gz} with the classifier {@code bin} is meant
- */
+/** A broker distribution ({@code bin.tar.gz}) that is downloaded from Maven Central and cached. */
 record PeerArchive(String group, String artifact, String version) {
 
     private static final Duration FETCH_LIMIT = Duration.ofMinutes(15);
     private static final String COPY = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy";
 
-    /** {@code $SLUICEMQ_PEERS}, or a folder in the user's cache. */
     static Path cache() {
         String chosen = System.getenv("SLUICEMQ_PEERS");
         return chosen == null || chosen.isBlank()
@@ -27,7 +21,7 @@ record PeerArchive(String group, String artifact, String version) {
                 : Path.of(chosen).toAbsolutePath();
     }
 
-    /** The folder the archive unpacks to; fetches and unpacks it unless that was done before. */
+    /** Returns the unpacked directory, downloading the archive if necessary. */
     Path unpacked(Sandbox sandbox, Path checkout) throws PeerFailure, InterruptedException {
         Path home = cache().resolve(artifact + "-" + version + "-unpacked");
         if (Files.isDirectory(home)) {
@@ -40,7 +34,7 @@ record PeerArchive(String group, String artifact, String version) {
             if (!Files.exists(archive)) {
                 fetch(sandbox, checkout, file, archive);
             }
-            // Unpacked beside its place and then moved, so that an interrupted run leaves nothing half-made.
+            // Unpack, then rename, so that an interrupted run leaves no partial installation.
             Path beside = Files.createTempDirectory(cache(), artifact + "-");
             sandbox.run(
                     "unpack " + artifact,

@@ -1,6 +1,6 @@
 package io.sluicemq.bench;
 
-/** A broker that could not be fetched, started or measured; the message is one line for the person at the terminal. */
+/** Thrown when a broker cannot be installed, started or measured. */
 final class PeerFailure extends Exception {
 
     private static final long serialVersionUID = 1L;

@@ -10,10 +10,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/**
- * The rabbitmq-server package of Debian with its default settings and no plug-ins. The node is our own: other name,
- * ports, port mapper and data than those of a node that the system may run. Owned by the thread of the comparison.
- */
+/** Debian's rabbitmq-server with default settings and no plugins, isolated from any system node. */
 final class RabbitMqPeer implements Peer {
 
     private static final Path PACKAGE = Path.of("/usr/lib/rabbitmq/lib");
@@ -30,13 +27,13 @@ final class RabbitMqPeer implements Peer {
 
     @Override
     public String details() {
-        return home.getFileName().toString().replace("rabbitmq_server-", "") + " of Debian, defaults, no plug-ins";
+        return home.getFileName().toString().replace("rabbitmq_server-", "") + " from Debian, defaults, no plugins";
     }
 
     @Override
     public Optional<String> absence(Scenario scenario) {
         return scenario.isAmqp10()
-                ? Optional.of("before version 4 it speaks AMQP 1.0 by a plugin with other names for queues")
+                ? Optional.of("before version 4, AMQP 1.0 requires a plugin with different queue addresses")
                 : Optional.empty();
     }
 
@@ -62,7 +59,7 @@ final class RabbitMqPeer implements Peer {
         }
     }
 
-    /** Installs the package without letting it start, now or at the next boot, the service it brings. */
+    /** Installs the package without starting or enabling its service. */
     private static void install(Sandbox sandbox) throws PeerFailure, InterruptedException {
         if (!"root".equals(System.getProperty("user.name")) || !Files.isExecutable(Path.of("/usr/bin/apt-get"))) {
             throw new PeerFailure("rabbitmq-server is not installed; on Debian: sudo apt-get install"
@@ -112,9 +109,9 @@ final class RabbitMqPeer implements Peer {
         environment.put("RABBITMQ_ENABLED_PLUGINS_FILE", folder.resolve("enabled_plugins").toString());
         environment.put("RABBITMQ_CONFIG_FILE", folder.resolve("rabbitmq.conf").toString());
         environment.put("RABBITMQ_CONF_ENV_FILE", "/dev/null");
-        // The script then becomes the Erlang machine, in place of waiting for it: its process is ours to stop.
+        // Makes the script exec the Erlang VM, so that stopping the process stops the broker.
         environment.put("RUNNING_UNDER_SYSTEMD", "true");
-        // Erlang's port mapper as a child of ours: started by the node it would outlive it.
+        // Start the port mapper here; one started by the node would outlive it.
         sandbox.start(
                 "epmd",
                 folder,

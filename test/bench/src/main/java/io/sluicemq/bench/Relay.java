@@ -10,13 +10,10 @@ import java.nio.channels.SocketChannel;
 import java.util.ArrayList;
 import java.util.List;
 
-/**
- * A process that accepts a number of consumers and then one producer on loopback, copies the producer's bytes to each
- * consumer until the producer ends, and ends. One thread with one buffer: the least that any broker does.
- */
+/** Copies one producer's bytes to several consumers on one thread: the minimum work that any broker must do. */
 final class Relay {
 
-    /** What it prints when consumers may connect. */
+    /** Printed once consumers can connect. */
     static final String READY = "relay ready";
 
     private static final int BUFFER_BYTES = 64 * 1024;

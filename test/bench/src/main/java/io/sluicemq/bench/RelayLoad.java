@@ -19,9 +19,8 @@ import org.HdrHistogram.Histogram;
 import org.HdrHistogram.SingleWriterRecorder;
 
 /**
- * The load for the relay: what the client library does to its sockets (a write a message, reads into 8 KiB), with the
- * bytes that a message has in AMQP 0-9-1, and nothing else. The threads of producer and consumers share counters with
- * the one that measures.
+ * Generates load for the TCP relay with the socket behavior of the RabbitMQ client: one write per message, 8 KiB reads,
+ * and AMQP 0-9-1 message sizes.
  */
 final class RelayLoad {
 

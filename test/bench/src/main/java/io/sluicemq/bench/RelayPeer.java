@@ -7,10 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/**
- * The limit of this machine: a relay that copies bytes from a producer's socket to consumers' and does nothing else.
- * No broker can be faster than it. Stateless.
- */
+/** The TCP relay as a peer: an upper bound for any broker on this machine. */
 final class RelayPeer implements Peer {
 
     private static final Duration START_LIMIT = Duration.ofSeconds(30);
@@ -22,17 +19,17 @@ final class RelayPeer implements Peer {
 
     @Override
     public String details() {
-        return "no broker: the same bytes copied from socket to socket, the limit of this machine";
+        return "no broker; copies the same bytes between sockets (upper bound for this machine)";
     }
 
     @Override
     public Optional<String> absence(Scenario scenario) {
-        return scenario.isPlainFlow() ? Optional.empty() : Optional.of("it can only copy a plain flow");
+        return scenario.isPlainFlow() ? Optional.empty() : Optional.of("supports only unthrottled one-way traffic");
     }
 
     @Override
     public void prepare(Sandbox sandbox) {
-        // It is part of this program.
+        // Nothing to install.
     }
 
     @Override

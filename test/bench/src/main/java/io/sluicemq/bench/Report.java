@@ -9,10 +9,10 @@ import java.util.function.ToDoubleFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
-/** The tables of a comparison. Stateless. */
+/** Formats the results of a broker comparison. */
 final class Report {
 
-    /** The rows that ratios are taken to, where they are in the table. */
+    /** The baseline for ratios, if present. */
     private static final String OURS = "sluicemq";
 
     private static final String LIMIT = "tcp-relay";
@@ -22,7 +22,7 @@ final class Report {
             "published/s",
             "confirmed/s",
             "consumed/s",
-            "least – most",
+            "min – max",
             "×",
             "broker CPU µs/msg",
             "×",
@@ -35,7 +35,6 @@ final class Report {
 
     private Report() {}
 
-    /** A table for the terminal, columns in line. */
     static String text(List<Standing> standings) {
         List<List<String>> rows = new ArrayList<>();
         rows.add(HEADING);
@@ -59,7 +58,6 @@ final class Report {
         return left ? cell + blanks : blanks + cell;
     }
 
-    /** The same table in Markdown. */
     static String markdown(List<Standing> standings) {
         List<String> lines = new ArrayList<>();
         lines.add("| " + String.join(" | ", HEADING) + " |");
@@ -103,10 +101,7 @@ final class Report {
                 decimal(standing.median(Measurement::clientCpuMicros)));
     }
 
-    /**
-     * One sentence on how SluiceMQ stands to the best of its peers, each figure against the peer that is best in it;
-     * empty if one of the two sides is not there.
-     */
+    /** Compares SluiceMQ with the best other broker in each metric; empty if either side is missing. */
     static Optional<String> verdict(List<Standing> standings) {
         Optional<Standing> ours = standings.stream()
                 .filter(each -> each.peer().equals(OURS) && each.hasFigures())
@@ -126,12 +121,12 @@ final class Report {
         Standing thriftiest = least(others, Measurement::brokerCpuMicros);
         Standing promptest = least(others, Measurement::p99Millis);
         return Optional.of("SluiceMQ: " + ratio(ours.get(), fastest, rate)
-                + " × the " + (confirmed ? "confirmed" : "consumed") + " messages a second of the fastest peer ("
-                + fastest.peer() + ") at " + ratio(ours.get(), fastest, Measurement::brokerCpuMicros)
-                + " × its CPU a message, " + ratio(ours.get(), thriftiest, Measurement::brokerCpuMicros)
-                + " × the CPU a message of the thriftiest (" + thriftiest.peer() + "), "
-                + ratio(ours.get(), promptest, Measurement::p99Millis)
-                + " × the p99 of the promptest (" + promptest.peer() + ").");
+                + " × the " + (confirmed ? "confirmed" : "consumed") + " throughput of the fastest peer ("
+                        + fastest.peer() + ") at " + ratio(ours.get(), fastest, Measurement::brokerCpuMicros)
+                        + " × its CPU per message, " + ratio(ours.get(), thriftiest, Measurement::brokerCpuMicros)
+                        + " × the lowest peer CPU per message (" + thriftiest.peer() + "), "
+                        + ratio(ours.get(), promptest, Measurement::p99Millis)
+                        + " × the lowest peer p99 (" + promptest.peer() + ").");
     }
 
     private static Standing least(List<Standing> standings, ToDoubleFunction<Measurement> figure) {
@@ -144,7 +139,7 @@ final class Report {
         return ratio(ours.median(figure), other.median(figure));
     }
 
-    /** What each row is, and what failed in it. */
+    /** Lists each peer's configuration and failures. */
     static List<String> notes(List<Standing> standings) {
         List<String> notes = new ArrayList<>();
         for (Standing standing : standings) {

@@ -19,9 +19,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 
 /**
- * A temporary folder and the processes started in it. Closing it, also from the shutdown hook of a run that was
- * interrupted, stops those processes, last one first, and deletes the folder; after that nothing more starts. Any
- * thread.
+ * A temporary directory and its child processes. Closing it stops them in reverse order, deletes the directory and
+ * prevents further starts. Thread-safe, so a shutdown hook may close it.
  */
 final class Sandbox implements AutoCloseable {
 
@@ -33,7 +32,6 @@ final class Sandbox implements AutoCloseable {
     private final Deque<Process> processes = new ArrayDeque<>();
     private boolean closed;
 
-    /** In the folder of the system for temporary files. */
     Sandbox() {
         this(Path.of(System.getProperty("java.io.tmpdir")));
     }
@@ -59,14 +57,14 @@ final class Sandbox implements AutoCloseable {
         }
     }
 
-    /** Starts a process without input whose output and errors go to {@code NAME.log} in the folder. */
+    /** Starts a process whose standard output and error go to {@code NAME.log}. */
     Process start(String name, Path directory, Map<String, String> environment, List<String> command)
             throws PeerFailure {
         Path log = log(name);
         return start(name, directory, environment, command, log, log);
     }
 
-    /** The same with errors apart from the output, in {@code NAME.err}. */
+    /** Starts a process whose standard error goes to {@code NAME.err}. */
     Process startWithErrorsApart(String name, List<String> command) throws PeerFailure {
         return start(name, folder, Map.of(), command, log(name), folder.resolve(name + ".err"));
     }
@@ -100,35 +98,31 @@ final class Sandbox implements AutoCloseable {
         return folder.resolve(name + ".log");
     }
 
-    /** Runs a command to its end.
-     *
-     * @throws PeerFailure with the last lines of its output if it fails or does not end in time */
+    /** Runs a command to completion. On failure or timeout, the exception includes its last output lines. */
     void run(String name, Path directory, Map<String, String> environment, Duration limit, List<String> command)
             throws PeerFailure, InterruptedException {
         Process process = start(name, directory, environment, command);
         if (!process.waitFor(limit.toSeconds(), TimeUnit.SECONDS)) {
             stop(process);
-            throw new PeerFailure(name + " did not end within " + limit.toSeconds() + " s" + tail(name));
+            throw new PeerFailure(name + " timed out after " + limit.toSeconds() + " s" + tail(name));
         }
         if (process.exitValue() != 0) {
-            throw new PeerFailure(name + " ended with exit code " + process.exitValue() + tail(name));
+            throw new PeerFailure(name + " exited with code " + process.exitValue() + tail(name));
         }
     }
 
-    /** Waits until a process that was started is ready. */
     void awaitReady(String name, Process process, Duration limit, BooleanSupplier ready)
             throws PeerFailure, InterruptedException {
         awaitReady(name, process, limit, LOOK_MILLIS, ready);
     }
 
-    /** The same with a time between two looks, where it matters how long it took. */
     void awaitReady(String name, Process process, Duration limit, long lookMillis, BooleanSupplier ready)
             throws PeerFailure, InterruptedException {
         long end = System.nanoTime() + limit.toNanos();
         while (!ready.getAsBoolean()) {
             if (!process.isAlive()) {
                 throw new PeerFailure(
-                        name + " ended at its start with exit code " + process.exitValue() + tail(name));
+                        name + " exited during startup with code " + process.exitValue() + tail(name));
             }
             if (System.nanoTime() > end) {
                 throw new PeerFailure(name + " was not ready within " + limit.toSeconds() + " s" + tail(name));
@@ -150,7 +144,7 @@ final class Sandbox implements AutoCloseable {
         }
     }
 
-    /** A process and all that it started: what makes up a broker. */
+    /** Returns the IDs of a process and its descendants. */
     static List<Long> family(Process process) {
         List<Long> pids = new ArrayList<>();
         pids.add(process.pid());
@@ -158,7 +152,7 @@ final class Sandbox implements AutoCloseable {
         return pids;
     }
 
-    /** Asks a process to end, and after 20 seconds ends it with all that it started. */
+    /** Requests termination, then kills the process tree after 20 seconds. */
     private static void stop(Process process) {
         List<ProcessHandle> family = new ArrayList<>(process.descendants().toList());
         process.destroy();

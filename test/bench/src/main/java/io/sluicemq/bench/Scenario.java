@@ -5,10 +5,10 @@ import java.util.List;
 import java.util.Locale;
 import java.util.stream.Collectors;
 
-/** The loads that are compared: a name for the command line, a sentence for the table, options for the load tool. */
+/** The workloads of a broker comparison. */
 enum Scenario {
     TRANSIENT_1X1(
-            "1 producer, 1 consumer, 1 KiB transient, no confirms, prefetch 500, an ack for each 50",
+            "1 producer, 1 consumer, 1 KiB transient, no confirms, prefetch 500, an ack every 50",
             1024,
             1,
             true,
@@ -20,54 +20,54 @@ enum Scenario {
             true,
             "--exchange-type topic --subscribers 20 --size 100 --ack-every 0"),
     CONFIRM_500(
-            "1 producer with 500 unconfirmed at most, 1 consumer, 1 KiB transient, an ack for each 50",
+            "1 producer with up to 500 unconfirmed, 1 consumer, 1 KiB transient, an ack every 50",
             1024,
             1,
             false,
             "--confirm 500 --prefetch 500 --ack-every 50"),
     TEN_QUEUES(
-            "10 queues, 10 producers with 200 unconfirmed at most, 10 consumers, 1 KiB transient",
+            "10 queues, 10 producers with up to 200 unconfirmed, 10 consumers, 1 KiB transient",
             1024,
             10,
             false,
             "--queues 10 --producers 10 --confirm 200 --prefetch 200 --ack-every 50"),
     PACED(
-            "10,000 messages a second on a fixed schedule, 1 KiB transient: the latencies of a broker that is not full",
+            "10,000 messages per second on a fixed schedule, 1 KiB transient: latency below saturation",
             1024,
             1,
             false,
             "--rate 10000 --prefetch 500 --ack-every 50"),
     PERSISTENT_500(
-            "1 producer with 500 unconfirmed at most, 1 consumer, a durable queue, 1 KiB persistent, prefetch 500, an ack"
-                    + " for each 50",
+            "1 producer with up to 500 unconfirmed, 1 consumer, a durable queue, 1 KiB persistent, prefetch 500, an ack"
+                    + " every 50",
             1024,
             1,
             false,
             "--persistent --durable --confirm 500 --prefetch 500 --ack-every 50"),
     PERSISTENT_10Q(
-            "10 durable queues, 10 producers with 100 unconfirmed at most, 10 consumers, 1 KiB persistent, prefetch 200, an"
-                    + " ack for each 50",
+            "10 durable queues, 10 producers with up to 100 unconfirmed, 10 consumers, 1 KiB persistent, prefetch 200, an"
+                    + " ack every 50",
             1024,
             10,
             false,
             "--persistent --durable --queues 10 --producers 10 --confirm 100 --prefetch 200 --ack-every 50"),
     PERSISTENT_PACED(
-            "2,000 messages a second on a fixed schedule, 1 KiB persistent, a durable queue, 500 unconfirmed at most:"
-                    + " latencies count from the intended send",
+            "2,000 messages per second on a fixed schedule, 1 KiB persistent, a durable queue, up to 500 unconfirmed:"
+                    + " latency is measured from the scheduled send",
             1024,
             1,
             false,
             "--persistent --durable --rate 2000 --confirm 500 --prefetch 500 --ack-every 50"),
     JMS_500(
-            "AMQP 1.0 by Qpid JMS: 1 producer with 500 sends not completed at most, 1 consumer, 1 KiB transient, prefetch 500,"
-                    + " an ack for each 50",
+            "AMQP 1.0 by Qpid JMS: 1 producer with up to 500 sends in flight, 1 consumer, 1 KiB transient, prefetch 500,"
+                    + " an ack every 50",
             1024,
             1,
             false,
             "--protocol amqp10 --confirm 500 --prefetch 500 --ack-every 50"),
     JMS_PERSISTENT_500(
-            "AMQP 1.0 by Qpid JMS: 1 producer with 500 sends not completed at most, 1 consumer, a durable queue, 1 KiB"
-                    + " persistent, prefetch 500, an ack for each 50",
+            "AMQP 1.0 by Qpid JMS: 1 producer with up to 500 sends in flight, 1 consumer, a durable queue, 1 KiB"
+                    + " persistent, prefetch 500, an ack every 50",
             1024,
             1,
             false,
@@ -92,12 +92,12 @@ enum Scenario {
         return this == TEN_QUEUES ? "10q" : name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 
-    /** @throws IllegalArgumentException with the names there are */
     static Scenario of(String label) {
         return Arrays.stream(values())
                 .filter(each -> each.label().equals(label))
                 .findFirst()
-                .orElseThrow(() -> new IllegalArgumentException("no scenario '" + label + "': there are " + labels()));
+                .orElseThrow(() -> new IllegalArgumentException(
+                        "unknown scenario '" + label + "': expected one of " + labels()));
     }
 
     static String labels() {
@@ -108,32 +108,30 @@ enum Scenario {
         return description;
     }
 
-    /** Bytes of a body. */
+    /** Body size in bytes. */
     int size() {
         return size;
     }
 
-    /** Consumers that get a copy of their own, where the flow is plain. */
+    /** The fan-out for the relay. */
     int subscribers() {
         return subscribers;
     }
 
-    /** Bytes go one way only, as fast as they can: what a relay without a protocol can do as well. */
+    /** Whether traffic is unthrottled and one-way, so that the relay can carry it. */
     boolean isPlainFlow() {
         return plainFlow;
     }
 
-    /** Confirms wait for a disk. */
     boolean isPersistent() {
         return options.contains("--persistent");
     }
 
-    /** The load is spoken in AMQP 1.0. */
     boolean isAmqp10() {
         return options.contains("amqp10");
     }
 
-    /** For the load tool. */
+    /** Arguments for {@code sluicemq bench}. */
     List<String> options() {
         return options;
     }

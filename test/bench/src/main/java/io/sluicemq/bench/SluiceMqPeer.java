@@ -9,16 +9,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/**
- * SluiceMQ as it is in this checkout, by its own launcher and defaults; or with limits of every address and of the virtual host
- * that are never reached, to see what counting costs. Owned by the thread of the comparison.
- */
+/** SluiceMQ from this checkout, optionally with unreachable address limits to measure the cost of accounting. */
 final class SluiceMqPeer implements Peer {
 
     private static final Duration BUILD_LIMIT = Duration.ofMinutes(15);
     static final Duration START_LIMIT = Duration.ofMinutes(1);
 
-    /** A start with data to read: far beyond what is hoped for, so that the time is told and not only that it failed. */
+    /** Generous, so that a slow recovery is measured instead of timing out. */
     static final Duration RECOVERY_LIMIT = Duration.ofMinutes(10);
 
     private static final String LIMITS = """
@@ -60,7 +57,7 @@ final class SluiceMqPeer implements Peer {
     @Override
     public void prepare(Sandbox sandbox) throws PeerFailure, InterruptedException {
         if (!Files.isExecutable(launcher())) {
-            throw new PeerFailure("there is no bin/sluicemq in this checkout");
+            throw new PeerFailure("bin/sluicemq not found in this checkout");
         }
         sandbox.run(
                 "sluicemq version", checkout, Map.of(), BUILD_LIMIT, List.of(launcher().toString(), "--version"));
@@ -68,7 +65,7 @@ final class SluiceMqPeer implements Peer {
             List<String> lines = Files.readAllLines(sandbox.log("sluicemq version"));
             version = lines.isEmpty() ? "" : lines.getLast().strip();
         } catch (IOException e) {
-            throw new PeerFailure("cannot read what bin/sluicemq --version says: " + e.getMessage(), e);
+            throw new PeerFailure("cannot read the output of bin/sluicemq --version: " + e.getMessage(), e);
         }
     }
 
@@ -93,11 +90,10 @@ final class SluiceMqPeer implements Peer {
     }
 
     /**
-     * Starts a broker and does not wait for it. Its launcher becomes the JVM, so the process is the broker.
+     * Starts a broker without waiting. The launcher execs the JVM, so the returned process is the broker.
      *
-     * @param data    its data folder, empty or of a broker before it
-     * @param heap    an option of the JVM
-     * @param options more of {@code sluicemq serve}
+     * @param heap a JVM option such as {@code -Xmx1g}
+     * @param options additional arguments for {@code sluicemq serve}
      */
     Process launch(Sandbox sandbox, int port, Path data, String heap, List<String> options) throws PeerFailure {
         List<String> command = new ArrayList<>(List.of(

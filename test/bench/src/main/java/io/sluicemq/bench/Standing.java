@@ -3,11 +3,7 @@ package io.sluicemq.bench;
 import java.util.List;
 import java.util.function.ToDoubleFunction;
 
-/**
- * One broker's measurements in one scenario, over all rounds. What failed counts for nothing but its reason.
- *
- * @param details version and settings
- */
+/** One broker's measurements for one scenario. Statistics exclude failed rounds. */
 record Standing(String peer, String details, List<Measurement> measurements) {
 
     Standing {
@@ -22,7 +18,6 @@ record Standing(String peer, String details, List<Measurement> measurements) {
         return !good().isEmpty();
     }
 
-    /** Why rounds failed, each reason once. */
     List<String> problems() {
         return measurements.stream()
                 .map(Measurement::problem)
@@ -31,7 +26,7 @@ record Standing(String peer, String details, List<Measurement> measurements) {
                 .toList();
     }
 
-    /** The middle one of all good rounds; of an even number the mean of the two in the middle; 0 without any. */
+    /** Returns 0 if no round succeeded. */
     double median(ToDoubleFunction<Measurement> figure) {
         double[] sorted = good().stream().mapToDouble(figure).sorted().toArray();
         if (sorted.length == 0) {

@@ -30,23 +30,21 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
 /**
- * What {@code bin/steady-flow} runs: a flow of persistent messages that are consumed at once, behind one that never is,
- * and a look at the data folder now and then. Runs on the thread of the command line; the hook of an interrupt only
- * closes the sandbox.
+ * {@code test/run steady-flow}: tracks disk usage under sustained load while one old message stays unconsumed.
  *
- * <p>Exit codes: 0 the flow was carried within the limit given, 1 it was not, 2 a wrong option.
+ * <p>Exit codes: 0 success, 1 the run failed or exceeded the disk limit, 2 usage error.
  */
 @Command(
         name = "steady-flow",
         sortOptions = false,
         description = {
-            "Publish one message that nobody consumes, then have persistent messages flow",
-            "for a while, and show what the data folder takes of the disk over time."
+            "Leave one message unconsumed, run a sustained persistent load, and report the",
+            "size of the data directory over time."
         },
         footer = {
             "",
-            "  steady-flow                               10 minutes, as fast as it goes",
-            "  steady-flow --seconds 60 --rate 5000 --at-most 256"
+            "  steady-flow                               10 minutes at the maximum rate",
+            "  steady-flow --seconds 60 --rate 5000 --max-disk-mib 256"
         })
 public final class SteadyFlow implements Callable<Integer> {
 
@@ -57,64 +55,64 @@ public final class SteadyFlow implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
 
-    @Option(names = {"-h", "--help"}, usageHelp = true, description = "Show this text and end.")
+    @Option(names = {"-h", "--help"}, usageHelp = true, description = "Show this help message and exit.")
     private boolean help;
 
     @Option(
             names = "--seconds",
             paramLabel = "N",
-            description = "Length of the flow (default: ${DEFAULT-VALUE}).",
+            description = "Duration (default: ${DEFAULT-VALUE}).",
             defaultValue = "600")
     private int seconds;
 
     @Option(
             names = "--rate",
             paramLabel = "N",
-            description = "Messages a second; 0 = as fast as it goes (default: ${DEFAULT-VALUE}).",
+            description = "Messages per second; 0 = unlimited (default: ${DEFAULT-VALUE}).",
             defaultValue = "0")
     private long rate;
 
     @Option(
             names = "--size",
             paramLabel = "BYTES",
-            description = "Body of each (default: ${DEFAULT-VALUE}).",
+            description = "Message body size (default: ${DEFAULT-VALUE}).",
             defaultValue = "1024")
     private int size;
 
     @Option(
             names = "--every",
             paramLabel = "SECONDS",
-            description = "Between two looks (default: ${DEFAULT-VALUE}).",
+            description = "Sampling interval (default: ${DEFAULT-VALUE}).",
             defaultValue = "5")
     private int every;
 
     @Option(
             names = "--heap",
             paramLabel = "SIZE",
-            description = "The broker's, as the JVM's -Xmx has it (default: ${DEFAULT-VALUE}).",
+            description = "Broker heap size, as for -Xmx (default: ${DEFAULT-VALUE}).",
             defaultValue = "2g")
     private String heap;
 
     @Option(
             names = "--serve-option",
             paramLabel = "OPTION",
-            description = "One more word for sluicemq serve; may be repeated.")
+            description = "Extra argument for sluicemq serve. Repeatable.")
     private List<String> serveOptions = new ArrayList<>();
 
     @Option(
-            names = "--folder",
+            names = "--dir",
             paramLabel = "DIR",
-            description = "Where the broker keeps its data (default: the system's temporary folder).",
+            description = "Parent of the data directory (default: the system temporary directory).",
             defaultValue = "${sys:java.io.tmpdir}")
     private Path folder;
 
     @Option(
-            names = "--at-most",
+            names = "--max-disk-mib",
             paramLabel = "MIB",
-            description = "Fail if the data folder is ever larger (default: no limit).")
+            description = "Fail if the data directory is ever larger (default: no limit).")
     private Long atMost;
 
-    /** Runs the measurement; the property {@code sluicemq.checkout} is the folder of this checkout. */
+    /** The system property {@code sluicemq.checkout} locates the source tree. */
     public static void main(String[] arguments) {
         System.exit(new CommandLine(new SteadyFlow())
                 .setParameterExceptionHandler(new OneLineErrors())
@@ -128,7 +126,7 @@ public final class SteadyFlow implements Callable<Integer> {
                     spec.commandLine(), "--seconds and --every must be 1 or more, --rate 0 or more");
         }
         if (!Files.isDirectory(folder) || Machine.isMemory(folder)) {
-            throw new ParameterException(spec.commandLine(), "--folder " + folder + " is no folder on a disk");
+            throw new ParameterException(spec.commandLine(), "--dir " + folder + " is not a directory on a disk");
         }
         Path checkout = Path.of(System.getProperty("sluicemq.checkout", "")).toAbsolutePath();
         try (Sandbox sandbox = new Sandbox(folder)) {
@@ -173,7 +171,7 @@ public final class SteadyFlow implements Callable<Integer> {
                 "--rate",
                 Long.toString(rate));
         Process load = LoadTool.begin(sandbox, running, options, timing);
-        say("     s   data folder MiB   files   resident MiB");
+        say("     s    disk usage MiB   files   resident MiB");
         long begun = System.nanoTime();
         long peak = 0;
         boolean ended;
@@ -191,20 +189,20 @@ public final class SteadyFlow implements Callable<Integer> {
         } while (!ended);
         Measurement flow = LoadTool.result(sandbox, load, timing);
         if (flow.problem() != null) {
-            throw new PeerFailure("the flow failed: " + flow.problem());
+            throw new PeerFailure("the load failed: " + flow.problem());
         }
         consumeOld(port);
         double written = flow.publishedPerSecond() * seconds * size;
         say(String.format(
                 Locale.ROOT,
-                "flow: %,.0f/s, %.2f µs CPU a message; bodies of %,.0f MiB went through; the data folder took %,d MiB at"
-                        + " most; the first message is still there",
+                "throughput %,.0f/s, %.2f µs CPU per message; %,.0f MiB published; peak disk usage %,d MiB;"
+                        + " the first message is intact",
                 flow.consumedPerSecond(),
                 flow.brokerCpuMicros(),
                 written / (1024 * 1024),
                 DiskUse.mebibytes(peak)));
         if (atMost != null && DiskUse.mebibytes(peak) > atMost) {
-            throw new PeerFailure("the data folder took more than " + atMost + " MiB");
+            throw new PeerFailure("the data directory exceeded " + atMost + " MiB");
         }
     }
 
@@ -232,7 +230,7 @@ public final class SteadyFlow implements Callable<Integer> {
         try (Connection connection = connect(port)) {
             GetResponse old = connection.createChannel().basicGet(QUEUE, true);
             if (old == null || !Arrays.equals(old.getBody(), OLD)) {
-                throw new PeerFailure("the first message is not there any more");
+                throw new PeerFailure("the first message was lost");
             }
         } catch (IOException | TimeoutException | ShutdownSignalException e) {
             throw new PeerFailure("cannot get the first message: " + FirstFailure.reason(e), e);

@@ -15,28 +15,23 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/**
- * What {@code bin/store-bench} runs: the log alone, and bare loops of writes and syncs in the same folder, in turn with one another
- * over several rounds. Runs on the thread of the command line.
- *
- * <p>Exit codes: 0 the log reaches {@value #TARGET} of the bare loop, 1 it does not, or the disk failed, 2 a wrong option.
- */
+/** {@code test/run store-bench}: compares journal throughput with raw synced writes, in interleaved rounds. */
 @Command(
         name = "store-bench",
         sortOptions = false,
-        description = "Measure the log alone, beside bare loops of writes with fdatasync in the same folder.",
+        description = "Compare journal throughput with raw writes and fdatasync on the same disk.",
         footer = {
             "",
-            "Writes 700 MiB at most at a time, in a folder of its own that is gone at the end.",
-            "Exit codes: 0 the log reaches 80% of the bytes a second of the bare loop of 64 KiB, 1 it",
-            "does not (the median of the rounds counts), or the disk failed, 2 a wrong option."
+            "Uses up to 700 MiB in a temporary directory.",
+            "Exit codes: 0 the journal's median throughput is at least 80%% of raw 64 KiB writes,",
+            "1 it is lower or an I/O error occurred, 2 usage error."
         })
 public final class StoreBench implements Callable<Integer> {
 
-    /** What part of the bare loop's bytes a second the log must reach. */
+    /** The minimum ratio of journal throughput to raw write throughput. */
     private static final double TARGET = 0.8;
 
-    /** How many of the loads the target is for, from the second on. */
+    /** The number of workloads, after the baseline, that must meet the target. */
     private static final int JUDGED = 2;
 
     private static final long NEEDED_BYTES = DiskLoad.MAX_BYTES + (192L << 20);
@@ -52,26 +47,26 @@ public final class StoreBench implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
 
-    @Option(names = {"-h", "--help"}, usageHelp = true, description = "Show this text and end.")
+    @Option(names = {"-h", "--help"}, usageHelp = true, description = "Show this help message and exit.")
     private boolean help;
 
     @Option(
-            names = "--folder",
+            names = "--dir",
             paramLabel = "DIR",
-            description = "Where to write; it must be there (default: the system's folder for temporary files).")
+            description = "An existing directory to write in (default: the system temporary directory).")
     private Path folder;
 
     @Option(
             names = "--rounds",
             paramLabel = "N",
-            description = "How often each is measured; the table has medians (default: ${DEFAULT-VALUE}).",
+            description = "Number of rounds; the table shows medians (default: ${DEFAULT-VALUE}).",
             defaultValue = "5")
     private int rounds;
 
     @Option(
             names = "--seconds",
             paramLabel = "N",
-            description = "Time of each run (default: ${DEFAULT-VALUE}).",
+            description = "Duration of each run (default: ${DEFAULT-VALUE}).",
             defaultValue = "2")
     private int seconds;
 
@@ -84,7 +79,7 @@ public final class StoreBench implements Callable<Integer> {
     public Integer call() throws InterruptedException {
         Path parent = folder != null ? folder : Path.of(System.getProperty("java.io.tmpdir"));
         if (!Files.isDirectory(parent)) {
-            throw new ParameterException(spec.commandLine(), "there is no folder " + parent);
+            throw new ParameterException(spec.commandLine(), "directory not found: " + parent);
         }
         within("--rounds", rounds, 1, 100);
         within("--seconds", seconds, 1, 60);
@@ -126,7 +121,7 @@ public final class StoreBench implements Callable<Integer> {
         return reached;
     }
 
-    /** Measures each load in each round, after a short run of each that does not count. */
+    /** Warms up each workload, then measures each once per round. */
     static StoreReport measure(Path parent, List<DiskLoad> loads, int rounds, long nanos)
             throws IOException, InterruptedException {
         double[][] rates = new double[loads.size()][rounds];
@@ -135,7 +130,7 @@ public final class StoreBench implements Callable<Integer> {
         }
         for (int round = 0; round < rounds; round++) {
             for (int i = 0; i < loads.size(); i++) {
-                // Another one is first in each round, so that a disk that changes its speed favours none.
+                // Rotate the order so that changes in disk speed favor no workload.
                 int load = (i + round) % loads.size();
                 rates[load][round] = run(parent, loads.get(load), nanos);
             }

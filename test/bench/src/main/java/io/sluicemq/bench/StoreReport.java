@@ -8,22 +8,20 @@ import java.util.stream.DoubleStream;
 import java.util.stream.IntStream;
 
 /**
- * Loads on one disk over the same rounds. The first of them is what the others are compared with, round by round. Immutable.
+ * Disk throughput results. The first workload is the baseline for per-round ratios.
  *
- * @param labels of the loads
- * @param bytesPerSecond by load, then by round
+ * @param bytesPerSecond indexed by workload, then round
  */
 record StoreReport(List<String> labels, double[][] bytesPerSecond) {
 
-    /** The median over the rounds of the ratio to the first load in the same round. */
+    /** Returns the median of the per-round ratios to the baseline. */
     double ratio(int load) {
         return median(ratios(load));
     }
 
-    /** A table in Markdown. */
     String markdown() {
         String heading = """
-                | load | MB/s | least – most | × | least – most |
+                | load | MB/s | min – max | × | min – max |
                 | --- | ---: | ---: | ---: | ---: |
                 """;
         return IntStream.range(0, labels.size()).mapToObj(this::row).collect(Collectors.joining("", heading, ""));

@@ -1,9 +1,4 @@
 package io.sluicemq.bench;
 
-/**
- * How long each measurement takes.
- *
- * @param warmupSeconds load that is not counted: a broker on a JVM compiles its code in it
- * @param seconds       load that is
- */
+/** The durations of a run's warm-up, which allows JIT compilation, and of its measurement. */
 record Timing(int warmupSeconds, int seconds) {}

@@ -1,2 +1,2 @@
-/** The comparison behind {@code bin/compare}: SluiceMQ and other brokers under the same load, each alone, in turn. */
+/** Benchmarks: comparison with other brokers, deep backlogs, sustained load and journal throughput. */
 package io.sluicemq.bench;

@@ -47,7 +47,7 @@ class BacklogTest {
     }
 
     @Test
-    void shouldDrainWhatItFilledInTwoPartsAndLeaveNothing() throws Exception {
+    void shouldDrainEverythingAfterTwoFills() throws Exception {
         List<Long> told = new ArrayList<>();
 
         Backlog.Pace first = backlog.fill(0, 1000, told::add);
@@ -64,17 +64,17 @@ class BacklogTest {
     }
 
     @Test
-    void shouldFindALostMessage() throws Exception {
+    void shouldDetectLostMessage() throws Exception {
         backlog.fill(0, 60, count -> {});
         channel.basicGet(FIRST_QUEUE, true);
 
         assertThatThrownBy(() -> backlog.drain(60, count -> {}))
                 .isInstanceOf(PeerFailure.class)
-                .hasMessage("sluicemq-backlog-0 gave message 3, where 0 was due");
+                .hasMessage("sluicemq-backlog-0 delivered message 3; expected 0");
     }
 
     @Test
-    void shouldFindAMessageThatComesTwice() throws Exception {
+    void shouldDetectDuplicateMessage() throws Exception {
         backlog.fill(0, 3, count -> {});
         GetResponse message = channel.basicGet(FIRST_QUEUE, true);
         channel.basicPublish("", FIRST_QUEUE, null, message.getBody());
@@ -82,22 +82,22 @@ class BacklogTest {
 
         assertThatThrownBy(() -> backlog.drain(6, count -> {}))
                 .isInstanceOf(PeerFailure.class)
-                .hasMessage("sluicemq-backlog-0 gave message 0, where 3 was due");
+                .hasMessage("sluicemq-backlog-0 delivered message 0; expected 3");
     }
 
     @Test
-    void shouldFindADamagedMessage() throws Exception {
+    void shouldDetectCorruptMessage() throws Exception {
         byte[] body = new byte[100];
         ByteBuffer.wrap(body).putLong(0, 0);
         channel.basicPublish("", FIRST_QUEUE, null, body);
 
         assertThatThrownBy(() -> backlog.drain(1, count -> {}))
                 .isInstanceOf(PeerFailure.class)
-                .hasMessage("a message of sluicemq-backlog-0 is damaged, where 0 was due");
+                .hasMessage("corrupt message in sluicemq-backlog-0; expected message 0");
     }
 
     @Test
-    void shouldFindMoreThanWasPublished() throws Exception {
+    void shouldDetectExtraMessages() throws Exception {
         backlog.fill(0, 4, count -> {});
 
         assertThatThrownBy(() -> backlog.drain(3, count -> {}))
@@ -106,12 +106,12 @@ class BacklogTest {
     }
 
     @Test
-    void shouldSayThatAQueueIsGone() throws Exception {
+    void shouldReportMissingQueue() throws Exception {
         channel.queueDelete(FIRST_QUEUE);
 
         assertThatThrownBy(() -> backlog.depth())
                 .isInstanceOf(PeerFailure.class)
-                .hasMessageStartingWith("a queue is not there: 404");
+                .hasMessageStartingWith("queue not found: 404");
         channel.queueDeclare(FIRST_QUEUE, true, false, false, null);
     }
 }

@@ -25,7 +25,7 @@ class DiskUseTest {
     }
 
     @Test
-    void shouldSayThatThereIsNoFolder() {
+    void shouldFailOnMissingDirectory() {
         assertThatThrownBy(() -> DiskUse.bytes(folder.resolve("none"))).isInstanceOf(PeerFailure.class);
     }
 }

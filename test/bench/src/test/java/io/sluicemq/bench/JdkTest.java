@@ -24,7 +24,7 @@ class JdkTest {
     }
 
     @Test
-    void shouldReadTheVersionOfEachInstalledOne() throws IOException {
+    void shouldReadInstalledVersions() throws IOException {
         List<Path> homes = List.of(
                 jdk("a", "17.0.15"), jdk("b", "25"), jdk("c", "1.8.0_402"), folder.resolve("absent"));
 
@@ -32,7 +32,7 @@ class JdkTest {
     }
 
     @Test
-    void shouldFindTheOneThatRunsThisTest() {
+    void shouldFindCurrentJdk() {
         int own = Runtime.version().feature();
 
         assertThat(Jdk.newest(own, own)).hasValueSatisfying(jdk -> assertThat(jdk.java()).isExecutable());

@@ -9,7 +9,7 @@ class LiveHeapTest {
 
     @Test
     @Timeout(90)
-    void shouldCountWhatAnotherJvmHolds() throws Exception {
+    void shouldMeasureHeapOfAnotherJvm() throws Exception {
         try (Sandbox sandbox = new Sandbox()) {
             Peer.Running relay = new RelayPeer().start(sandbox, 1);
 

@@ -14,14 +14,14 @@ class MachineTest {
     private Path folder;
 
     @Test
-    void shouldSayWhatADiskIsAndHowLongASyncTakesAndLeaveNothing() throws Exception {
+    void shouldDescribeDiskAndCleanUp() throws Exception {
         assertThat(Machine.disk(folder)).matches("disk: .+ on .+; 64 KiB written and synced in \\d+\\.\\d\\d ms.*");
         assertThat(folder).isEmptyDirectory();
     }
 
     @Test
     @EnabledOnOs(OS.LINUX)
-    void shouldTellMemoryFromADisk() throws Exception {
+    void shouldDetectInMemoryFileSystem() throws Exception {
         assertThat(Machine.isMemory(Path.of("/dev/shm"))).isTrue();
         assertThat(Machine.isMemory(Path.of("/proc"))).isFalse();
     }

@@ -21,7 +21,7 @@ class MeasurementTest {
     }
 
     @Test
-    void shouldReadWhyARunDoesNotCount() {
+    void shouldReadFailureReason() {
         assertThat(read("\"3 messages are missing\"").problem()).isEqualTo("3 messages are missing");
     }
 }

@@ -22,7 +22,7 @@ class RelayTest {
     }
 
     @Test
-    void shouldNotTakePartWhereAnswersAreNeeded() {
+    void shouldSkipScenariosWithConfirms() {
         assertThat(new RelayPeer().absence(Scenario.CONFIRM_500)).isPresent();
         assertThat(new RelayPeer().absence(Scenario.TRANSIENT_1X1)).isEmpty();
     }

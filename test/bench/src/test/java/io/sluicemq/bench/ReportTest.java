@@ -39,12 +39,12 @@ class ReportTest {
     }
 
     @Test
-    void shouldTakeTheMeanOfTheTwoInTheMiddle() {
+    void shouldAverageMiddleValuesForEvenCount() {
         assertThat(rabbit.median(Measurement::consumedPerSecond)).isEqualTo(45_000);
     }
 
     @Test
-    void shouldRelateAllRowsToSluiceMq() {
+    void shouldUseSluiceMqAsBaseline() {
         List<String> lines = Report.text(List.of(rabbit, ours, relay)).lines().toList();
 
         assertThat(lines).hasSize(4);
@@ -57,7 +57,7 @@ class ReportTest {
     }
 
     @Test
-    void shouldRelateToTheFirstRowWhereSluiceMqIsNot() {
+    void shouldUseFirstRowAsBaselineWithoutSluiceMq() {
         assertThat(Report.text(List.of(rabbit, brokerJ)).lines().toList().get(2)).contains("  0.44  ");
     }
 
@@ -72,26 +72,26 @@ class ReportTest {
     }
 
     @Test
-    void shouldJudgeAgainstTheBestPeerInEachFigureAndNotAgainstTheRelay() {
+    void shouldCompareWithBestPeerPerMetricExcludingRelay() {
         assertThat(Report.verdict(List.of(ours, rabbit, brokerJ, relay)))
-                .hasValue("SluiceMQ: 2.22 × the consumed messages a second of the fastest peer (rabbitmq) at 0.20 × its"
-                        + " CPU a message, 0.40 × the CPU a message of the thriftiest (broker-j), 1.00 × the p99 of the"
-                        + " promptest (rabbitmq).");
+                .hasValue("SluiceMQ: 2.22 × the consumed throughput of the fastest peer (rabbitmq) at 0.20 × its"
+                        + " CPU per message, 0.40 × the lowest peer CPU per message (broker-j), 1.00 × the lowest"
+                        + " peer p99 (rabbitmq).");
         assertThat(Report.verdict(List.of(rabbit, brokerJ))).isEmpty();
         assertThat(Report.verdict(List.of(ours, relay))).isEmpty();
     }
 
     @Test
-    void shouldJudgeByConfirmsWhereThereAreSomeAndByTheLeastLatency() {
+    void shouldCompareConfirmedThroughputAndLowestLatency() {
         Standing ours = confirmed("sluicemq", 300, 5, 4);
         Standing fast = confirmed("artemis", 200, 20, 10);
         Standing prompt = confirmed("rabbitmq", 100, 10, 2);
 
         assertThat(Report.verdict(List.of(prompt, fast, ours)))
                 .hasValue(
-                        "SluiceMQ: 1.50 × the confirmed messages a second of the fastest peer (artemis) at 0.25 × its CPU a"
-                                + " message, 0.50 × the CPU a message of the thriftiest (rabbitmq), 2.00 × the p99 of the promptest"
-                                + " (rabbitmq).");
+                        "SluiceMQ: 1.50 × the confirmed throughput of the fastest peer (artemis) at 0.25 × its CPU per"
+                                + " message, 0.50 × the lowest peer CPU per message (rabbitmq), 2.00 × the lowest peer"
+                                + " p99 (rabbitmq).");
         assertThat(Report.text(List.of(ours))).contains("300", "confirmed/s", "p50 ms");
     }
 
@@ -101,7 +101,7 @@ class ReportTest {
     }
 
     @Test
-    void shouldLeaveOutOfTheTableWhatAlwaysFailedAndSayWhy() {
+    void shouldOmitFailedPeerAndReportReason() {
         Standing failed = new Standing("broker-j", "9.2.1", List.of(Measurement.failed("no port")));
 
         assertThat(Report.text(List.of(ours, failed))).doesNotContain("broker-j");

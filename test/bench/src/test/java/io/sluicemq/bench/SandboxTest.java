@@ -18,7 +18,7 @@ class SandboxTest {
     }
 
     @Test
-    void shouldEndItsProcessesWithTheirChildrenAndDeleteItsFolder() throws Exception {
+    void shouldStopProcessTreeAndDeleteDirectory() throws Exception {
         Path folder;
         Process process;
         ProcessHandle child;
@@ -36,7 +36,7 @@ class SandboxTest {
     }
 
     @Test
-    void shouldStartNothingMoreOnceItIsClosed() {
+    void shouldRejectStartAfterClose() {
         Sandbox sandbox = new Sandbox();
         sandbox.close();
 
@@ -54,12 +54,12 @@ class SandboxTest {
                     Duration.ofMinutes(1),
                     shell("echo \"$WHY\"; exit 3")))
                     .isInstanceOf(PeerFailure.class)
-                    .hasMessage("fetch ended with exit code 3:\n    no network");
+                    .hasMessage("fetch exited with code 3:\n    no network");
         }
     }
 
     @Test
-    void shouldNotWaitLongerThanTheLimit() throws Exception {
+    void shouldTimeOut() throws Exception {
         try (Sandbox sandbox = new Sandbox()) {
             Process process = sandbox.start("slow", sandbox.folder(), Map.of(), shell("exec sleep 600"));
 
@@ -69,24 +69,24 @@ class SandboxTest {
             assertThatThrownBy(() -> sandbox.run(
                     "slower", sandbox.folder(), Map.of(), Duration.ofSeconds(0), shell("exec sleep 600")))
                     .isInstanceOf(PeerFailure.class)
-                    .hasMessageStartingWith("slower did not end within");
+                    .hasMessageStartingWith("slower timed out after");
         }
     }
 
     @Test
-    void shouldSayThatAProcessEndedBeforeItWasReady() throws Exception {
+    void shouldReportExitDuringStartup() throws Exception {
         try (Sandbox sandbox = new Sandbox()) {
             Process process = sandbox.start("broken", sandbox.folder(), Map.of(), shell("echo port taken; exit 1"));
 
             assertThatThrownBy(
                     () -> sandbox.awaitReady("broken", process, Duration.ofMinutes(1), () -> false))
                     .isInstanceOf(PeerFailure.class)
-                    .hasMessage("broken ended at its start with exit code 1:\n    port taken");
+                    .hasMessage("broken exited during startup with code 1:\n    port taken");
         }
     }
 
     @Test
-    void shouldKeepErrorsApartWhereAsked() throws Exception {
+    void shouldSeparateStandardError() throws Exception {
         try (Sandbox sandbox = new Sandbox()) {
             Process process = sandbox.startWithErrorsApart("tool", shell("echo result; echo trouble >&2"));
             assertThat(process.waitFor()).isZero();

@@ -30,11 +30,11 @@ class ScenarioTest {
     }
 
     @Test
-    void shouldNameTheScenariosWhereOneIsNotKnown() {
+    void shouldListScenariosForUnknownName() {
         assertThatThrownBy(() -> Scenario.of("fast"))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessage(
-                        "no scenario 'fast': there are transient-1x1, topic-20, confirm-500, 10q, paced, persistent-500,"
-                                + " persistent-10q, persistent-paced, jms-500, jms-persistent-500");
+                        "unknown scenario 'fast': expected one of transient-1x1, topic-20, confirm-500, 10q, paced,"
+                                + " persistent-500, persistent-10q, persistent-paced, jms-500, jms-persistent-500");
     }
 }

@@ -15,13 +15,13 @@ class StoreBenchTest {
     Path folder;
 
     @Test
-    void shouldMeasureTheLogAndABareLoopAndLeaveNothingBehind() throws Exception {
+    void shouldMeasureJournalAndRawWritesAndCleanUp() throws Exception {
         List<DiskLoad> loads = List.of(new BareWrites(64 << 10), new LogWrites(1 << 10, 100));
 
         StoreReport report = StoreBench.measure(folder, loads, 2, 100_000_000);
 
         assertThat(report.labels())
-                .containsExactly("bare loop, 64 KiB a sync", "log, 1 KiB records, 200 KiB under way");
+                .containsExactly("raw writes, 64 KiB per sync", "journal, 1 KiB records, 200 KiB in flight");
         assertThat(report.bytesPerSecond()).hasDimensions(2, 2);
         for (double[] rates : report.bytesPerSecond()) {
             assertThat(DoubleStream.of(rates).min().orElseThrow()).isGreaterThan(10_000);
@@ -37,7 +37,7 @@ class StoreBenchTest {
         assertThat(report.ratio(0)).isEqualTo(1);
         assertThat(report.ratio(1)).isCloseTo(2, within(1e-9));
         assertThat(report.markdown()).isEqualTo("""
-                | load | MB/s | least – most | × | least – most |
+                | load | MB/s | min – max | × | min – max |
                 | --- | ---: | ---: | ---: | ---: |
                 | bare | 100.0 | 50.0 – 200.0 | 1.00 | 1.00 – 1.00 |
                 | log | 300.0 | 50.0 – 400.0 | 2.00 | 1.00 – 3.00 |

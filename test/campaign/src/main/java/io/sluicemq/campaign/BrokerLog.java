@@ -9,17 +9,12 @@ import java.util.List;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import org.slf4j.LoggerFactory;
 
-/** What an embedded broker has written to its log above INFO. Its loops write here, anybody reads. */
+/** Captures an embedded broker's warnings and errors. Thread-safe. */
 public final class BrokerLog implements AutoCloseable {
 
     private static final String BROKER = "io.sluicemq";
 
-    /**
-     * A line of the log.
-     *
-     * @param text level, logger and message
-     * @param trace whether an exception with its stack trace came with it
-     */
+    /** Level, logger and message as {@code text}; {@code trace} is set if the line has a stack trace. */
     public record Line(String text, boolean trace) {}
 
     private final ConcurrentLinkedQueue<Line> lines = new ConcurrentLinkedQueue<>();
@@ -35,7 +30,6 @@ public final class BrokerLog implements AutoCloseable {
 
     private BrokerLog() {}
 
-    /** Starts to keep what is written. */
     static BrokerLog listen() {
         BrokerLog log = new BrokerLog();
         Logger logger = logger();
@@ -46,19 +40,18 @@ public final class BrokerLog implements AutoCloseable {
     }
 
     private static Logger logger() {
-        // While another thread is the first to log, there is a stand-in.
+        // SLF4J returns a substitute factory while another thread initializes logging.
         while (!(LoggerFactory.getILoggerFactory() instanceof LoggerContext)) {
             Thread.onSpinWait();
         }
         return (Logger) LoggerFactory.getLogger(BROKER);
     }
 
-    /** The lines so far, the oldest first. */
     public List<Line> lines() {
         return List.copyOf(lines);
     }
 
-    /** The lines since the last call of this method. */
+    /** Removes and returns the captured lines. */
     public List<Line> takeLines() {
         List<Line> taken = new java.util.ArrayList<>();
         for (Line line = lines.poll(); line != null; line = lines.poll()) {

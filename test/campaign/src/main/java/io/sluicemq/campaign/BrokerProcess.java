@@ -19,8 +19,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A SluiceMQ in a process of its own, of which nothing but the broker takes heap. The process tells its port, then answers
- * each line it reads with its used heap after garbage collections, and ends with its standard input. One thread uses this.
+ * A broker in a child JVM, so that its heap can be measured in isolation. The child prints its port, responds to each
+ * input line with its heap usage after GC, and exits at end of input. Not thread-safe.
  */
 public final class BrokerProcess implements AutoCloseable {
 
@@ -43,26 +43,22 @@ public final class BrokerProcess implements AutoCloseable {
         this.httpPort = http ? Math.toIntExact(answer()) : -1;
     }
 
-    /** Starts one with this process's Java and class path, which keeps all in memory. */
+    /** Starts an in-memory broker. */
     static BrokerProcess start() throws IOException {
         return start(List.of());
     }
 
-    /** Starts one that keeps all in memory, and that operators reach over HTTP. */
+    /** Starts an in-memory broker with HTTP enabled. */
     public static BrokerProcess startWithHttp() throws IOException {
         return start(List.of(HTTP));
     }
 
-    /** Where operators reach it, if it was started so. */
+    /** -1 if HTTP is disabled. */
     public int httpPort() {
         return httpPort;
     }
 
-    /**
-     * Starts one with a data folder.
-     *
-     * @param memory by address: how many bytes of its messages may be in memory
-     */
+    /** Starts a broker with a data directory and the given paging threshold, in bytes, per address. */
     public static BrokerProcess start(Map<String, Long> memory) throws IOException {
         List<String> arguments = new ArrayList<>(List.of(Files.createTempDirectory("sluicemq-process-").toString()));
         memory.forEach((address, bytes) -> arguments.addAll(List.of(address, bytes.toString())));
@@ -80,26 +76,24 @@ public final class BrokerProcess implements AutoCloseable {
                 arguments.contains(HTTP));
     }
 
-    /** Where it listens. */
     public BrokerUnderTest broker() {
         return new RunningBroker("127.0.0.1", port, "guest", "guest", "/");
     }
 
-    /** Used heap after garbage collections, in bytes. */
+    /** Heap usage after garbage collection. */
     public long heapBytes() throws IOException {
         questions.write('\n');
         questions.flush();
         return answer();
     }
 
-    /** Memory of it that is resident, in bytes. */
     public long residentBytes() throws IOException {
         for (String line : Files.readAllLines(Path.of("/proc", Long.toString(process.pid()), "status"))) {
             if (line.startsWith("VmRSS:")) {
                 return Long.parseLong(line.replaceAll("\\D", "")) << 10;
             }
         }
-        throw new IOException("the system doesn't say what is resident");
+        throw new IOException("no VmRSS in the process status");
     }
 
     private long answer() throws IOException {
@@ -108,7 +102,7 @@ public final class BrokerProcess implements AutoCloseable {
             line = answers.readLine();
         }
         if (line == null) {
-            throw new IOException("the broker's process has ended");
+            throw new IOException("the broker process exited");
         }
         return Long.parseLong(line.substring(2));
     }
@@ -127,7 +121,7 @@ public final class BrokerProcess implements AutoCloseable {
         }
     }
 
-    /** The process. */
+    /** Entry point of the child JVM. */
     public static void main(String[] arguments) throws IOException {
         SluiceMQBuilder builder = SluiceMQ.builder().port(0);
         boolean http = List.of(arguments).contains(HTTP);

@@ -2,10 +2,7 @@ package io.sluicemq.campaign;
 
 import java.net.URI;
 
-/**
- * The broker that tests and campaigns run against: SluiceMQ in this JVM, or any that listens somewhere already. Any thread
- * may ask.
- */
+/** The target of a test or campaign: an embedded SluiceMQ or any external broker. Thread-safe. */
 public sealed interface BrokerUnderTest extends AutoCloseable permits EmbeddedBroker, RunningBroker {
 
     String host();
@@ -18,7 +15,7 @@ public sealed interface BrokerUnderTest extends AutoCloseable permits EmbeddedBr
 
     String virtualHost();
 
-    /** Where it is, without the password, for people. */
+    /** The broker's URI without credentials. */
     default String describe() {
         return "amqp://" + host() + ":" + port();
     }
@@ -26,7 +23,7 @@ public sealed interface BrokerUnderTest extends AutoCloseable permits EmbeddedBr
     @Override
     void close();
 
-    /** The broker at an address, or, if it is null or blank, a new SluiceMQ in this JVM. */
+    /** Returns the broker at {@code uri}, or starts an embedded one if it is null or blank. */
     static BrokerUnderTest at(String uri) {
         if (uri == null || uri.isBlank()) {
             return EmbeddedBroker.start();

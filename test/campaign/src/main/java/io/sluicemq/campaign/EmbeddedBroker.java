@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
-/** A SluiceMQ in this JVM, on a port that nobody else has, with a data folder for its life, and what it writes to its log. */
+/** A SluiceMQ in this JVM, with a free port, a temporary data directory and a captured log. */
 public final class EmbeddedBroker implements BrokerUnderTest {
 
     private final SluiceMQ broker;
@@ -27,12 +27,11 @@ public final class EmbeddedBroker implements BrokerUnderTest {
         this.data = data;
     }
 
-    /** Starts one that lets clients in without a name, too. */
+    /** Starts a broker that allows anonymous logins. */
     public static EmbeddedBroker start() {
         return start(builder -> builder.anonymousLogin(true));
     }
 
-    /** Starts one with settings of its own. */
     public static EmbeddedBroker start(UnaryOperator<SluiceMQBuilder> settings) {
         try {
             Path data = Files.createTempDirectory("sluicemq-embedded-");
@@ -43,27 +42,24 @@ public final class EmbeddedBroker implements BrokerUnderTest {
         }
     }
 
-    /** The broker's numbers now. */
     public BrokerCounters counters() {
         return broker.counters();
     }
 
-    /** Gives addresses limits, in place of those that they had. */
+    /** Replaces all address settings. */
     public void addressSettings(List<AddressSetting> settings) {
         broker.addressSettings(settings);
     }
 
-    /** What an address of the default virtual host holds, and who waits for it. It takes a quarter of a second. */
+    /** Returns the state of an address. Takes 250 ms. */
     public AddressState address(String name) {
         return broker.addressStates().stream().filter(each -> each.address().equals(name)).findFirst().orElseThrow();
     }
 
-    /** How many of its tasks have failed by a defect of its own. */
     public long failedTasks() {
         return broker.failedTasks();
     }
 
-    /** What it has written to its log above INFO since it started. */
     public BrokerLog log() {
         return log;
     }
@@ -104,7 +100,7 @@ public final class EmbeddedBroker implements BrokerUnderTest {
         }
     }
 
-    /** Deletes a folder with all that is in it. */
+    /** Deletes a directory recursively. */
     static void delete(Path folder) throws IOException {
         try (Stream<Path> files = Files.walk(folder)) {
             for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {

@@ -9,16 +9,12 @@ import java.util.Map;
 import java.util.Random;
 
 /**
- * The queues and exchanges that random clients share: names whose properties never change, so that declaring one again is
- * always right, though somebody else may have deleted it at any time. Immutable.
+ * The queues and exchanges shared by random clients. Each name has fixed properties, so redeclaring it is always valid,
+ * although another client may delete it at any time. Immutable.
  */
 final class Field {
 
-    /**
-     * A queue.
-     *
-     * @param tracked whether messages reach it by one way only, so that none can be settled there twice
-     */
+    /** @param tracked whether messages reach the queue by one route only, so that none can be settled twice */
     record QueueKind(String name, boolean durable, boolean autoDelete, boolean tracked, Map<String, Object> arguments) {
 
         void declare(Channel channel) throws IOException {
@@ -26,7 +22,6 @@ final class Field {
         }
     }
 
-    /** An exchange. */
     record ExchangeKind(String name, String type, boolean durable, boolean autoDelete, Map<String, Object> arguments) {
 
         void declare(Channel channel) throws IOException {
@@ -38,9 +33,8 @@ final class Field {
     private final List<ExchangeKind> exchanges;
 
     /**
-     * A field whose names begin with a prefix, so that several may exist at one broker.
-     *
-     * @param deliveryLimits whether the broker has them for all queues
+     * @param prefix separates several topologies on one broker
+     * @param deliveryLimits whether the broker supports delivery limits on every queue
      */
     Field(String prefix, boolean deliveryLimits) {
         String dead = prefix + "dead";
@@ -101,12 +95,10 @@ final class Field {
         return exchanges.get(random.nextInt(exchanges.size()));
     }
 
-    /** A key to publish with. */
     static String anyKey(Random random) {
         return "k" + random.nextInt(4) + "." + (char) ('a' + random.nextInt(4));
     }
 
-    /** A key to bind with. */
     static String anyBindingKey(Random random) {
         return switch (random.nextInt(4)) {
             case 0 -> "k" + random.nextInt(4) + ".*";
@@ -116,14 +108,13 @@ final class Field {
         };
     }
 
-    /** Arguments to bind with, which a headers exchange looks at. */
+    /** Binding arguments for a headers exchange. */
     static Map<String, Object> anyBindingArguments(Random random) {
         return random.nextBoolean()
                 ? Map.of("x-match", random.nextBoolean() ? "any" : "all", "h", random.nextInt(3))
                 : Map.of();
     }
 
-    /** Headers to publish with. */
     static Map<String, Object> anyHeaders(Random random) {
         Map<String, Object> headers = new HashMap<>();
         headers.put("h", random.nextInt(3));

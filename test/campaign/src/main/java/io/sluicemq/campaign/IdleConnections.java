@@ -13,45 +13,43 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Many connections with some channels each do nothing; what heap they take, and how long a message between two of them takes. */
+/** Measures the heap usage of many idle connections and the message latency between them. */
 @Command(name = "idle-connections", mixinStandardHelpOptions = true, sortOptions = false,
         description = "Opens many idle connections and channels, and checks the broker's heap and its delivery times.",
-        footer = {"", "Exit code: 0 if all was right, 1 if not, 2 for wrong usage."})
+        footer = {"", "Exit codes: 0 passed, 1 failed, 2 usage error."})
 public final class IdleConnections implements Callable<Integer> {
 
     private static final int MIB = 1024 * 1024;
     private static final int NANOS_PER_MICRO = 1_000;
     private static final int MICROS_PER_MILLI = 1_000;
 
-    @Option(names = "--connections", defaultValue = "1000", description = "How many (default: ${DEFAULT-VALUE}).")
+    @Option(names = "--connections", defaultValue = "1000", description = "Connections (default: ${DEFAULT-VALUE}).")
     private int connections;
 
-    @Option(names = "--channels", defaultValue = "10", description = "How many on each (default: ${DEFAULT-VALUE}).")
+    @Option(names = "--channels", defaultValue = "10", description = "Channels each (default: ${DEFAULT-VALUE}).")
     private int channels;
 
     @Option(names = "--messages", defaultValue = "500",
-            description = "How many messages go from one to another, one at a time (default: ${DEFAULT-VALUE}).")
+            description = "Messages sent between connections, one at a time (default: ${DEFAULT-VALUE}).")
     private int messages;
 
     @Option(names = "--max-heap-mib", defaultValue = "150",
-            description = "How much heap the broker may use after garbage collection (default: ${DEFAULT-VALUE}).")
+            description = "Maximum broker heap after garbage collection (default: ${DEFAULT-VALUE}).")
     private long maxHeapMib;
 
     @Option(names = "--max-millis", defaultValue = "100",
-            description = "How long each message may take (default: ${DEFAULT-VALUE}).")
+            description = "Maximum message latency (default: ${DEFAULT-VALUE}).")
     private long maxMillis;
 
-    @Option(names = "--seed", defaultValue = "1", description = "Which go to which (default: ${DEFAULT-VALUE}).")
+    @Option(names = "--seed", defaultValue = "1", description = "Random seed (default: ${DEFAULT-VALUE}).")
     private long seed;
 
     private final PrintStream out;
 
-    /** Prints to a stream. */
     public IdleConnections(PrintStream out) {
         this.out = out;
     }
 
-    /** The command line's entry. */
     public static void main(String[] arguments) {
         System.exit(new CommandLine(new IdleConnections(System.out)).execute(arguments));
     }
@@ -90,7 +88,7 @@ public final class IdleConnections implements Callable<Integer> {
         return peer;
     }
 
-    /** Sends messages between two peers at a time, and returns how many microseconds each took, in ascending order. */
+    /** Sends messages between random peers and returns the sorted latencies in microseconds. */
     private long[] exchangeMessages(List<RawAmqp> peers) throws IOException {
         Random random = new Random(seed);
         long[] micros = new long[messages];
@@ -109,7 +107,7 @@ public final class IdleConnections implements Callable<Integer> {
             Frame body = receiver.readContent();
             micros[i] = (System.nanoTime() - start) / NANOS_PER_MICRO;
             if (header == null || body == null) {
-                throw new IOException("the broker has cut a connection");
+                throw new IOException("the broker closed a connection");
             }
             receiver.send(channel, new AMQP.Queue.Delete.Builder().queue(queue).build());
             receiver.skipTo(channel, AMQP.Queue.DeleteOk.class);
@@ -128,7 +126,7 @@ public final class IdleConnections implements Callable<Integer> {
                 millis(micros[micros.length / 2]), millis(micros[micros.length * 99 / 100]), millis(slowest),
                 maxMillis);
         boolean right = heap <= maxHeapMib * MIB && slowest <= maxMillis * MICROS_PER_MILLI;
-        out.println(right ? "Within the limits." : "Above a limit.");
+        out.println(right ? "Within the limits." : "Limit exceeded.");
         return right ? 0 : 1;
     }
 

@@ -6,24 +6,24 @@ import com.rabbitmq.client.Consumer;
 import com.rabbitmq.client.TopologyRecoveryException;
 import com.rabbitmq.client.impl.ForgivingExceptionHandler;
 
-/** A client's exception handler that logs nothing, for those that cut their own connections all the time. */
+/** Suppresses client logging, for clients that abort their own connections on purpose. */
 final class NoComplaints extends ForgivingExceptionHandler {
 
     @Override
     public void handleUnexpectedConnectionDriverException(Connection connection, Throwable cause) {
-        // the connection's shutdown listener hears of it
+        // reported by the connection's shutdown listener
     }
 
     @Override
     public void handleConsumerException(
             Channel channel, Throwable cause, Consumer consumer, String tag, String method) {
-        // a consumer of ours fails only when its channel is gone
+        // these consumers fail only when their channel is closed
     }
 
     @Override
     public void handleTopologyRecoveryException(Connection connection, Channel channel,
             TopologyRecoveryException cause) {
-        // nothing recovers by itself here
+        // automatic recovery is disabled
     }
 
     @Override

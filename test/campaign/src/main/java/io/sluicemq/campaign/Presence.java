@@ -2,7 +2,7 @@ package io.sluicemq.campaign;
 
 import io.sluicemq.broker.engine.BrokerCounters;
 
-/** What there is at a broker at one moment: the part of its counters that returns to zero when all is over. */
+/** The broker counters that must return to zero when all clients have cleaned up. */
 public record Presence(
         long connections,
         long channels,
@@ -15,10 +15,9 @@ public record Presence(
         long messageBytes,
         long replyAddresses) {
 
-    /** Nothing. */
     public static final Presence NONE = new Presence(0, 0, 0, 0, 0, 0, 0, 0, 0, 0);
 
-    /** Whether there is no more of anything than in another. */
+    /** Whether no count exceeds the other's. */
     public boolean isWithin(Presence other) {
         return connections <= other.connections && channels <= other.channels && queues <= other.queues
                 && exchanges <= other.exchanges && bindings <= other.bindings && consumers <= other.consumers
@@ -26,7 +25,6 @@ public record Presence(
                 && messageBytes <= other.messageBytes && replyAddresses <= other.replyAddresses;
     }
 
-    /** Of a broker's counters. */
     public static Presence of(BrokerCounters counters) {
         return new Presence(counters.connections(), counters.channels(), counters.queues(), counters.exchanges(),
                 counters.bindings(), counters.consumers(), counters.readyMessages(), counters.unsettledMessages(),

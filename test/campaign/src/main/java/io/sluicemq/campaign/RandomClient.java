@@ -23,10 +23,11 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 
 /**
- * One client that does valid things at random on a connection of its own and up to four channels, and opens another
- * connection when it has closed or cut the last. One thread runs it; the connection's threads only add to what was delivered
- * and to the {@link Findings}. What another client's deletions may cause is expected; any other refusal, a confirm or answer
- * that does not come, and a message that is settled twice are faults.
+ * Performs random valid operations on one connection with up to four channels, reconnecting after each close or abort.
+ * Runs on one thread; the connection's threads only record deliveries and {@link Findings}.
+ *
+ * <p>Errors caused by another client's deletions are expected. Any other error, a timeout, or a message settled twice
+ * is a fault.
  */
 final class RandomClient {
 
@@ -41,14 +42,14 @@ final class RandomClient {
         TRANSACTION
     }
 
-    /** A delivery that is not settled; a null id is one that nobody tracks. */
+    /** The id is null for untracked queues. */
     private record Held(long tag, String queue, String trackedId) {}
 
-    /** A channel, and what is open on it. The deliveries are added by the connection's thread. */
+    /** The connection's thread adds the deliveries. */
     private static final class Line {
         private final Channel channel;
         private final Mode mode;
-        /** Whether it gets messages and has no consumers: so the tags that it holds come in order either way. */
+        /** A channel uses either basic.get or consumers, so that its delivery tags arrive in order. */
         private final boolean gets;
         private final Queue<Held> held = new ConcurrentLinkedQueue<>();
         private final List<String> consumers = new ArrayList<>();
@@ -70,7 +71,7 @@ final class RandomClient {
     private Connection connection;
     private Socket socket;
     private String ownQueue;
-    /** Set when this client ends its present connection itself, so that its end is no news; each connection has another. */
+    /** Set before this client ends the connection on purpose. One flag per connection. */
     private AtomicBoolean leaving = new AtomicBoolean();
 
     RandomClient(BrokerUnderTest broker, Field field, Findings findings, String name, long seed) {
@@ -81,13 +82,13 @@ final class RandomClient {
         this.random = new Random(seed);
     }
 
-    /** Does things until it is told to stop, and then goes, in order or not. Returns early if an answer does not come. */
+    /** Runs until stopped, then closes or aborts the connection. Returns early on a timeout. */
     void run(BooleanSupplier stopped) {
         while (!stopped.getAsBoolean()) {
             try {
                 step();
             } catch (ShutdownSignalException e) {
-                // what has closed it is known already
+                // the shutdown listener has recorded the cause
                 lines.removeIf(line -> !line.channel.isOpen());
             } catch (IOException e) {
                 if (!(e.getCause() instanceof ShutdownSignalException)) {
@@ -95,7 +96,7 @@ final class RandomClient {
                 }
                 lines.removeIf(line -> !line.channel.isOpen());
             } catch (TimeoutException | InterruptedException e) {
-                findings.fault(name + ": no answer in " + ANSWER_LIMIT_MILLIS + " ms: " + e);
+                findings.fault(name + ": no response in " + ANSWER_LIMIT_MILLIS + " ms: " + e);
                 return;
             }
         }
@@ -180,7 +181,7 @@ final class RandomClient {
             case CONFIRM -> channel.confirmSelect();
             case TRANSACTION -> channel.txSelect();
             case PLAIN -> {
-                // as it is
+                // no setup needed
             }
         }
         channel.addReturnListener(returned -> findings.count("returned"));
@@ -212,7 +213,7 @@ final class RandomClient {
 
     private void closeChannel(Line line) throws IOException, TimeoutException {
         lines.remove(line);
-        // a close that crosses a refusal would confuse this client's next channel of the same number: refusals come first
+        // flush pending errors first: one that crosses the close would hit the next channel with this number
         line.channel.exchangeDeclarePassive("amq.direct");
         line.channel.close();
         findings.count("close channel");
@@ -230,7 +231,7 @@ final class RandomClient {
         } else {
             socket.setSoLinger(true, random.nextBoolean() ? 0 : 1);
             socket.close();
-            findings.count("cut connection");
+            findings.count("abort connection");
         }
         connection = null;
     }
@@ -255,7 +256,7 @@ final class RandomClient {
         findings.count("publish");
     }
 
-    /** Waits for what is due on a channel: its confirms, or the commit or rollback of its transaction. */
+    /** Waits for the channel's confirms, or commits or rolls back its transaction. */
     private void finish(Line line) throws IOException, InterruptedException, TimeoutException {
         switch (line.mode) {
             case CONFIRM -> {
@@ -268,7 +269,7 @@ final class RandomClient {
                 if (random.nextInt(3) == 0) {
                     line.settledUnknown.clear();
                     line.channel.txRollback();
-                    // what was settled is held again, by tags that are not known here any more
+                    // rolled-back settlements are unacknowledged again, under tags no longer tracked here
                     lines.remove(line);
                     line.channel.close();
                     findings.count("roll back");
@@ -285,7 +286,7 @@ final class RandomClient {
         }
     }
 
-    /** What was settled on a channel is known to the broker, as it has answered to something later. */
+    /** Records earlier settlements as processed, because the broker has responded to a later command. */
     private void known(Line line) {
         for (Held each : line.settledUnknown) {
             if (each.trackedId != null) {
@@ -347,7 +348,7 @@ final class RandomClient {
                 line.channel.basicCancel(tag);
                 findings.count("cancel");
             } catch (IOException e) {
-                // the client has forgotten a consumer that the broker has cancelled
+                // the client library forgets consumers that the broker cancelled
                 if (!"Unknown consumerTag".equals(e.getMessage())) {
                     throw e;
                 }
@@ -376,7 +377,7 @@ final class RandomClient {
                 findings.count("reject");
             }
             default -> {
-                // several: the tags of one channel come in order, so all before the last are settled with it
+                // tags arrive in order, so a multiple ack covers all that were polled
                 Held last = first;
                 line.settledUnknown.add(first);
                 for (int more = multiple ? random.nextInt(20) : 0; more > 0; more--) {
@@ -395,7 +396,7 @@ final class RandomClient {
 
     private void recover(Line line) throws IOException {
         if (line.mode != Mode.TRANSACTION) {
-            // deliveries that are under way to this client come to be held later, by tags that are gone
+            // discard the channel: in-flight deliveries would arrive with tags that are no longer valid
             lines.remove(line);
             line.channel.basicRecover(true);
             line.channel.exchangeDeclarePassive("amq.direct");

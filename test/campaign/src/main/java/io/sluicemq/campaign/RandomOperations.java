@@ -23,40 +23,37 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * Many clients do valid things at random for some time; then everything is drained and deleted, and nothing may be left.
- * The seed decides what each client does; how the clients' steps mix is up to the machine, so a seed narrows a failure down
- * and does not repeat it to the letter.
+ * Runs random valid operations from many clients, then drains and deletes everything and checks for leaks. The seed
+ * fixes each client's choices but not their interleaving, so it does not reproduce a failure exactly.
  */
 @Command(name = "random-operations", mixinStandardHelpOptions = true, sortOptions = false,
-        description = "Has many clients do valid things at random, drains everything, and checks that nothing is left.",
-        footer = {"", "Exit code: 0 if all was right, 1 if not, 2 for wrong usage."})
+        description = "Runs random valid operations from many clients, drains all queues and checks for leaks.",
+        footer = {"", "Exit codes: 0 passed, 1 failed, 2 usage error."})
 public final class RandomOperations implements Callable<Integer> {
 
     private static final long DRAIN_LIMIT_NANOS = TimeUnit.SECONDS.toNanos(30);
     private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
-    @Option(names = "--seconds", defaultValue = "600", description = "How long (default: ${DEFAULT-VALUE}).")
+    @Option(names = "--seconds", defaultValue = "600", description = "Duration (default: ${DEFAULT-VALUE}).")
     private int seconds;
 
-    @Option(names = "--seed", description = "What the clients do (default: another each time; it is printed).")
+    @Option(names = "--seed", description = "Random seed (default: generated and printed).")
     private Long seed;
 
-    @Option(names = "--clients", defaultValue = "16", description = "How many at a time (default: ${DEFAULT-VALUE}).")
+    @Option(names = "--clients", defaultValue = "16", description = "Concurrent clients (default: ${DEFAULT-VALUE}).")
     private int clients;
 
     @Option(names = "--uri", description = "A running broker, such as amqp://guest:guest@127.0.0.1:5672"
-            + " (default: a SluiceMQ inside this process). Of one that runs, only what clients can see is checked.")
+            + " (default: an embedded SluiceMQ). Only client-visible state of an external broker is checked.")
     private String uri;
 
     private final PrintStream out;
     private final Findings findings = new Findings();
 
-    /** Prints to a stream. */
     public RandomOperations(PrintStream out) {
         this.out = out;
     }
 
-    /** The command line's entry. */
     public static void main(String[] arguments) {
         System.exit(new CommandLine(new RandomOperations(System.out)).execute(arguments));
     }
@@ -65,9 +62,9 @@ public final class RandomOperations implements Callable<Integer> {
     public Integer call() throws InterruptedException {
         long chosen = seed == null ? System.nanoTime() : seed;
         try (BrokerUnderTest broker = BrokerUnderTest.at(uri)) {
-            out.printf("%d clients at %s for %d s; to do the same again: --seed %d%n", clients, broker, seconds,
+            out.printf("%d clients at %s for %d s; to repeat: --seed %d%n", clients, broker, seconds,
                     chosen);
-            // RabbitMQ has delivery limits for a queue type that can do less otherwise
+            // RabbitMQ supports delivery limits only on quorum queues, which lack other features used here
             Field field = new Field("random-" + Long.toString(chosen, 36) + "-", broker instanceof EmbeddedBroker);
             play(broker, field, chosen);
             clear(broker, field);
@@ -78,7 +75,7 @@ public final class RandomOperations implements Callable<Integer> {
         findings.counts().forEach((what, count) -> out.printf("%,12d  %s%n", count, what));
         findings.faults().forEach(fault -> out.println("FAULT: " + fault));
         out.printf(findings.faultCount() == 0
-                ? "Nothing was left and nothing went wrong.%n"
+                ? "No leaks and no faults.%n"
                 : "%d faults; seed %d%n", findings.faultCount(), chosen);
         return findings.faultCount() == 0 ? 0 : 1;
     }
@@ -102,13 +99,13 @@ public final class RandomOperations implements Callable<Integer> {
             }));
         }
         if (broken.await(seconds, TimeUnit.SECONDS)) {
-            out.println("A client has given up before its time.");
+            out.println("A client stopped early.");
         }
         stopped.set(true);
         for (Thread thread : threads) {
             thread.join(TimeUnit.SECONDS.toMillis(60));
             if (thread.isAlive()) {
-                findings.fault(thread.getName() + " does not come to its end");
+                findings.fault(thread.getName() + " did not terminate");
                 for (StackTraceElement frame : thread.getStackTrace()) {
                     out.println("    at " + frame);
                 }
@@ -116,7 +113,7 @@ public final class RandomOperations implements Callable<Integer> {
         }
     }
 
-    /** Takes every message out, until none moves any more, and deletes everything. */
+    /** Drains all queues, then deletes the topology. */
     private void clear(BrokerUnderTest broker, Field field) {
         ConnectionFactory factory = new ConnectionFactory();
         factory.setHost(broker.host());
@@ -136,12 +133,12 @@ public final class RandomOperations implements Callable<Integer> {
                 }
             }
             long end = System.nanoTime() + DRAIN_LIMIT_NANOS;
-            // a message may be on its way from one queue to another, by a death: several rounds must find nothing
+            // a dead-lettered message may be in flight between queues, so require several empty rounds
             for (int quiet = 0; quiet < 10; LockSupport.parkNanos(PAUSE_NANOS)) {
                 quiet = drain(connection, there) == 0 ? quiet + 1 : 0;
                 if (System.nanoTime() > end) {
                     findings.fault(
-                            "messages still come after " + TimeUnit.NANOSECONDS.toSeconds(DRAIN_LIMIT_NANOS) + " s");
+                            "queues not empty after " + TimeUnit.NANOSECONDS.toSeconds(DRAIN_LIMIT_NANOS) + " s");
                     break;
                 }
             }
@@ -181,7 +178,7 @@ public final class RandomOperations implements Callable<Integer> {
                     }
                 }
             } catch (IOException e) {
-                // one that expires when nobody uses it
+                // the queue has expired
                 requireNotFound(e);
                 there.remove(queue);
             }
@@ -189,7 +186,7 @@ public final class RandomOperations implements Callable<Integer> {
         return taken;
     }
 
-    /** Checks what only an embedded broker tells. */
+    /** Checks the counters and the log, which only an embedded broker exposes. */
     private void inspect(EmbeddedBroker broker) {
         long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(10);
         Presence left = Presence.of(broker.counters());
@@ -199,7 +196,7 @@ public final class RandomOperations implements Callable<Integer> {
         }
         out.println(broker.counters());
         if (!left.equals(Presence.NONE)) {
-            findings.fault("left at the broker: " + left);
+            findings.fault("leaked broker resources: " + left);
         }
         if (broker.failedTasks() != 0) {
             findings.fault(broker.failedTasks() + " tasks of the broker have failed");

@@ -22,16 +22,14 @@ import java.util.Arrays;
 import java.util.Map;
 
 /**
- * A socket that writes and reads AMQP 0-9-1 frames one by one, right or wrong, and knows no state: what a test or a
- * thousand idle connections need where a client library would be too well-behaved or too heavy. One thread uses it. Frames
- * and methods are encoded by the RabbitMQ client's own classes, so that no code of the broker checks itself.
+ * A stateless AMQP 0-9-1 socket that reads and writes individual frames, valid or not. It encodes with the RabbitMQ
+ * client's classes, so that the broker's codec is not checked against itself. Not thread-safe.
  */
 public final class RawAmqp implements AutoCloseable {
 
     /** The protocol header of AMQP 0-9-1 (specification 4.2.2). */
     public static final byte[] HEADER = {'A', 'M', 'Q', 'P', 0, 0, 9, 1};
 
-    /** How long a read waits before it fails, in milliseconds. */
     private static final int READ_TIMEOUT_MILLIS = 5_000;
 
     private final Socket socket;
@@ -49,11 +47,7 @@ public final class RawAmqp implements AutoCloseable {
         return dial(broker, 0);
     }
 
-    /**
-     * Connects the socket and sends nothing.
-     *
-     * @param receiveBufferBytes the size of the socket's receive buffer; 0 for the system's choice
-     */
+    /** Connects the socket with the given receive buffer size (0 for the system default) and sends nothing. */
     public static RawAmqp dial(BrokerUnderTest broker, int receiveBufferBytes) throws IOException {
         Socket socket = new Socket();
         if (receiveBufferBytes > 0) {
@@ -73,7 +67,7 @@ public final class RawAmqp implements AutoCloseable {
         return raw;
     }
 
-    /** As {@link #open(BrokerUnderTest)} with limits of one's own. */
+    /** Like {@link #open(BrokerUnderTest)}, with explicit limits. */
     public static RawAmqp open(BrokerUnderTest broker, int channelMax, int frameMax) throws IOException {
         RawAmqp raw = dial(broker);
         raw.authenticate(broker);
@@ -81,7 +75,7 @@ public final class RawAmqp implements AutoCloseable {
         return raw;
     }
 
-    /** Goes from the protocol header to the broker's tune, with the broker's user by PLAIN. */
+    /** Performs the handshake up to connection.tune, using PLAIN. */
     public AMQP.Connection.Tune authenticate(BrokerUnderTest broker) throws IOException {
         send(HEADER);
         expect(0, AMQP.Connection.Start.class);
@@ -89,13 +83,12 @@ public final class RawAmqp implements AutoCloseable {
         return expect(0, AMQP.Connection.Tune.class);
     }
 
-    /** A start-ok in English. */
     public static AMQP.Connection.StartOk startOk(Map<String, Object> properties, String mechanism, String response) {
         return new AMQP.Connection.StartOk.Builder().clientProperties(properties).mechanism(mechanism)
                 .response(LongStringHelper.asLongString(response)).locale("en_US").build();
     }
 
-    /** Goes from the broker's tune to its open-ok. */
+    /** Completes the handshake, up to connection.open-ok. */
     public void tuneAndOpen(BrokerUnderTest broker, int channelMax, int frameMax, int heartbeatSeconds)
             throws IOException {
         send(0, new AMQP.Connection.TuneOk.Builder().channelMax(channelMax).frameMax(frameMax)
@@ -104,35 +97,31 @@ public final class RawAmqp implements AutoCloseable {
         expect(0, AMQP.Connection.OpenOk.class);
     }
 
-    /** Opens a channel and waits for the answer. */
     public void openChannel(int channel) throws IOException {
         send(channel, new AMQP.Channel.Open.Builder().build());
         expect(channel, AMQP.Channel.OpenOk.class);
     }
 
-    /** Sends bytes as they are. */
     public void send(byte[] bytes) throws IOException {
         out.write(bytes);
         out.flush();
     }
 
-    /** Sends a frame. */
     public void send(Frame frame) throws IOException {
         frame.writeTo(out);
         out.flush();
     }
 
-    /** A frame of one's own making. */
     public static Frame frame(int type, int channel, byte... payload) {
         return new Frame(type, channel, ByteBuffer.wrap(payload));
     }
 
-    /** Sends a method's frame; a method is one that a builder in {@link AMQP} has made. */
+    /** Sends a method created by one of the {@link AMQP} builders. */
     public void send(int channel, com.rabbitmq.client.Method method) throws IOException {
         send(((Method) method).toFrame(channel));
     }
 
-    /** The bytes of a method's frame, to be sent together with others or damaged first. */
+    /** Encodes a method frame, for batching or corrupting. */
     public static byte[] bytes(int channel, com.rabbitmq.client.Method method) {
         try {
             return bytes(((Method) method).toFrame(channel));
@@ -141,7 +130,6 @@ public final class RawAmqp implements AutoCloseable {
         }
     }
 
-    /** The bytes of a frame. */
     public static byte[] bytes(Frame frame) throws IOException {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         frame.writeTo(new DataOutputStream(bytes));
@@ -157,10 +145,9 @@ public final class RawAmqp implements AutoCloseable {
     }
 
     /**
-     * Reads the next frame.
+     * Returns the next frame, or null at end of stream or after a reset.
      *
-     * @return null at the end of the stream, also if it was cut
-     * @throws SocketTimeoutException if nothing came in time
+     * @throws SocketTimeoutException on a read timeout
      */
     public Frame read() throws IOException {
         try {
@@ -177,7 +164,7 @@ public final class RawAmqp implements AutoCloseable {
         }
     }
 
-    /** Reads the next frame that is no heartbeat. */
+    /** Reads the next frame, skipping heartbeats. */
     public Frame readContent() throws IOException {
         Frame frame = read();
         while (frame != null && frame.getType() == AMQP.FRAME_HEARTBEAT) {
@@ -186,12 +173,11 @@ public final class RawAmqp implements AutoCloseable {
         return frame;
     }
 
-    /** The method in a frame. */
     public static Method method(Frame frame) throws IOException {
         return AMQImpl.readMethodFrom(frame.getInputStream());
     }
 
-    /** Reads the next frame, past heartbeats, which must be this method on this channel. */
+    /** Asserts that the next non-heartbeat frame is the given method on the given channel. */
     public <T extends com.rabbitmq.client.Method> T expect(int channel, Class<T> method) throws IOException {
         Frame frame = readContent();
         if (frame == null) {
@@ -208,7 +194,7 @@ public final class RawAmqp implements AutoCloseable {
         return method.cast(read);
     }
 
-    /** Reads past anything else up to this method on this channel. */
+    /** Skips frames until the given method arrives on the given channel. */
     public <T extends com.rabbitmq.client.Method> T skipTo(int channel, Class<T> method) throws IOException {
         for (Frame frame = readContent(); frame != null; frame = readContent()) {
             if (frame.getType() == AMQP.FRAME_METHOD && frame.getChannel() == channel) {
@@ -221,7 +207,7 @@ public final class RawAmqp implements AutoCloseable {
         throw new AssertionError("The stream ended before " + method.getName());
     }
 
-    /** Reads as many bytes as given, or fewer at the end of the stream. */
+    /** Returns fewer bytes at end of stream. */
     public byte[] readBytes(int count) throws IOException {
         try {
             return in.readNBytes(count);
@@ -230,7 +216,7 @@ public final class RawAmqp implements AutoCloseable {
         }
     }
 
-    /** Reads what is left up to the end of the stream; fails if the other side keeps it open. */
+    /** Reads to end of stream; fails if the peer keeps the connection open. */
     public byte[] readToEnd() throws IOException {
         try {
             return in.readAllBytes();
@@ -241,23 +227,22 @@ public final class RawAmqp implements AutoCloseable {
         }
     }
 
-    /** How long a read waits from now on, in milliseconds. */
     public void readTimeout(int millis) throws IOException {
         socket.setSoTimeout(millis);
     }
 
-    /** The local port, by which a log names the connection. */
+    /** Identifies the connection in the broker's log. */
     public int localPort() {
         return socket.getLocalPort();
     }
 
-    /** Ends the stream without a word of the protocol, as a killed process does: with a reset. */
+    /** Resets the TCP connection, like a killed process. */
     public void cut() throws IOException {
         socket.setSoLinger(true, 0);
         socket.close();
     }
 
-    /** Ends the stream without a word of the protocol. */
+    /** Closes the socket without the AMQP close handshake. */
     @Override
     public void close() throws IOException {
         socket.close();

@@ -4,11 +4,11 @@ import java.net.URI;
 import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
 
-/** A broker that somebody has started, of whatever make: nothing but its port is known of it. */
+/** An external broker of any vendor. */
 record RunningBroker(String host, int port, String user, String password, String virtualHost)
         implements BrokerUnderTest {
 
-    /** From an address such as {@code amqp://user:password@host:port/vhost}, all of it but the host optional. */
+    /** Parses {@code amqp://user:password@host:port/vhost}; only the host is required. */
     static RunningBroker at(URI uri) {
         if (!"amqp".equals(uri.getScheme()) || uri.getHost() == null) {
             throw new IllegalArgumentException("Not an address of the form amqp://host:port: " + uri);
@@ -27,7 +27,7 @@ record RunningBroker(String host, int port, String user, String password, String
 
     @Override
     public void close() {
-        // it is somebody else's
+        // not owned by this process
     }
 
     @Override

@@ -1,5 +1,2 @@
-/**
- * Long-running checks of a whole broker, started from {@code bin}, and what they share with the tests of real clients: a
- * broker to run against, a client that writes frames, a record of the broker's log.
- */
+/** Long-running checks of a complete broker, and support classes shared with the interoperability tests. */
 package io.sluicemq.campaign;

@@ -8,7 +8,7 @@ import java.nio.charset.StandardCharsets;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 
-/** A tenth of what {@code bin/idle-connections} opens. */
+/** Runs the campaign at a tenth of its default size. */
 class IdleConnectionsTest {
 
     private final ByteArrayOutputStream printed = new ByteArrayOutputStream();
@@ -20,14 +20,14 @@ class IdleConnectionsTest {
 
     @Test
     void shouldKeepIdleConnectionsCheapAndQuick() {
-        // the time is what a machine under load may add; bin/idle-connections asks for 100 ms
+        // the latency limit allows for a loaded machine; the default is 100 ms
         int exit = run("--connections", "100", "--messages", "200", "--max-heap-mib", "30", "--max-millis", "1000");
-        assertThat(exit).as("what it printed: %s", printed.toString(StandardCharsets.UTF_8)).isZero();
+        assertThat(exit).as("output: %s", printed.toString(StandardCharsets.UTF_8)).isZero();
     }
 
     @Test
     void shouldFailAboveALimit() {
         assertThat(run("--connections", "1", "--channels", "1", "--messages", "1", "--max-heap-mib", "1")).isEqualTo(1);
-        assertThat(printed.toString(StandardCharsets.UTF_8)).contains("Above a limit.");
+        assertThat(printed.toString(StandardCharsets.UTF_8)).contains("Limit exceeded.");
     }
 }

@@ -8,18 +8,18 @@ import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import org.junit.jupiter.api.Test;
 
-/** That the campaign does what it says, in small. */
+/** A short run of the campaign. */
 class ManyQueuesTest {
 
     @Test
     void shouldListQueuesWhileMessagesFlow() {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         int code = ManyQueues.commandLine(new PrintStream(bytes, true, StandardCharsets.UTF_8)).execute(
-                "--queues", "700", "--rounds", "1", "--seconds", "3", "--every-millis", "100", "--most-millis", "60000",
-                "--least-ratio", "0.01");
+                "--queues", "700", "--rounds", "1", "--seconds", "3", "--every-millis", "100", "--max-millis", "60000",
+                "--min-ratio", "0.01");
 
         String text = bytes.toString(StandardCharsets.UTF_8);
-        assertThat(text).contains("700 queues", "page_size=100&sort=messages", "All was right.");
+        assertThat(text).contains("700 queues", "page_size=100&sort=messages", "All checks passed.");
         assertThat(code).isZero();
     }
 }

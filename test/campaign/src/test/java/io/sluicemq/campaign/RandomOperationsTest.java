@@ -8,7 +8,7 @@ import java.nio.charset.StandardCharsets;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 
-/** Ten seconds of what {@code bin/random-operations} does for as long as asked. */
+/** A ten-second run of the campaign. */
 class RandomOperationsTest {
 
     private final ByteArrayOutputStream printed = new ByteArrayOutputStream();
@@ -19,15 +19,15 @@ class RandomOperationsTest {
     }
 
     @Test
-    void shouldLeaveNothingBehindAfterRandomOperations() {
+    void shouldNotLeakAfterRandomOperations() {
         int exit = run("--seconds", "10");
-        assertThat(exit).as("what it printed: %s", printed.toString(StandardCharsets.UTF_8)).isZero();
-        assertThat(printed.toString(StandardCharsets.UTF_8)).contains("--seed ", "publish", "cut connection",
+        assertThat(exit).as("output: %s", printed.toString(StandardCharsets.UTF_8)).isZero();
+        assertThat(printed.toString(StandardCharsets.UTF_8)).contains("--seed ", "publish", "abort connection",
                 "drained");
     }
 
     @Test
-    void shouldFailAtABrokerThatIsNotThere() {
+    void shouldFailIfBrokerIsUnreachable() {
         assertThat(run("--seconds", "1", "--clients", "1", "--uri", "amqp://127.0.0.1:1")).isEqualTo(1);
         assertThat(printed.toString(StandardCharsets.UTF_8)).contains("FAULT: ");
     }

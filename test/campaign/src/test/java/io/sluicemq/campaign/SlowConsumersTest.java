@@ -8,7 +8,7 @@ import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import org.junit.jupiter.api.Test;
 
-/** A short run of {@code bin/slow-consumers}. */
+/** A short run of the campaign. */
 class SlowConsumersTest {
 
     private final ByteArrayOutputStream printed = new ByteArrayOutputStream();
@@ -18,24 +18,24 @@ class SlowConsumersTest {
     }
 
     @Test
-    void shouldShowWhatEachExperiencesUnderEachPolicy() {
-        // the ratio is what a machine under load may leave; bin/slow-consumers asks for 0.9
+    void shouldReportEffectOfEachPolicy() {
+        // the ratio allows for a loaded machine; the default is 0.9
         int exit = run("--seconds", "2", "--rate", "500", "--message-count", "200", "--slow-millis", "20",
-                "--check-period-millis", "100", "--least-ratio", "0.3");
+                "--check-period-millis", "100", "--min-ratio", "0.3");
         String text = printed.toString(StandardCharsets.UTF_8);
-        assertThat(exit).as("what it printed: %s", text).isZero();
+        assertThat(exit).as("output: %s", text).isZero();
         assertThat(text)
                 .contains("delete: stocks.us.*", "cycle: stocks.us.*", "flow: stocks.us.*", "notify: stocks.us.*")
-                .contains("was told '506 Consuming too slow.'").contains("All was right.");
+                .contains("closed with '506 Consuming too slow.'").contains("All checks passed.");
     }
 
     @Test
-    void shouldFailIfWhatIsToHappenDoesNot() {
+    void shouldFailIfPolicyDoesNotTrigger() {
         int exit = run("--policies", "notify", "--seconds", "1", "--rate", "100", "--message-count", "100000",
                 "--check-period-millis", "200",
-                "--least-ratio", "0");
+                "--min-ratio", "0");
         assertThat(exit).isEqualTo(1);
-        assertThat(printed.toString(StandardCharsets.UTF_8)).contains("Wrong: notify: not so: it is found")
-                .contains("Something was wrong.");
+        assertThat(printed.toString(StandardCharsets.UTF_8)).contains("Failed: notify: expected: the slow subscriber is detected")
+                .contains("Some checks failed.");
     }
 }

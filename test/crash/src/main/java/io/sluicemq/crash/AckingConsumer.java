@@ -11,9 +11,8 @@ import java.util.Random;
 import java.util.concurrent.TimeoutException;
 
 /**
- * Consumes a queue and acks, one message or several at a time; now and then it gives a message back, discards one, or
- * closes its channel with messages that it has not acked. After some acks it asks something, so as to know that the
- * broker has read them. One thread's.
+ * Consumes a queue with single and multiple acks, occasional requeues and rejects, and channel closes with
+ * unacknowledged messages. A periodic synchronous request proves that the broker has read the acks.
  */
 final class AckingConsumer implements Client {
 
@@ -118,7 +117,7 @@ final class AckingConsumer implements Client {
         }
         if (choice < 76) {
             channel.basicNack(unacked.pollLast().tag(), false, true);
-            findings.count("given back");
+            findings.count("requeued");
         }
         return 0;
     }

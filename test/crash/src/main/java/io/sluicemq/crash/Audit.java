@@ -10,17 +10,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeoutException;
 
-/**
- * Reads what the load's queues hold, and leaves it there. Stateless; runs on the campaign's thread, while there is no
- * load.
- */
+/** Reads the workload's queues without removing messages. Runs between workloads. */
 final class Audit {
 
     private static final long PATIENCE_MILLIS = 20_000;
 
     private Audit() {}
 
-    /** What each queue holds, in order. A queue that is not there is a fault, and declared again. */
+    /** Returns each queue's messages in order. A missing queue is reported and redeclared. */
     static Map<String, List<Ledger.Found>> read(Connection connection, Findings findings)
             throws IOException, TimeoutException, InterruptedException {
         Map<String, List<Ledger.Found>> found = new HashMap<>();
@@ -32,7 +29,7 @@ final class Audit {
                         || !String.valueOf(signal.getReason()).contains("NOT_FOUND")) {
                     throw e;
                 }
-                findings.fault("queue " + queue + " is not there after a restart");
+                findings.fault("queue " + queue + " is missing after a restart");
                 found.put(queue, List.of());
             }
         }
@@ -53,20 +50,20 @@ final class Audit {
             Inbox.Delivery delivery = inbox.next(PATIENCE_MILLIS);
             if (delivery == null) {
                 findings.fault(
-                        "queue " + queue + " tells of " + count + " messages, but gives " + found.size() + " only");
+                        "queue " + queue + " reports " + count + " messages but delivered only " + found.size());
                 break;
             }
             found.add(found(delivery));
         }
-        // What the queue gives beyond its count comes before this answer.
+        // Any surplus deliveries arrive before this response.
         channel.queueDeclarePassive(queue);
         for (Inbox.Delivery more = inbox.next(0); more != null; more = inbox.next(0)) {
             found.add(found(more));
         }
         if (found.size() > count) {
-            findings.fault("queue " + queue + " tells of " + count + " messages, but gives " + found.size());
+            findings.fault("queue " + queue + " reports " + count + " messages but delivered " + found.size());
         }
-        // Gives them back.
+        // Requeues the messages.
         channel.close();
         return found;
     }

@@ -2,10 +2,7 @@ package io.sluicemq.crash;
 
 import java.nio.ByteBuffer;
 
-/**
- * The body of a message: its id (8 bytes), its length (4), and bytes that follow from both, so that a body of which a
- * part is missing, changed or of another message is told from a whole one. Stateless.
- */
+/** A self-checking message body: id (8 bytes), length (4 bytes) and filler derived from the id. */
 final class Body {
 
     static final int MIN_BYTES = 12;
@@ -13,7 +10,6 @@ final class Body {
 
     private Body() {}
 
-    /** The id of a producer's message. */
     static long id(int producer, long sequence) {
         return (long) producer << SEQUENCE_BITS | sequence;
     }
@@ -26,7 +22,6 @@ final class Body {
         return id & (1L << SEQUENCE_BITS) - 1;
     }
 
-    /** An id for people. */
     static String name(long id) {
         return producer(id) + "/" + sequence(id);
     }
@@ -45,7 +40,7 @@ final class Body {
         return (byte) ((id + at) * 0x9E3779B97F4A7C15L >>> 56);
     }
 
-    /** The id of the message whose body this is; -1 if it is not as it was sent. */
+    /** Returns the message id; -1 if the body is corrupt. */
     static long read(byte[] body) {
         if (body.length < MIN_BYTES) {
             return -1;

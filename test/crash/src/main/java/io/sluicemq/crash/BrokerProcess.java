@@ -17,8 +17,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * A broker as its users run it: {@code sluicemq serve} in a process of its own, with this one's Java and class path.
- * Owns the process, which ends with {@link #close} at the latest. Any thread may ask; one starts and ends it.
+ * Runs {@code sluicemq serve} in a child process with this JVM's Java and class path, until {@link #close} at the
+ * latest. One thread starts and stops it; any thread may query it.
  */
 final class BrokerProcess implements AutoCloseable {
 
@@ -41,11 +41,10 @@ final class BrokerProcess implements AutoCloseable {
     }
 
     /**
-     * Starts a broker and waits until it is ready.
+     * Starts a broker with extra {@code serve} options and waits until it is ready.
      *
-     * @param log gets all that the process writes to standard error, behind what is there
-     * @param options of {@code sluicemq serve}, beside the port
-     * @throws BrokerRefused if it ends instead
+     * @param log the file to which standard error is appended
+     * @throws BrokerRefused if the process exits first
      */
     static BrokerProcess start(Path log, String... options) throws IOException, InterruptedException, BrokerRefused {
         Process process = launch(log, options);
@@ -59,7 +58,7 @@ final class BrokerProcess implements AutoCloseable {
             }
             Matcher matcher = READY.matcher(line);
             if (!matcher.matches()) {
-                throw new IOException("the broker's first line is '" + line + "'");
+                throw new IOException("unexpected first output line of the broker: '" + line + "'");
             }
             ready = true;
             return new BrokerProcess(process, Integer.parseInt(matcher.group(2)), Long.parseLong(matcher.group(1)));
@@ -70,7 +69,7 @@ final class BrokerProcess implements AutoCloseable {
         }
     }
 
-    /** Starts a broker and kills it before long: while it starts, or just after. */
+    /** Starts a broker and kills it during or just after startup. */
     static void startAndKill(Path log, long millis, String... options) throws IOException, InterruptedException {
         Process process = launch(log, options);
         try {
@@ -87,12 +86,12 @@ final class BrokerProcess implements AutoCloseable {
         return new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.appendTo(log.toFile())).start();
     }
 
-    /** A broker of which nothing but its AMQP port is seen, any free one. */
+    /** Returns the arguments for a broker that listens only on a free AMQP port. */
     static List<String> serve() {
         return List.of("serve", "--port", "0", "--set", "http.enabled=false");
     }
 
-    /** The words that run the command {@code sluicemq} with some arguments. */
+    /** Returns the command line that runs {@code sluicemq}. */
     static List<String> command(String... arguments) throws IOException, InterruptedException {
         List<String> command = new ArrayList<>(JVM.command());
         command.addAll(List.of(arguments));
@@ -117,7 +116,6 @@ final class BrokerProcess implements AutoCloseable {
         }
     }
 
-    /** The lines of a log. */
     static List<String> lines(Path log) {
         try (Stream<String> lines = Files.lines(log, StandardCharsets.UTF_8)) {
             return lines.toList();
@@ -130,7 +128,7 @@ final class BrokerProcess implements AutoCloseable {
         return port;
     }
 
-    /** From the start of its JVM until it was ready. */
+    /** Returns the time from JVM start to readiness. */
     long startMillis() {
         return startMillis;
     }
@@ -143,29 +141,26 @@ final class BrokerProcess implements AutoCloseable {
         return process.isAlive();
     }
 
-    /** SIGKILL: it has no say. */
+    /** Sends SIGKILL. */
     void kill() throws InterruptedException {
         process.destroyForcibly().waitFor();
     }
 
-    /**
-     * SIGTERM: it stops in order. Returns its exit code. (By its handle: to destroy the process would close its
-     * streams.)
-     */
+    /** Sends SIGTERM and returns the exit code. Uses the handle, because {@code Process.destroy} closes the streams. */
     int stop() throws IOException, InterruptedException {
         process.toHandle().destroy();
         return awaitEnd();
     }
 
-    /** Waits until it has ended; its exit code. */
+    /** Returns the exit code. */
     int awaitEnd() throws IOException, InterruptedException {
         if (!process.waitFor(STOP_LIMIT_SECONDS, TimeUnit.SECONDS)) {
-            throw new IOException("the broker has not ended after " + STOP_LIMIT_SECONDS + " s");
+            throw new IOException("the broker did not exit within " + STOP_LIMIT_SECONDS + " s");
         }
         return process.exitValue();
     }
 
-    /** Kills it if it is there yet, and waits until it has let go of its folder. */
+    /** Kills the process and waits until it has released its data directory. */
     @Override
     public void close() {
         process.destroyForcibly().onExit().join();

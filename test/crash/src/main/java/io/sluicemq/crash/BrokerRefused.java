@@ -2,7 +2,7 @@ package io.sluicemq.crash;
 
 import java.util.List;
 
-/** A broker that has ended instead of being ready: its exit code, and its log. */
+/** Thrown when a broker process exits during startup. */
 final class BrokerRefused extends Exception {
 
     private static final long serialVersionUID = 1L;
@@ -21,7 +21,6 @@ final class BrokerRefused extends Exception {
         return exitCode;
     }
 
-    /** All of its log. */
     String said() {
         return said;
     }

@@ -10,16 +10,13 @@ import java.util.Random;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
 
-/**
- * Something that a thread does with a connection of its own until the broker goes away. Its choices come from its seed;
- * how its steps mix with those of others is up to the machine.
- */
+/** A workload client with its own thread and connection. Its choices are seeded; thread interleaving is not. */
 interface Client {
 
-    /** Works with a connection until it breaks, which it tells by what the AMQP client throws. */
+    /** Runs until the connection fails with an exception. */
     void run(Connection connection, Random random) throws IOException, TimeoutException, InterruptedException;
 
-    /** Connects. The connection is not made again when it breaks. */
+    /** Connects without automatic recovery. */
     static Connection connect(int port) throws IOException, TimeoutException {
         ConnectionFactory factory = new ConnectionFactory();
         factory.setHost("127.0.0.1");
@@ -29,7 +26,7 @@ interface Client {
         return factory.newConnection();
     }
 
-    /** How long a consumer thinks about a message: often not at all, else so long that messages gather. */
+    /** Returns a per-message processing time in nanoseconds: often zero, otherwise enough to build a backlog. */
     static long anyPause(Random random) {
         return switch (random.nextInt(4)) {
             case 0 -> 300_000;
@@ -38,7 +35,7 @@ interface Client {
         };
     }
 
-    /** Waits a moment; throws what a command would if the channel is closed. */
+    /** Pauses, then throws if the channel is closed. */
     static void pause(Channel channel, long nanos) {
         LockSupport.parkNanos(nanos);
         if (!channel.isOpen()) {

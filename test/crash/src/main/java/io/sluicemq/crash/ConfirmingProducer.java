@@ -14,8 +14,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 
 /**
- * Publishes with confirms: to queues and through a fanout exchange, most messages persistent, some mandatory, some of
- * those to nowhere. Owns its sequence numbers; its thread publishes, the connection's notes confirms and returns.
+ * Publishes with confirms to queues and a fanout exchange. Most messages are persistent; some are mandatory or
+ * unroutable. Confirms and returns are recorded on the connection's thread.
  */
 final class ConfirmingProducer implements Client {
 
@@ -27,7 +27,7 @@ final class ConfirmingProducer implements Client {
     private final Findings findings;
     private long sequence;
 
-    /** @param backlogLimit it waits while a queue that it publishes to has more messages than this */
+    /** @param backlogLimit the target queue length above which the producer pauses */
     ConfirmingProducer(int producer, int backlogLimit, Ledger ledger, Findings findings) {
         this.producer = producer;
         this.backlogLimit = backlogLimit;
@@ -74,22 +74,22 @@ final class ConfirmingProducer implements Client {
         return route.queues().stream().anyMatch(queue -> ledger.backlog(queue) > backlogLimit);
     }
 
-    /** What can't be routed is returned before it is confirmed, and nothing else is. */
+    /** Exactly the unroutable messages must be returned before their confirm. */
     private void confirmed(long tag, boolean multiple, NavigableMap<Long, Publication> unconfirmed,
             Map<Long, Publication> toNowhere, Set<Long> returned) {
         Map<Long, Publication> these =
                 multiple ? unconfirmed.headMap(tag, true) : unconfirmed.subMap(tag, true, tag, true);
         Collection<Publication> publications = new ArrayList<>(these.values());
         if (publications.isEmpty()) {
-            findings.fault("confirm " + tag + " of producer " + producer + " is for nothing");
+            findings.fault("confirm " + tag + " of producer " + producer + " matches no publish");
         }
         for (Publication publication : publications) {
             boolean nowhere = toNowhere.remove(publication.id) != null;
             if (returned.remove(publication.id) != nowhere) {
                 findings.fault("message " + Body.name(publication.id)
                         + (nowhere
-                                ? " to nowhere was confirmed, and not returned"
-                                : " was returned, though it has a queue"));
+                                ? " is unroutable but was confirmed without a return"
+                                        : " is routable but was returned"));
             }
         }
         ledger.confirm(publications);

@@ -1,27 +1,24 @@
 package io.sluicemq.crash;
 
-/**
- * A message in one queue, from its publication to the restart that shows that it is gone. Guarded by the {@link
- * Ledger}.
- */
+/** One message in one queue, tracked until a restart shows that it is gone. Guarded by the {@link Ledger}. */
 final class Copy {
 
     final Publication publication;
 
-    /** Whether a restart has shown that it is there. */
+    /** Whether it was found after a restart. */
     boolean recovered;
 
     /** {@link System#nanoTime} of its first delivery to a client; 0 if there was none. */
     long deliveredAt;
 
-    /** How it was settled; null if it was not. */
+    /** Null while unsettled. */
     Settlement settlement;
 
     Copy(Publication publication) {
         this.publication = publication;
     }
 
-    /** Whether it is there for certain, unless it was settled. */
+    /** Returns whether it must survive a restart unless it was settled. */
     boolean isCertain() {
         return publication.persistent && (recovered || publication.isCertain());
     }

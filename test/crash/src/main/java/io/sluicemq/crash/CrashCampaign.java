@@ -25,26 +25,22 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
 /**
- * Kills a broker under load, starts it again on the same folder, and checks that it has kept what it owes; many times
- * over. Now and then it kills the broker while that starts, or tells it to stop in order. The first restart at which
- * something is wrong ends it. Runs on the main thread; {@link Load} has threads of its own.
+ * Repeatedly kills a broker under load, restarts it on the same data directory and verifies durability. Some rounds
+ * kill it during startup or stop it gracefully. The campaign ends at the first restart with a fault.
  */
 @Command(name = "crash", mixinStandardHelpOptions = true, sortOptions = false,
-        description = "Kills a broker under load again and again, and checks after each restart that it has kept what"
-                + " it owes.",
+        description = "Repeatedly kills a broker under load and verifies durability after each restart.",
         footer = {"",
-            "The seed decides what each client does and when the broker is killed; how the",
-            "clients' steps mix is up to the machine. So a seed narrows a failure down and",
-            "does not repeat it to the letter.",
+            "The seed determines the clients' actions and the kill times, but not thread",
+            "interleaving, so it does not reproduce a failure exactly.",
             "",
-            "Exit code: 0 if all was right, 1 if not, 2 for wrong usage."})
+            "Exit code: 0 on success, 1 on faults, 2 on usage errors."})
 public final class CrashCampaign implements Callable<Integer> {
 
     private static final int SHORTEST_LOAD_MILLIS = 300;
     private static final int BACKLOG_LIMIT = 2_000;
-    private static final Pattern CUT = Pattern.compile("\\b(torn|cut)\\b", Pattern.CASE_INSENSITIVE);
+    private static final Pattern CUT = Pattern.compile("\\b(torn|truncated)\\b", Pattern.CASE_INSENSITIVE);
 
-    /** When the broker syncs. */
     enum Sync {
         ALWAYS, INTERVAL, OS
     }
@@ -53,12 +49,11 @@ public final class CrashCampaign implements Callable<Integer> {
     private CommandSpec spec;
 
     @Option(names = "--rounds", defaultValue = "50",
-            description = "How often the broker is ended (default: ${DEFAULT-VALUE}).")
+            description = "Number of kills or stops (default: ${DEFAULT-VALUE}).")
     private int rounds;
 
     @Option(names = "--seed",
-            description = "What the clients do, and when the broker is killed (default: another each time;"
-                    + " it is printed).")
+            description = "Seed for client actions and kill times (default: random, and printed).")
     private Long seed;
 
     @Option(names = "--sync",
@@ -68,16 +63,15 @@ public final class CrashCampaign implements Callable<Integer> {
     @Option(names = "--config", paramLabel = "FILE", description = "A configuration for the broker, instead of --sync.")
     private Path config;
 
-    @Option(names = "--longest", defaultValue = "3000", paramLabel = "MILLIS",
-            description = "The longest load before a kill, in milliseconds (default: ${DEFAULT-VALUE}).")
+    @Option(names = "--max-load-millis", defaultValue = "3000", paramLabel = "MILLIS",
+            description = "Maximum load duration before a kill (default: ${DEFAULT-VALUE}).")
     private int longestMillis;
 
-    @Option(names = "--folder", paramLabel = "DIR",
-            description = "A new or empty folder for the broker's data and logs (default: a temporary one). It is"
-                    + " deleted in the end if all was right.")
+    @Option(names = "--dir", paramLabel = "DIR",
+            description = "New or empty directory for data and logs, deleted on success (default: temporary).")
     private Path folder;
 
-    @Option(names = "--copy", description = "Copy the data folder before each restart, to see what the crash has left.")
+    @Option(names = "--copy", description = "Copy the data directory before each restart, for inspection.")
     private boolean copy;
 
     private final PrintStream out;
@@ -89,12 +83,10 @@ public final class CrashCampaign implements Callable<Integer> {
     private boolean endedInOrder;
     private int lives;
 
-    /** Prints to a stream. */
     public CrashCampaign(PrintStream out) {
         this.out = out;
     }
 
-    /** The command line's entry. */
     public static void main(String[] arguments) {
         System.exit(commandLine(System.out).execute(arguments));
     }
@@ -125,27 +117,27 @@ public final class CrashCampaign implements Callable<Integer> {
         checkOptions();
         long chosen = seed == null ? System.nanoTime() : seed;
         Path place = folder == null ? Files.createTempDirectory("sluicemq-crash-") : Files.createDirectories(folder);
-        String repeat = "bin/crash --rounds " + rounds + " --seed " + chosen + " --longest " + longestMillis
+        String repeat = "bin/crash --rounds " + rounds + " --seed " + chosen + " --max-load-millis " + longestMillis
                 + (sync == null ? "" : " --sync " + sync.name().toLowerCase(Locale.ROOT))
                 + (config == null ? "" : " --config " + config);
-        out.println("in " + place + "; to do the same again: " + repeat);
+        out.println("Running in " + place + "; to repeat: " + repeat);
         play(place, new Random(chosen));
         findings.count("messages sent to queues", ledger.copies());
         findings.counts().forEach((what, count) -> out.printf("%,12d  %s%n", count, what));
         findings.faults().forEach(fault -> out.println("FAULT: " + fault));
         if (findings.faultCount() == 0) {
-            out.println("Nothing was lost, and nothing came back.");
+            out.println("No confirmed message was lost and no settled message reappeared.");
             delete(place);
             return 0;
         }
-        out.println(findings.faultCount() + " faults; the data folder and the broker's logs are in " + place);
+        out.println(findings.faultCount() + " faults; the data directory and broker logs are in " + place);
         out.println("repeat with " + repeat);
         return 1;
     }
 
     private void checkOptions() throws IOException {
         if (rounds < 1 || longestMillis < SHORTEST_LOAD_MILLIS) {
-            throw wrong("--rounds must be 1 or more, --longest " + SHORTEST_LOAD_MILLIS + " or more");
+            throw wrong("--rounds must be 1 or more, --max-load-millis " + SHORTEST_LOAD_MILLIS + " or more");
         }
         if (config != null && sync != null) {
             throw wrong("--config and --sync exclude each other");
@@ -153,7 +145,7 @@ public final class CrashCampaign implements Callable<Integer> {
         if (folder != null && Files.exists(folder)) {
             try (Stream<Path> files = Files.list(folder)) {
                 if (files.findAny().isPresent()) {
-                    throw wrong("--folder " + folder + " is not empty");
+                    throw wrong("--dir " + folder + " is not empty");
                 }
             }
         }
@@ -206,7 +198,7 @@ public final class CrashCampaign implements Callable<Integer> {
         return place.resolve("broker-" + ++lives + ".log");
     }
 
-    /** Declares what there has to be, or finds out what the restart has left of it. */
+    /** Declares the queues in the first round; verifies the recovered state in later ones. */
     private void begin(BrokerProcess broker, int round) throws IOException, InterruptedException, TimeoutException {
         try (Connection connection = Client.connect(broker.port())) {
             if (round == 1) {
@@ -224,14 +216,14 @@ public final class CrashCampaign implements Callable<Integer> {
     private void end(BrokerProcess broker, int round, Random random) throws IOException, InterruptedException {
         long millis = SHORTEST_LOAD_MILLIS + random.nextInt(longestMillis - SHORTEST_LOAD_MILLIS + 1);
         boolean inOrder = round > rounds || random.nextInt(6) == 0;
-        // The last start is for looking only.
+        // The last start only verifies.
         Load load = Load.start(round > rounds ? List.of() : clients, broker.port(), new Random(random.nextLong()),
                 findings);
         if (round <= rounds) {
             load.letRun(millis);
         }
         if (!broker.isAlive()) {
-            findings.fault("the broker has ended by itself");
+            findings.fault("the broker exited unexpectedly");
         }
         load.ending();
         endedAt = System.nanoTime();
@@ -240,9 +232,9 @@ public final class CrashCampaign implements Callable<Integer> {
             ledger.stopping();
             int code = broker.stop();
             if (code != 0) {
-                findings.fault("told to stop, the broker has ended with code " + code);
+                findings.fault("the broker exited with code " + code + " after SIGTERM");
             }
-            findings.count("brokers stopped in order");
+            findings.count("brokers stopped gracefully");
         } else {
             broker.kill();
             findings.count("brokers killed under load");
@@ -254,7 +246,7 @@ public final class CrashCampaign implements Callable<Integer> {
         out.printf("round %d: %s after %,d ms of load%n", round, inOrder ? "stopped" : "killed", millis);
     }
 
-    /** A broker that has stopped in order has left no torn tail; and none logs an error. */
+    /** No run may log an error, and a graceful stop must not leave a torn journal tail. */
     private void inspectLog(Path place, boolean afterAnOrderlyStop) {
         for (String line : BrokerProcess.lines(place.resolve("broker-" + lives + ".log"))) {
             if (line.contains(" ERROR ")) {

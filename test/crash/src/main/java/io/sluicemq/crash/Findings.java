@@ -10,10 +10,10 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.regex.Pattern;
 
-/** What clients have done and met, and what must not have been. All threads write here. */
+/** Thread-safe event counts and faults of a crash campaign. */
 final class Findings {
 
-    /** A kind of fault is what faults have in common but for their numbers. */
+    /** Faults are of one kind if they differ only in numbers. */
     private static final int FAULTS_KEPT_OF_A_KIND = 5;
     private static final Pattern NUMBERS = Pattern.compile("\\d+");
 
@@ -29,14 +29,12 @@ final class Findings {
         counts.computeIfAbsent(what, key -> new LongAdder()).add(times);
     }
 
-    /** How often each thing was done or met, by its name. */
     Map<String, Long> counts() {
         Map<String, Long> sums = new TreeMap<>();
         counts.forEach((what, count) -> sums.put(what, count.sum()));
         return sums;
     }
 
-    /** Notes something that must not be. */
     synchronized void fault(String what) {
         String kind = NUMBERS.matcher(what).replaceAll("0");
         List<String> kept = faults.computeIfAbsent(kind, key -> new ArrayList<>());
@@ -46,20 +44,19 @@ final class Findings {
         faultCounts.merge(kind, 1L, Long::sum);
     }
 
-    /** What must not have been: the first of each kind, and how many more there are. */
+    /** Returns the first faults of each kind and a count of the rest. */
     synchronized List<String> faults() {
         List<String> all = new ArrayList<>();
         faults.forEach((kind, kept) -> {
             all.addAll(kept);
             long more = faultCounts.get(kind) - kept.size();
             if (more > 0) {
-                all.add("and " + more + " more like that");
+                all.add("and " + more + " similar faults");
             }
         });
         return all;
     }
 
-    /** How much must not have been. */
     synchronized long faultCount() {
         return faultCounts.values().stream().mapToLong(Long::longValue).sum();
     }

@@ -7,10 +7,9 @@ import com.rabbitmq.client.Envelope;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 
-/** A consumer that keeps its deliveries for one thread that takes them. The connection's threads fill it. */
+/** Buffers deliveries from the connection's threads for one polling thread. */
 final class Inbox extends DefaultConsumer {
 
-    /** What came. */
     record Delivery(long tag, boolean redelivered, byte[] body) {}
 
     private final LinkedBlockingQueue<Delivery> deliveries = new LinkedBlockingQueue<>();
@@ -24,7 +23,7 @@ final class Inbox extends DefaultConsumer {
         deliveries.add(new Delivery(envelope.getDeliveryTag(), envelope.isRedeliver(), body));
     }
 
-    /** The next one; null if none comes in time. */
+    /** Returns the next delivery, or null on timeout. */
     Delivery next(long millis) throws InterruptedException {
         return deliveries.poll(millis, TimeUnit.MILLISECONDS);
     }

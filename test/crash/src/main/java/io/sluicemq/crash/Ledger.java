@@ -9,24 +9,21 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /**
- * What the broker owes: every message that was sent, to which queues, what was answered, who got it, how it was
- * settled. It lives outside the broker's process, so nothing of it is lost. All threads write here, under its monitor.
+ * Tracks every publish, confirm, delivery and settlement outside the broker's process. Thread-safe.
  *
- * <p>Each restart is an {@link #audit}: what every queue holds then is judged by what was known before, and is what is
- * known from then on. A copy that is found to be gone has ended, and must never be seen again.
+ * <p>After each restart, {@link #audit} checks the queues against this history and adopts their contents as the new
+ * baseline. A message found missing must never reappear.
  */
 final class Ledger {
 
     /**
-     * Acks of AMQP 0-9-1 have no answer, and an answer to a later command tells that the broker has read them, not that
-     * they are on disk. This long after such an answer they must be.
+     * AMQP 0-9-1 acks have no response; a later response only proves that the broker has read them. They must be
+     * durable this long after that.
      */
     static final long SETTLED_AFTER_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    /** A message as a queue gave it after a restart. */
     record Found(long id, boolean redelivered) {}
 
-    /** Why a copy is gone. */
     private record End(String why, int life) {}
 
     private static final class Contents {
@@ -35,7 +32,7 @@ final class Ledger {
         int unsettled;
     }
 
-    /** What a restart has shown of a transaction whose commit was not answered. */
+    /** The observed effects of a transaction whose commit got no response. */
     private static final class Evidence {
         String applied;
         String missing;
@@ -45,7 +42,7 @@ final class Ledger {
     private final Map<String, Contents> queues = new HashMap<>();
     private int life = 1;
     private boolean stopping;
-    /** {@link System#nanoTime} just before the broker was told to end that time. */
+    /** {@link System#nanoTime} just before the last kill or stop. */
     private long endedAt;
 
     Ledger(Findings findings) {
@@ -53,9 +50,9 @@ final class Ledger {
         Queues.ALL.forEach(queue -> queues.put(queue, new Contents()));
     }
 
-    // ---- what producers do -----------------------------------------------------------------------------------------
+    // ---- producers
 
-    /** Notes a message before it is sent. */
+    /** Call before sending. */
     synchronized Publication publish(long id, boolean persistent, List<String> to, Transaction transaction) {
         Publication publication = new Publication(id, persistent, transaction);
         for (String queue : to) {
@@ -66,7 +63,6 @@ final class Ledger {
         return publication;
     }
 
-    /** Notes that messages were confirmed. */
     synchronized void confirm(Collection<Publication> publications) {
         long now = System.nanoTime();
         publications.forEach(publication -> publication.confirmedAt = now);
@@ -81,24 +77,20 @@ final class Ledger {
         transaction.committedAt = System.nanoTime();
     }
 
-    /**
-     * Notes that a transaction is going to be rolled back, or its channel closed.
-     *
-     * @param acked the copies that it acks, which stay where they are
-     */
+    /** Call before a rollback or channel close; the {@code acked} messages become unsettled again. */
     synchronized void rollingBack(Transaction transaction, Collection<Copy> acked) {
         transaction.state = Transaction.State.ROLLED_BACK;
         acked.forEach(copy -> copy.settlement = null);
     }
 
-    /** How many messages of a queue nobody has settled. */
+    /** Returns the number of unsettled messages in a queue. */
     synchronized int backlog(String queue) {
         return queues.get(queue).unsettled;
     }
 
-    // ---- what consumers do -----------------------------------------------------------------------------------------
+    // ---- consumers
 
-    /** Notes a delivery. Returns what was delivered; null, and a fault is noted, if it must not have been. */
+    /** Records a delivery and returns its message; reports a fault and returns null if it is invalid. */
     synchronized Copy deliver(String queue, byte[] body, boolean redelivered) {
         long id = Body.read(body);
         Contents contents = queues.get(queue);
@@ -114,13 +106,13 @@ final class Ledger {
         Settlement settlement = copy.settlement;
         if (settlement != null && (settlement.transaction == null || settlement.transaction.mayApply())) {
             if (!stopping || settlement.isAnswered()) {
-                findings.fault("delivered: " + name + ", which was settled in this life of the broker");
+                findings.fault("delivered: " + name + ", which was settled in this run of the broker");
                 return null;
             }
-            findings.count("duplicates: acked when the broker no longer listened");
+            findings.count("duplicates: acked during shutdown");
         }
         if (copy.deliveredAt != 0 && !redelivered) {
-            findings.fault("delivered: " + name + " again, without a sign that it is a redelivery");
+            findings.fault("delivered: " + name + " again without the redelivered flag");
         }
         if (copy.deliveredAt == 0) {
             copy.deliveredAt = System.nanoTime();
@@ -128,20 +120,17 @@ final class Ledger {
         return copy;
     }
 
-    /** Notes acks before they are sent. */
+    /** Call before sending the acks. */
     synchronized void settle(Collection<Copy> copies, Settlement settlement) {
         copies.forEach(copy -> copy.settlement = settlement);
     }
 
-    /** Notes that the broker has read the acks of a settlement. */
+    /** Records that the broker has read the acks. */
     synchronized void read(Settlement settlement) {
         settlement.readAt = System.nanoTime();
     }
 
-    /**
-     * Notes that the broker is about to be told to stop. It closes one connection after another then: what it no longer
-     * reads of the first may make it deliver to the second what is acked.
-     */
+    /** Call before a graceful stop. Connections close one by one, so an unread ack may cause a redelivery. */
     synchronized void stopping() {
         stopping = true;
     }
@@ -149,11 +138,10 @@ final class Ledger {
     // ---- restarts --------------------------------------------------------------------------------------------------
 
     /**
-     * Judges what all queues hold after a restart.
+     * Checks the contents of all queues after a restart.
      *
-     * @param found the messages of each queue, in order
-     * @param endedAt {@link System#nanoTime} just before the broker was told to end
-     * @param orderly whether it was told by SIGTERM: then all that it has read is kept
+     * @param endedAt {@link System#nanoTime} just before the kill or stop
+     * @param orderly whether the stop was graceful, so that everything the broker read must be durable
      */
     synchronized void audit(Map<String, List<Found>> found, long endedAt, boolean orderly) {
         this.endedAt = endedAt;
@@ -171,12 +159,12 @@ final class Ledger {
         });
         for (Evidence each : evidence.values()) {
             if (each.applied != null && each.missing != null) {
-                findings.fault("after restart " + life + ": half of a transaction: " + each.applied + ", but "
+                findings.fault("after restart " + life + ": partially applied transaction: " + each.applied + ", but "
                         + each.missing);
             }
             findings.count(each.applied != null
-                    ? "unanswered commits that were kept"
-                    : "unanswered commits that left no trace");
+                    ? "in-doubt commits that were kept"
+                    : "in-doubt commits that left no trace");
         }
         findings.count("unconfirmed messages that are in some of their queues only",
                 partly.values().stream().filter(counts -> counts[0] > 0 && counts[1] > 0).count());
@@ -227,7 +215,7 @@ final class Ledger {
             }
         }
         if (copy.deliveredAt != 0 && copy.deliveredAt < boundary && !redelivered) {
-            fault(name + " was delivered before, and comes without a sign that it is a redelivery");
+            fault(name + " was delivered before but lacks the redelivered flag");
         }
         Settlement settlement = copy.settlement;
         if (settlement == null) {
@@ -235,15 +223,15 @@ final class Ledger {
         }
         if (settlement.transaction == null) {
             if (settlement.readAt != 0 && settlement.readAt <= boundary) {
-                fault(name + " is back, whose ack the broker had read "
-                        + TimeUnit.NANOSECONDS.toMillis(boundary - settlement.readAt) + " ms before it had to be kept");
+                fault(name + " reappeared although its ack was read "
+                        + TimeUnit.NANOSECONDS.toMillis(boundary - settlement.readAt) + " ms before the deadline");
             } else {
                 findings.count(redelivered
-                        ? "duplicates: acked shortly before the end, and back"
-                        : "duplicates: delivered and acked in the last moment, and back without a sign");
+                        ? "duplicates: acked shortly before shutdown"
+                        : "duplicates: acked just before shutdown, without the redelivered flag");
             }
         } else if (settlement.transaction.state == Transaction.State.COMMITTED) {
-            fault(name + " is back, whose ack was committed " + beforeTheEnd(settlement.transaction.committedAt));
+            fault(name + " reappeared although its ack was committed " + beforeTheEnd(settlement.transaction.committedAt));
         } else if (settlement.transaction.state == Transaction.State.COMMITTING) {
             of(evidence, settlement.transaction).missing = name + " was not acked";
         }
@@ -260,7 +248,7 @@ final class Ledger {
         });
     }
 
-    /** Returns why it is gone. */
+    /** Returns the reason for its absence. */
     private String judgeAbsent(String queue, Copy copy, Map<Transaction, Evidence> evidence, Map<Long, int[]> partly) {
         String name = name(queue, copy);
         Settlement settlement = copy.settlement;
@@ -273,7 +261,7 @@ final class Ledger {
             return "it was acked";
         }
         if (copy.isCertain()) {
-            fault(name + " is lost, which "
+            fault(name + " is lost although it "
                     + (copy.recovered
                             ? "was there after an earlier restart"
                             : copy.publication.transaction == null
@@ -299,7 +287,7 @@ final class Ledger {
     }
 
     private String beforeTheEnd(long nanoTime) {
-        return TimeUnit.NANOSECONDS.toMillis(endedAt - nanoTime) + " ms before the end";
+        return TimeUnit.NANOSECONDS.toMillis(endedAt - nanoTime) + " ms before shutdown";
     }
 
     private static Evidence of(Map<Transaction, Evidence> evidence, Transaction transaction) {
@@ -312,7 +300,7 @@ final class Ledger {
 
     private String stranger(String queue, long id, int bytes) {
         if (id < 0) {
-            return "a body in " + queue + (bytes < 0 ? "" : " of " + bytes + " bytes") + " that nobody has sent";
+            return "a body in " + queue + (bytes < 0 ? "" : " of " + bytes + " bytes") + " that is corrupt";
         }
         End end = queues.get(queue).ended.get(id);
         return "message " + Body.name(id) + " in " + queue + ", "
@@ -325,7 +313,7 @@ final class Ledger {
         return "message " + Body.name(copy.publication.id) + " in " + queue;
     }
 
-    /** How many copies were, or are, in queues. */
+    /** Returns the number of messages ever tracked, counted once per queue. */
     synchronized long copies() {
         List<Contents> all = new ArrayList<>(queues.values());
         return all.stream().mapToLong(contents -> contents.live.size() + contents.ended.size()).sum();

@@ -11,10 +11,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 
-/**
- * Clients at work, each with a connection and a thread, until the broker goes away. Started and ended by the campaign's
- * thread. A client that ends before the broker was told to is a fault.
- */
+/** Runs the clients, one thread each, until the broker stops. A client that fails earlier is a fault. */
 final class Load {
 
     private static final long JOIN_MILLIS = 60_000;
@@ -65,22 +62,22 @@ final class Load {
         findings.fault(Thread.currentThread().getName() + " was stopped by " + cause + " at " + e.getStackTrace()[0]);
     }
 
-    /** Waits some time, or until a client has given up. */
+    /** Waits for the given time or until a client fails. */
     void letRun(long millis) throws InterruptedException {
         broken.await(millis, TimeUnit.MILLISECONDS);
     }
 
-    /** From now on clients may end. */
+    /** From now on connection failures are not faults. */
     void ending() {
         ending.set(true);
     }
 
-    /** Waits for the clients, after the broker has gone. */
+    /** Waits for the clients after the broker has exited. */
     void join() throws InterruptedException {
         for (Thread thread : threads) {
             thread.join(JOIN_MILLIS);
             if (thread.isAlive()) {
-                findings.fault(thread.getName() + " does not notice that the broker is gone; it is at "
+                findings.fault(thread.getName() + " is still running after the broker exited: "
                         + List.of(thread.getStackTrace()));
             }
         }

@@ -5,7 +5,7 @@ final class Publication {
 
     final long id;
     final boolean persistent;
-    /** The one it was published in; null if in none. */
+    /** Null if not transactional. */
     final Transaction transaction;
     /** {@link System#nanoTime} of its confirm; 0 if it was not confirmed. */
     long confirmedAt;
@@ -16,12 +16,11 @@ final class Publication {
         this.transaction = transaction;
     }
 
-    /** Whether the broker has answered for it. */
+    /** Returns whether it was confirmed or committed. */
     boolean isCertain() {
         return transaction == null ? confirmedAt != 0 : transaction.state == Transaction.State.COMMITTED;
     }
 
-    /** Whether it may be in a queue. */
     boolean mayBe() {
         return transaction == null || transaction.mayApply();
     }

@@ -7,19 +7,18 @@ import java.util.Map;
 import java.util.Random;
 import java.util.stream.Stream;
 
-/** The durable queues that the load's messages go to, and the ways there. Stateless. */
+/** The workload's durable queues and routes. */
 final class Queues {
 
-    /** Where messages go that a producer sends to one queue. */
+    /** Targets of direct publishes. */
     static final List<String> DIRECT = List.of("direct-0", "direct-1", "direct-2");
-    /** Where each message of the exchange {@link #FANOUT} goes. */
+    /** Queues bound to {@link #FANOUT}. */
     static final List<String> SPREAD = List.of("spread-0", "spread-1", "spread-2");
-    /** Where messages go that were taken from one of the others. */
+    /** Targets of transactional moves. */
     static final List<String> MOVED = List.of("moved-0", "moved-1");
     static final List<String> ALL = Stream.of(DIRECT, SPREAD, MOVED).flatMap(List::stream).toList();
     static final String FANOUT = "spread";
 
-    /** A way that messages take, and the queues where it ends. */
     record Route(String exchange, String key, List<String> queues) {}
 
     private Queues() {}
@@ -42,7 +41,6 @@ final class Queues {
         return new Route("", queue, List.of(queue));
     }
 
-    /** A way that ends nowhere. */
     static Route nowhere() {
         return new Route("", "nowhere", List.of());
     }
@@ -51,7 +49,7 @@ final class Queues {
         return of.get(random.nextInt(of.size()));
     }
 
-    /** Sizes of messages: mostly small, some of several frames. */
+    /** Returns a message size: usually small, sometimes several frames. */
     static int anySize(Random random) {
         return Body.MIN_BYTES + (random.nextInt(200) == 0 ? random.nextInt(300_000) : random.nextInt(1_500));
     }

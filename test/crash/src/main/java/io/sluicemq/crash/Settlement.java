@@ -1,18 +1,12 @@
 package io.sluicemq.crash;
 
-/**
- * Acks (or rejects that discard) that share their fate as far as the client can know: those of one transaction, or
- * those between two answers on one channel. Guarded by the {@link Ledger}.
- */
+/** The acks and rejects of one transaction, or between two responses. Guarded by the {@link Ledger}. */
 final class Settlement {
 
-    /** The one that has them; null if none has. */
+    /** Null if not transactional. */
     final Transaction transaction;
 
-    /**
-     * {@link System#nanoTime} when a later command on the same channel was answered, so the broker has read them; 0 if
-     * none was.
-     */
+    /** {@link System#nanoTime} of a later response on the same channel; 0 if none. */
     long readAt;
 
     Settlement(Transaction transaction) {

@@ -13,9 +13,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /**
- * What a JVM has loaded and linked when a broker is ready, in a file by which each broker after the first starts with a third of the CPU
- * time (an AOT cache, JEP 514; what {@code sluicemq prepare} makes for an installation). Made at the first start in a process of the
- * tests and deleted with it. Any thread may ask.
+ * An AOT cache (JEP 514) that cuts the CPU time of a broker start to a third. It is created on first use and deleted
+ * when the test JVM exits. Thread-safe.
  */
 final class StartCache {
 
@@ -25,7 +24,6 @@ final class StartCache {
     private final List<String> plain;
     private List<String> faster;
 
-    /** @param options of the JVM */
     StartCache(String... options) {
         List<String> command = new ArrayList<>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
@@ -34,19 +32,19 @@ final class StartCache {
         this.plain = List.copyOf(command);
     }
 
-    /** What a broker needs of this process's class path: archives, since the JVM takes no folders for a cache. */
+    /** Returns the JARs on the class path; an AOT cache does not support directories. */
     private static List<String> archives() {
         List<String> archives = Stream.of(System.getProperty("java.class.path").split(File.pathSeparator))
                 .filter(entry -> Files.isRegularFile(Path.of(entry)))
                 .toList();
         String program = Main.class.getProtectionDomain().getCodeSource().getLocation().getPath();
         if (!archives.contains(program)) {
-            throw new IllegalStateException(program + " is no archive: have Maven package what is tested (mvn verify)");
+            throw new IllegalStateException(program + " is not a JAR; package it first (mvn verify)");
         }
         return archives;
     }
 
-    /** The JVM, its options and the class by which a command starts. */
+    /** Returns the java command up to and including the main class. */
     synchronized List<String> command() throws IOException, InterruptedException {
         if (faster == null) {
             faster = make();
@@ -67,7 +65,7 @@ final class StartCache {
             String ready = out.readLine();
             process.toHandle().destroy();
             if (ready == null || !process.waitFor(LIMIT_SECONDS, TimeUnit.SECONDS) || Files.size(cache) == 0) {
-                throw new IOException("no cache was made: " + Files.readString(log));
+                throw new IOException("failed to create the AOT cache: " + Files.readString(log));
             }
         } finally {
             process.destroyForcibly();
@@ -87,7 +85,7 @@ final class StartCache {
                 Files.delete(each);
             }
         } catch (IOException e) {
-            System.err.println(folder + " is left behind: " + e);
+            System.err.println("Failed to delete " + folder + ": " + e);
         }
     }
 }

@@ -40,7 +40,6 @@ record Topology(SortedMap<String, List<Long>> queues, SortedSet<String> exchange
         return changed(copy -> copy.queues.put(queue, List.copyOf(messages)));
     }
 
-    /** Without a queue, and its bindings. */
     Topology withoutQueue(String queue) {
         return changed(copy -> {
             copy.queues.remove(queue);
@@ -52,7 +51,6 @@ record Topology(SortedMap<String, List<Long>> queues, SortedSet<String> exchange
         return changed(copy -> copy.exchanges.add(exchange));
     }
 
-    /** Without an exchange, and its bindings. */
     Topology withoutExchange(String exchange) {
         return changed(copy -> {
             copy.exchanges.remove(exchange);
@@ -68,7 +66,6 @@ record Topology(SortedMap<String, List<Long>> queues, SortedSet<String> exchange
         return changed(copy -> copy.bindings.remove(binding));
     }
 
-    /** For people: message ids by their names. */
     @Override
     public String toString() {
         SortedMap<String, List<String>> named = new TreeMap<>();

@@ -16,10 +16,9 @@ import java.util.TreeSet;
 import java.util.concurrent.TimeoutException;
 
 /**
- * Declares, binds, unbinds, purges and deletes durable queues and exchanges, one thing at a time, and knows what was
- * answered: after a restart everything must be as it was answered last, but for the one thing that was asked and not
- * answered, which is done or not. Beside those it declares things that no restart may keep. Owned by its thread in the
- * load, by the campaign's between loads.
+ * Declares, binds, unbinds, purges and deletes durable queues and exchanges, one request at a time. A restart must
+ * preserve every confirmed change, may preserve the one in doubt, and must drop transient declarations. Used by its own
+ * thread during a workload and by the campaign's thread in between.
  */
 final class TopologyClient implements Client {
 
@@ -33,7 +32,6 @@ final class TopologyClient implements Client {
     private static final BasicProperties PERSISTENT = ConfirmingProducer.properties(true);
     private static final BasicProperties TRANSIENT = ConfirmingProducer.properties(false);
 
-    /** Something to ask of the broker. */
     private interface Request {
         void send() throws IOException, InterruptedException, TimeoutException;
     }
@@ -42,7 +40,7 @@ final class TopologyClient implements Client {
     private final SortedSet<String> fleetingQueues = new TreeSet<>();
     private final SortedSet<String> fleetingExchanges = new TreeSet<>();
     private Topology answered = Topology.EMPTY;
-    /** What is so when that which was asked last is done; null if it was answered. */
+    /** The topology if the request in flight takes effect; null if there is none. */
     private Topology asked;
     private String question = "nothing";
     private long sequence;
@@ -138,22 +136,22 @@ final class TopologyClient implements Client {
                 channel.queueBind(name, answered.exchanges().first(), "key-0");
             }
         }
-        findings.count("declarations that no restart keeps");
+        findings.count("transient declarations");
     }
 
     // ---- restarts --------------------------------------------------------------------------------------------------
 
-    /** Compares what is there after a restart with what was answered. */
+    /** Compares the recovered topology with the confirmed one. */
     void audit(Connection connection) throws IOException, InterruptedException, TimeoutException {
         Topology found = look(connection);
         if (!found.equals(answered) && !found.equals(asked)) {
-            findings.fault("the topology is not as it was answered.\n    found:    " + found + "\n    answered: "
+            findings.fault("recovered topology differs.\n    found:    " + found + "\n    expected: "
                     + answered + (asked == null ? "" : "\n    or, after '" + question + "': " + asked));
         }
         if (asked != null) {
             findings.count(found.equals(asked)
-                    ? "unanswered changes of the topology that were kept"
-                    : "unanswered changes of the topology that left no trace");
+                    ? "in-doubt changes of the topology that were kept"
+                    : "in-doubt changes of the topology that left no trace");
         }
         for (String queue : fleetingQueues) {
             if (isThere(connection, channel -> channel.queueDeclarePassive(queue))) {
@@ -190,7 +188,7 @@ final class TopologyClient implements Client {
         }
     }
 
-    /** Bindings can't be listed: a message for each key of each exchange shows where it goes. */
+    /** AMQP cannot list bindings, so a probe message is published for each exchange and key. */
     private Topology look(Connection connection) throws IOException, InterruptedException, TimeoutException {
         Topology found = Topology.EMPTY;
         List<Binding> probes = new ArrayList<>();
@@ -214,7 +212,7 @@ final class TopologyClient implements Client {
                 found = readQueue(channel, queue, found, probes);
             }
         }
-        // Gives the messages back.
+        // Requeues the messages.
         channel.close();
         return found;
     }

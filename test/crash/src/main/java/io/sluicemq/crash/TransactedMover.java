@@ -9,9 +9,8 @@ import java.util.Random;
 import java.util.concurrent.TimeoutException;
 
 /**
- * Consumes a queue in transactions; in most of them it also publishes a message to another queue for each that it acks.
- * Some it rolls back, after which it holds the messages still, and some it leaves open when it closes the channel. One
- * thread's.
+ * Consumes in transactions, usually publishing one message to another queue per ack. Some transactions are rolled back,
+ * which leaves their deliveries unacknowledged, or aborted by closing the channel.
  */
 final class TransactedMover implements Client {
 
@@ -42,7 +41,7 @@ final class TransactedMover implements Client {
             channel.basicConsume(from, false, inbox);
             move(channel, inbox, random);
             channel.close();
-            findings.count("transactions cut by closing their channel");
+            findings.count("transactions aborted by closing their channel");
         }
     }
 

@@ -7,9 +7,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.TimeoutException;
 
-/**
- * Publishes in transactions, of which it rolls some back and leaves some open when it closes the channel. One thread's.
- */
+/** Publishes in transactions, some of which are rolled back or aborted by closing the channel. */
 final class TransactedProducer implements Client {
 
     private static final long PAUSE_NANOS = 2_000_000;
@@ -41,7 +39,7 @@ final class TransactedProducer implements Client {
             } while (open == null);
             ledger.rollingBack(open, List.of());
             channel.close();
-            findings.count("transactions cut by closing their channel");
+            findings.count("transactions aborted by closing their channel");
         }
     }
 

@@ -1,23 +1,22 @@
 package io.sluicemq.crash;
 
-/** A transaction of a channel, as far as its client knows. Guarded by the {@link Ledger}, which alone changes it. */
+/** The client's view of a transaction. Guarded by the {@link Ledger}. */
 final class Transaction {
 
-    /** How far it has come. */
     enum State {
-        /** Nobody has asked to commit it: it may leave no trace. */
+        /** Must have no effect. */
         OPEN,
-        /** The commit was sent and not answered: all of it may be there, or nothing. */
+        /** In doubt: must apply completely or not at all. */
         COMMITTING,
-        /** The commit was answered: all of it is there. */
+        /** Must apply completely. */
         COMMITTED,
-        /** It was rolled back, or is going to be: it may leave no trace. */
+        /** Must have no effect. */
         ROLLED_BACK
     }
 
     State state = State.OPEN;
 
-    /** {@link System#nanoTime} when the commit was answered; 0 if it was not. */
+    /** {@link System#nanoTime} of the commit-ok; 0 if none. */
     long committedAt;
 
     boolean mayApply() {

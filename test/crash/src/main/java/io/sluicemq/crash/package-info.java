@@ -1,2 +1,2 @@
-/** Brokers that are killed under load and started again, and what they owe their clients then. */
+/** Durability tests that kill and restart real broker processes. */
 package io.sluicemq.crash;

@@ -10,7 +10,7 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A few rounds of what {@code bin/crash} does many times. */
+/** Runs a few rounds of the crash campaign. */
 class CrashCampaignTest {
 
     @TempDir
@@ -27,24 +27,24 @@ class CrashCampaignTest {
     }
 
     @Test
-    void shouldLoseNothingConfirmedAndBringNothingSettledBack() {
+    void shouldKeepConfirmedMessagesAndNotRestoreSettledOnes() {
         Path folder = temp.resolve("campaign");
 
-        int exit = run("--rounds", "4", "--longest", "2000", "--folder", folder.toString());
+        int exit = run("--rounds", "4", "--max-load-millis", "2000", "--dir", folder.toString());
 
-        assertThat(exit).as("what it printed: %s", printed()).isZero();
+        assertThat(exit).as("output: %s", printed()).isZero();
         assertThat(printed()).contains("--seed ", "killed after", "confirmed", "transactions committed",
                 "messages found after restarts");
         assertThat(folder).doesNotExist();
     }
 
-    /** A kill takes nothing from the operating system: an interval between syncs may cost nothing then. */
+    /** A kill does not lose the page cache, so unsynced writes must survive it. */
     @Test
     void shouldLoseNothingToAKillBetweenSyncs() {
-        int exit = run("--rounds", "2", "--longest", "1500", "--sync", "interval",
-                "--folder", temp.resolve("campaign").toString());
+        int exit = run("--rounds", "2", "--max-load-millis", "1500", "--sync", "interval",
+                "--dir", temp.resolve("campaign").toString());
 
-        assertThat(exit).as("what it printed: %s", printed()).isZero();
+        assertThat(exit).as("output: %s", printed()).isZero();
     }
 
     @Test
@@ -52,27 +52,27 @@ class CrashCampaignTest {
         Path folder = temp.resolve("campaign");
         Path config = Files.writeString(temp.resolve("wrong.yaml"), "lops: 4\n");
 
-        int exit = run("--rounds", "3", "--seed", "7", "--folder", folder.toString(), "--config", config.toString());
+        int exit = run("--rounds", "3", "--seed", "7", "--dir", folder.toString(), "--config", config.toString());
 
         assertThat(exit).isEqualTo(1);
         assertThat(printed())
                 .contains("FAULT: restart 0: the broker has not started, exit code 2: " + config + ":1:1: unknown key")
-                .endsWith("repeat with bin/crash --rounds 3 --seed 7 --longest 3000 --config " + config + "\n");
+                .endsWith("repeat with bin/crash --rounds 3 --seed 7 --max-load-millis 3000 --config " + config + "\n");
         assertThat(folder.resolve("broker-1.log")).isNotEmptyFile();
     }
 
     @Test
-    void shouldRefuseWhatItDoesNotUnderstand() {
+    void shouldRejectInvalidOptions() {
         assertThat(run("--rounds", "0")).isEqualTo(2);
         assertThat(run("--sync", "never")).isEqualTo(2);
         assertThat(run("--sync", "os", "--config", "broker.yaml")).isEqualTo(2);
     }
 
     @Test
-    void shouldNotWorkInAFolderThatHoldsSomething() throws Exception {
+    void shouldRejectANonEmptyDirectory() throws Exception {
         Files.writeString(temp.resolve("thesis.tex"), "precious");
 
-        assertThat(run("--folder", temp.toString())).isEqualTo(2);
+        assertThat(run("--dir", temp.toString())).isEqualTo(2);
 
         assertThat(temp.resolve("thesis.tex")).hasContent("precious");
     }

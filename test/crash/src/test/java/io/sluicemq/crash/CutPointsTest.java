@@ -35,12 +35,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reported of Qpid's C++ broker (QPID-5473, QPID-5483, QPID-5603): a last record that was written in part, or is spread over
- * two files, stopped the start.
+ * Qpid C++ failed to start when its last record was partial or spanned two files (QPID-5473, QPID-5483, QPID-5603).
  *
- * <p>A broker is killed under load when it has several files. Then the end of what it has left is cut off, or zeroed, at many
- * places of the last 64 KiB, by opening its store each time, and at a few of them with a whole broker and a client. {@code
- * -Dcrash.cuts=5000} tries more places than the build does.
+ * <p>Kills a broker with several segments, then truncates or zeroes the journal at many offsets in its last 64 KiB.
+ * Each case opens the store; a few start a whole broker. {@code -Dcrash.cuts=5000} tries more offsets.
  */
 class CutPointsTest {
 
@@ -52,7 +50,7 @@ class CutPointsTest {
     private static final LogOptions OPTIONS =
             LogOptions.defaults().withSegmentBytes(SEGMENT_BYTES).withFreeSpaceFloorBytes(0);
 
-    /** It logs each cut. */
+    /** Silenced because it logs each truncation. */
     private static final Logger LOG = (Logger) LoggerFactory.getLogger(Log.class);
 
     @TempDir
@@ -83,7 +81,7 @@ class CutPointsTest {
                 config.toString());
     }
 
-    /** Publishes until there are several files and 64 KiB behind the last checkpoint, and kills the broker meanwhile. */
+    /** Publishes until there are several segments and 64 KiB after the last checkpoint, then kills the broker. */
     private void leaveALog() throws Exception {
         LogFolder folder = new LogFolder(data());
         try (BrokerProcess broker = start()) {
@@ -104,10 +102,7 @@ class CutPointsTest {
         whole = Files.readAllBytes(segment);
     }
 
-    /**
-     * The same, with no checkpoint in what is to be cut. One may come just before the kill: it says that what it tells of is on the
-     * disk, so no cut before its end can happen.
-     */
+    /** Repeats until no checkpoint is in the truncation window; checkpointed data is synced and cannot be torn. */
     private void leaveALogWithoutCheckpoint() throws Exception {
         leaveALog();
         LogFolder folder = new LogFolder(data());
@@ -139,11 +134,11 @@ class CutPointsTest {
                 }
             }
         } catch (IOException | InterruptedException | TimeoutException | ShutdownSignalException e) {
-            // The kill. Had it been anything else, the log would not be long enough.
+            // Caused by the kill; after any other failure the journal would be too short.
         }
     }
 
-    /** The log as it was left, but for what is behind the cut. */
+    /** Restores the journal up to the given offset. */
     private void cut(int at, boolean zeroed, Map<Path, byte[]> files) throws IOException {
         try (Stream<Path> present = Files.list(segment.getParent())) {
             for (Path each : present.toList()) {
@@ -158,9 +153,9 @@ class CutPointsTest {
     }
 
     @Test
-    void shouldStartWhereverTheEndOfTheLogIsCut() throws Exception {
+    void shouldStartWhereverTheJournalIsTruncated() throws Exception {
         leaveALogWithoutCheckpoint();
-        // Without the segment that is ready for use.
+        // Excludes the preallocated segment.
         Map<Path, byte[]> files = new HashMap<>();
         try (Stream<Path> present = Files.list(segment.getParent())) {
             for (Path each : present.toList()) {
@@ -188,7 +183,7 @@ class CutPointsTest {
                     BrokerStore.open(new FolderDisk(segment.getParent()), OPTIONS, new WorkerThreads("cut"))) {
                 messages = store.messages();
             }
-            // Whatever is whole before the cut is there, so more with each later cut.
+            // Every intact record before the offset is recovered, so the count never decreases.
             assertThat(messages).as("messages before offset %s of %s", at, end).isGreaterThanOrEqualTo(before);
             before = messages;
             if (i % (cuts.size() / WHOLE_BROKERS) == 0) {
@@ -197,7 +192,7 @@ class CutPointsTest {
                     assertThat(Messages.drain(broker, QUEUE)).isEqualTo(
                             LongStream.range(0, messages).boxed().toList());
                 }
-                // That one has written: back to what the first has left.
+                // Undo that broker's writes.
                 for (Map.Entry<Path, byte[]> each : files.entrySet()) {
                     Files.write(each.getKey(), each.getValue());
                 }

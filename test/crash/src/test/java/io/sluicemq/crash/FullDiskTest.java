@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Brokers whose disk has no room, or refuses what is written, and what their clients see. */
+/** Broker and client behaviour when the disk is full or a write fails. */
 class FullDiskTest {
 
     private static final String QUEUE = "orders";
@@ -79,13 +79,13 @@ class FullDiskTest {
         return LongStream.range(from, to).boxed().toList();
     }
 
-    /** Publishes numbered messages to the queue on a thread and a connection of its own, and knows what was confirmed. */
+    /** Publishes numbered messages on its own thread and connection, and tracks confirms. */
     private final class Publisher {
 
         private final BlockingQueue<String> blocked = new LinkedBlockingQueue<>();
         private final BlockingQueue<String> unblocked = new LinkedBlockingQueue<>();
         private final CompletableFuture<Void> done = new CompletableFuture<>();
-        /** Confirmed is all below. */
+        /** All lower message numbers are confirmed. */
         private volatile long confirmedBelow;
 
         Publisher(BrokerProcess broker, int from, int to) throws Exception {
@@ -135,14 +135,13 @@ class FullDiskTest {
         }
     }
 
-    /** By a connection of its own: a publisher that is held gets no answers. */
+    /** Uses a new connection, because a blocked publisher gets no responses. */
     private static int ready(BrokerProcess broker) throws Exception {
         try (Connection connection = Client.connect(broker.port())) {
             return connection.createChannel().queueDeclarePassive(QUEUE).getMessageCount();
         }
     }
 
-    /** Takes messages until it has so many. */
     private List<Long> take(BrokerProcess broker, int count) throws Exception {
         Connection connection = Client.connect(broker.port());
         opened.add(connection::abort);
@@ -157,16 +156,16 @@ class FullDiskTest {
             numbers.add(Body.read(delivery.body()));
             channel.basicAck(delivery.tag(), false);
         }
-        // An answer comes behind the acks.
+        // The response proves that the acks were read.
         channel.queueDeclarePassive(QUEUE);
         connection.close();
         return numbers;
     }
 
-    /** Consumers make room, and publishers go on by themselves: many more bytes than the disk has pass through. */
+    /** Much more data than the disk's capacity passes through. */
     @ParameterizedTest
-    @CsvSource({"0, no room", "4MiB, floor"})
-    void shouldHoldPublishersUntilConsumersHaveMadeRoom(String floor, String why) throws Exception {
+    @CsvSource({"0, not enough disk space", "4MiB, disk-free-limit"})
+    void shouldBlockPublishersUntilConsumersFreeSpace(String floor, String why) throws Exception {
         mountSmallDisk();
         int messages = 3_000;
         try (BrokerProcess broker = start(floor)) {
@@ -175,13 +174,13 @@ class FullDiskTest {
             assertThat(publisher.done).isNotDone();
             assertThat(publisher.confirmedBelow).isLessThan((DISK_MEBIBYTES << 20) / MESSAGE_BYTES);
 
-            // What makes no messages goes on.
+            // Topology changes still work.
             Messages.onChannel(broker, channel -> {
                 channel.queueDeclare("another", true, false, false, Map.of());
                 channel.queueBind("another", "amq.topic", "#");
                 channel.queueDelete("another");
             });
-            // A message that needs no disk waits as well, as it does when memory is short.
+            // Transient messages are blocked too, as in a memory alarm.
             Connection other = Client.connect(broker.port());
             opened.add(other::abort);
             BlockingQueue<String> told = new LinkedBlockingQueue<>();
@@ -201,14 +200,14 @@ class FullDiskTest {
             assertThat(broker.stop()).isZero();
             shouldHaveLoggedNoError();
             assertThat(BrokerProcess.lines(log())).anyMatch(
-                    line -> line.contains("the log takes no more messages: ") && line.contains(why));
+                    line -> line.contains("Journal is full; not accepting messages: ") && line.contains(why));
         }
         try (BrokerProcess broker = start(floor)) {
             assertThat(Messages.drain(broker, QUEUE)).isEmpty();
         }
     }
 
-    /** All of the disk is in use by what waits: what is taken lets the log grow by very little, and yet room must come of it. */
+    /** Acknowledging a few messages barely grows the journal, but must still free disk space. */
     @Test
     void shouldResumeWhenFewLargeMessagesAreTaken() throws Exception {
         mountSmallDisk();
@@ -245,7 +244,7 @@ class FullDiskTest {
     }
 
     @Test
-    void shouldResumeWhenSomebodyElseHasMadeRoom() throws Exception {
+    void shouldResumeWhenSpaceIsFreedExternally() throws Exception {
         mountSmallDisk();
         disk.fill(8 << 20);
         int messages = 900;
@@ -266,13 +265,13 @@ class FullDiskTest {
     }
 
     @Test
-    void shouldStartOnAFullDiskWithAllThatItHasConfirmed() throws Exception {
+    void shouldRecoverConfirmedMessagesOnAFullDisk() throws Exception {
         mountSmallDisk();
         long confirmed;
         try (BrokerProcess broker = start("0")) {
             Publisher publisher = new Publisher(broker, 0, 3_000);
             publisher.awaitBlocked();
-            // What was written when room ran out is confirmed yet.
+            // Messages written before the disk filled up are still confirmed.
             await().until(() -> publisher.confirmedBelow > 0);
             disk.fill(Long.MAX_VALUE);
             broker.kill();
@@ -290,16 +289,16 @@ class FullDiskTest {
         }
     }
 
-    /** A disk that has less than the floor to begin with is no reason not to start: consumers may make the room. */
+    /** The broker must start, because consumers can free space. */
     @Test
-    void shouldStartBelowTheFloorAndTakeNoMessages() throws Exception {
+    void shouldStartBelowTheDiskFreeLimitAndBlockPublishers() throws Exception {
         try (BrokerProcess broker = start("0")) {
             Messages.publish(broker, QUEUE, 0, 10, 100);
             assertThat(broker.stop()).isZero();
         }
         try (BrokerProcess broker = start("900TiB")) {
             Publisher publisher = new Publisher(broker, 10, 20);
-            assertThat(publisher.awaitBlocked()).contains("the floor is ");
+            assertThat(publisher.awaitBlocked()).contains("below the disk-free-limit of ");
             assertThat(take(broker, 10)).isEqualTo(numbers(0, 10));
             assertThat(publisher.confirmedBelow).isEqualTo(10);
             assertThat(broker.stop()).isZero();
@@ -307,9 +306,9 @@ class FullDiskTest {
         }
     }
 
-    /** A limit to the size of files, set while the broker runs, stands for a disk that refuses a write. */
+    /** A file size limit set at run time simulates a write failure. */
     @Test
-    void shouldStopWhenTheDiskRefusesAWrite() throws Exception {
+    void shouldStopWhenAWriteFails() throws Exception {
         String refusal;
         long confirmed;
         try (BrokerProcess broker = start("0")) {
@@ -334,7 +333,7 @@ class FullDiskTest {
             assertThat(publisher.done).failsWithin(10_000, MILLISECONDS);
             confirmed = publisher.confirmedBelow;
             assertThat(BrokerProcess.lines(log())).anyMatch(line -> line.contains("ERROR")
-                    && line.contains("the broker stops, since its log has failed: "));
+                    && line.contains("Stopping the broker because the journal failed: "));
         }
         try (BrokerProcess broker = start("0")) {
             assertThat(Messages.drain(broker, QUEUE)).startsWith(numbers(0, confirmed).toArray(Long[]::new));

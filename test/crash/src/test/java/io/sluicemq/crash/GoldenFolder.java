@@ -19,15 +19,14 @@ import java.util.zip.ZipInputStream;
 import java.util.zip.ZipOutputStream;
 
 /**
- * Has a broker write the data folder that {@link GoldenFolderTest} keeps readable, as {@code folder-FORMAT.zip}. To be run once
- * for a new format number; the archives of earlier ones stay as they are, and each has its test:
+ * Generates the archived data directory for {@link GoldenFolderTest}. Run it once for each new format version, and
+ * keep the archives and tests of earlier versions:
  *
  * <pre>
- * java -cp … io.sluicemq.crash.GoldenFolder test/crash/src/test/resources/io/sluicemq/crash/folder-FORMAT.zip
+ * java -cp … io.sluicemq.crash.GoldenDataDirectory test/crash/src/test/resources/io/sluicemq/crash/folder-FORMAT.zip
  * </pre>
  *
- * <p>What is in it: one part below the last checkpoint, written before an orderly stop, and one behind it, that ended with a
- * kill.
+ * <p>One part is checkpointed by a graceful stop; the other follows the checkpoint and ends with a kill.
  */
 final class GoldenFolder {
 
@@ -53,14 +52,14 @@ final class GoldenFolder {
             .build();
     /** Longer than a segment. */
     static final int LONG_BYTES = 1_200_000;
-    /** The longest time that a queue may be given, so that nothing of it is over when the test runs. */
+    /** A queue expiry long enough not to elapse during the test. */
     static final long LONGEST_MILLIS = 4_294_967_295L;
 
     private static final int CONFIRM_MILLIS = 30_000;
 
     private GoldenFolder() {}
 
-    /** The entry: writes the archive to the path that is the only argument. */
+    /** Writes the archive to the path given as the only argument. */
     public static void main(String[] arguments) throws Exception {
         Path temp = Files.createTempDirectory("sluicemq-golden-");
         Path data = temp.resolve("data");
@@ -91,7 +90,7 @@ final class GoldenFolder {
         return channel;
     }
 
-    /** A body of so many bytes that takes little room in an archive. */
+    /** Returns a highly compressible body. */
     static byte[] longBody(int bytes) {
         byte[] body = new byte[bytes];
         for (int i = 0; i < bytes; i++) {
@@ -173,7 +172,7 @@ final class GoldenFolder {
         }
     }
 
-    /** Brings a message back until it is dead, and waits for its letter. */
+    /** Requeues a message until it is dead-lettered, and waits for it in the dead-letter queue. */
     private static void bury(Connection connection) throws Exception {
         Channel channel = connection.createChannel();
         Inbox inbox = new Inbox(channel);
@@ -187,7 +186,6 @@ final class GoldenFolder {
         channel.close();
     }
 
-    /** Takes messages for good. */
     private static void settle(Connection connection, String queue, int count) throws Exception {
         Channel channel = connection.createChannel();
         channel.txSelect();
@@ -231,7 +229,7 @@ final class GoldenFolder {
             other.basicPublish("topic", "order.more", PERSISTENT, text("coffee"));
             other.waitForConfirmsOrDie(CONFIRM_MILLIS);
         }
-        // Behind the deliveries, and synced.
+        // This confirm also syncs the delivery records.
         channel.basicPublish("", "copies", PERSISTENT, text("last"));
         channel.waitForConfirmsOrDie(CONFIRM_MILLIS);
     }
@@ -257,7 +255,6 @@ final class GoldenFolder {
         System.out.println(archive + ": " + Files.size(archive) + " bytes");
     }
 
-    /** Lays an archive out in a folder. */
     static void unpack(String archive, Path data) throws IOException {
         try (ZipInputStream zip = new ZipInputStream(GoldenFolder.class.getResourceAsStream(archive))) {
             for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {

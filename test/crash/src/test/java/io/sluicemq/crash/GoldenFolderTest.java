@@ -23,10 +23,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * A data folder that a broker has written in format 1 is read by every later one, whole: what {@link GoldenFolder} has put into
- * it. Each test looks at queues of its own.
- */
+/** Every broker must read the format 1 data that {@link GoldenFolder} wrote. Each test uses its own queues. */
 class GoldenFolderTest {
 
     private static final String ARCHIVE = "folder-1.zip";
@@ -54,7 +51,7 @@ class GoldenFolderTest {
             assertThat(ending.stop()).isZero();
         }
         assertThat(BrokerProcess.lines(temp.resolve("broker.log")))
-                .anyMatch(line -> line.contains("has 21 queues with "))
+                .anyMatch(line -> line.contains(": 21 queues, "))
                 .noneMatch(line -> line.contains(" ERROR ") || line.contains(" WARN "));
     }
 
@@ -74,7 +71,7 @@ class GoldenFolderTest {
     }
 
     @Test
-    void shouldFindItWhole() throws Exception {
+    void shouldPassJournalVerification() throws Exception {
         Path copy = temp.resolve("copy");
         GoldenFolder.unpack(ARCHIVE, copy);
         Path told = temp.resolve("verify.txt");
@@ -83,7 +80,7 @@ class GoldenFolderTest {
                 .redirectOutput(told.toFile())
                 .start();
         assertThat(verify.waitFor(60, TimeUnit.SECONDS)).isTrue();
-        assertThat(verify.exitValue()).as("what it told: %s", Files.readString(told)).isZero();
+        assertThat(verify.exitValue()).as("output: %s", Files.readString(told)).isZero();
     }
 
     @Test
@@ -171,7 +168,7 @@ class GoldenFolderTest {
     }
 
     @Test
-    void shouldKnowWhatWasSettledAndWhatWasDelivered() throws Exception {
+    void shouldRecoverSettlementsAndRedeliveredFlags() throws Exception {
         assertThat(texts("settled")).containsExactly("s2", "s3");
         for (int i = 0; i < 4; i++) {
             GetResponse got = channel.basicGet("delivered", true);
@@ -183,13 +180,13 @@ class GoldenFolderTest {
     }
 
     @Test
-    void shouldHaveTransactionsWholeOrNotAtAll() throws Exception {
+    void shouldRecoverTransactionsAtomically() throws Exception {
         assertThat(texts("transactions")).containsExactly("t1");
     }
 
-    /** One died before the checkpoint, one expires at the latest now. */
+    /** One message was dead-lettered before the checkpoint; the other has expired by now. */
     @Test
-    void shouldHaveTheStoriesOfDeadLetters() throws Exception {
+    void shouldRecoverDeadLetterHistory() throws Exception {
         await().atMost(30, SECONDS).until(() -> channel.messageCount("graves") == 2);
         shouldHaveDied(channel.basicGet("graves", true), "buried", "quorum", "delivery_limit");
         shouldHaveDied(channel.basicGet("graves", true), "aged", "aged", "expired");

@@ -27,9 +27,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Reported of Artemis (ARTEMIS-4193, ARTEMIS-4233): data of large messages outlived a crash, or the client that was cut while
- * it sent them. The build has fewer and smaller ones than the report: {@code -Dcrash.large.messages=50
- * -Dcrash.large.mebibytes=20} has as many.
+ * Artemis leaked large-message data after a crash or client disconnect (ARTEMIS-4193, ARTEMIS-4233). Use
+ * {@code -Dcrash.large.messages=50 -Dcrash.large.mebibytes=20} for the reported scale.
  */
 class LargeMessagesTest {
 
@@ -49,7 +48,6 @@ class LargeMessagesTest {
                 config.toString());
     }
 
-    /** A connection, and the socket under it. */
     private record Cuttable(Connection connection, Socket socket) {
 
         static Cuttable connect(int port) throws IOException, TimeoutException {
@@ -64,7 +62,7 @@ class LargeMessagesTest {
             return new Cuttable(factory.newConnection(), socket[0]);
         }
 
-        /** Ends the stream, some time from now, without a word of the protocol. */
+        /** Closes the socket after a delay, without a protocol close. */
         void cutAfter(long nanos) {
             Thread.ofPlatform().daemon().start(() -> {
                 LockSupport.parkNanos(nanos);
@@ -77,7 +75,7 @@ class LargeMessagesTest {
         }
     }
 
-    /** Sends them one by one; every third client is cut at some moment. The last one is still on its way when the broker dies. */
+    /** Sends messages one by one until the broker is killed, aborting every third connection. */
     private void send(int port, Random random, CountDownLatch halfway) throws IOException, TimeoutException {
         for (long number = 0; number < MESSAGES; number++) {
             Cuttable client = Cuttable.connect(port);
@@ -94,14 +92,14 @@ class LargeMessagesTest {
                 channel.waitForConfirmsOrDie(30_000);
                 confirmed.add(number);
             } catch (IOException | RuntimeException | InterruptedException | TimeoutException e) {
-                // It was cut, or the broker was killed: whether the message is there is up to the moment.
+                // The connection was aborted or the broker killed; the message is in doubt.
             } finally {
                 client.connection().abort(1_000);
             }
         }
     }
 
-    /** Takes messages, some with clients that are cut before they have acked. */
+    /** Consumes messages, aborting some connections before the ack. */
     private void receive(BrokerProcess broker, Random random) throws Exception {
         for (int round = 0; round < MESSAGES / 4; round++) {
             Cuttable client = Cuttable.connect(broker.port());
@@ -121,7 +119,7 @@ class LargeMessagesTest {
                     channel.basicAck(delivery.tag(), false);
                 }
             } catch (IOException | RuntimeException e) {
-                // It was cut.
+                // The connection was aborted.
             } finally {
                 client.connection().abort(1_000);
             }
@@ -149,7 +147,7 @@ class LargeMessagesTest {
         }
         assertThat(confirmed).isNotEmpty();
         try (BrokerProcess broker = start()) {
-            // All of them are whole, and none that was confirmed is missing, but for those that somebody has taken.
+            // All messages are intact, and every confirmed one was either consumed or recovered.
             Set<Long> left = new TreeSet<>(Messages.drain(broker, QUEUE));
             assertThat(left).doesNotContain(-1L);
             Set<Long> missing = new TreeSet<>(confirmed);
@@ -170,7 +168,7 @@ class LargeMessagesTest {
                 try {
                     bytes += Files.size(each);
                 } catch (NoSuchFileException e) {
-                    // Deleted since it was listed: it takes nothing.
+                    // Deleted since it was listed.
                 }
             }
             return bytes;

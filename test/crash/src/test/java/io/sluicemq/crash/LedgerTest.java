@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** Each thing that a broker may do wrong is found, and what it may do is not. */
+/** The checker reports every durability violation and no permitted behaviour. */
 class LedgerTest {
 
     private static final String QUEUE = "direct-0";
@@ -31,7 +31,7 @@ class LedgerTest {
         return ledger.deliver(QUEUE, Body.of(id, 20), false);
     }
 
-    /** Restarts so long after all that has happened that every ack that was read must have been kept. */
+    /** Restarts late enough that every ack that was read must be durable. */
     private void restart(Found... inQueue) {
         restart(List.of(inQueue), List.of());
     }
@@ -65,23 +65,23 @@ class LedgerTest {
     }
 
     @Test
-    void shouldMissAConfirmedMessageInOneOfItsQueues() {
+    void shouldReportAConfirmedMessageLostFromOneQueue() {
         confirm(ONE, QUEUE, OTHER);
         restart(fresh(ONE));
-        assertFault("message 1/1 in direct-1 is lost, which was confirmed");
+        assertFault("message 1/1 in direct-1 is lost although it was confirmed");
     }
 
     @Test
-    void shouldMissAMessageThatWasThereAfterAnEarlierRestart() {
+    void shouldReportTheLossOfAPreviouslyRecoveredMessage() {
         publish(ONE, QUEUE);
         restart(fresh(ONE));
         assertNoFault();
         restart();
-        assertFault("1/1", "lost, which was there after an earlier restart");
+        assertFault("1/1", "lost although it was there after an earlier restart");
     }
 
     @Test
-    void shouldLeaveOpenWhatWasNotConfirmed() {
+    void shouldAllowTheLossOfUnconfirmedMessages() {
         publish(ONE, QUEUE);
         publish(TWO, QUEUE);
         restart(fresh(TWO));
@@ -91,7 +91,7 @@ class LedgerTest {
     }
 
     @Test
-    void shouldLetTransientMessagesGo() {
+    void shouldAllowTheLossOfTransientMessages() {
         ledger.confirm(List.of(ledger.publish(ONE, false, List.of(QUEUE), null)));
         ledger.confirm(List.of(ledger.publish(TWO, false, List.of(QUEUE), null)));
         restart(fresh(ONE));
@@ -100,14 +100,14 @@ class LedgerTest {
     }
 
     @Test
-    void shouldNoticeAMessageThatNobodySentThere() {
+    void shouldReportAMisroutedMessage() {
         confirm(ONE, QUEUE);
         restart(List.of(fresh(ONE)), List.of(fresh(ONE)));
         assertFault("message 1/1 in direct-1, which was not sent there");
     }
 
     @Test
-    void shouldNoticeAMessageThatIsThereTwice() {
+    void shouldReportADuplicate() {
         confirm(ONE, QUEUE);
         restart(fresh(ONE), fresh(ONE));
         assertFault("1/1", "twice");
@@ -122,13 +122,13 @@ class LedgerTest {
     }
 
     @Test
-    void shouldNoticeASettledMessageThatIsBack() {
+    void shouldReportASettledMessageThatReappears() {
         confirm(ONE, QUEUE);
         Settlement settlement = new Settlement(null);
         ledger.settle(List.of(deliver(ONE)), settlement);
         ledger.read(settlement);
         restart(again(ONE));
-        assertFault("1/1", "is back, whose ack the broker had read");
+        assertFault("1/1", "reappeared although its ack was read");
     }
 
     @Test
@@ -139,17 +139,17 @@ class LedgerTest {
         ledger.read(settlement);
         audit(List.of(again(ONE)), List.of(), System.nanoTime(), false);
         assertNoFault();
-        assertThat(findings.counts()).containsEntry("duplicates: acked shortly before the end, and back", 1L);
+        assertThat(findings.counts()).containsEntry("duplicates: acked shortly before shutdown", 1L);
     }
 
     @Test
-    void shouldNotAllowThatAfterAnOrderlyStop() {
+    void shouldReportADuplicateAfterAGracefulStop() {
         confirm(ONE, QUEUE);
         Settlement settlement = new Settlement(null);
         ledger.settle(List.of(deliver(ONE)), settlement);
         ledger.read(settlement);
         audit(List.of(again(ONE)), List.of(), System.nanoTime(), true);
-        assertFault("1/1", "is back");
+        assertFault("1/1", "reappeared");
     }
 
     @Test
@@ -162,11 +162,11 @@ class LedgerTest {
     }
 
     @Test
-    void shouldWantWhatWasDeliveredToBeMarked() {
+    void shouldRequireTheRedeliveredFlag() {
         confirm(ONE, QUEUE);
         deliver(ONE);
         restart(fresh(ONE));
-        assertFault("1/1", "was delivered before, and comes without a sign");
+        assertFault("1/1", "was delivered before but lacks the redelivered flag");
     }
 
     @Test
@@ -180,15 +180,15 @@ class LedgerTest {
     }
 
     @Test
-    void shouldNoticeADeliveryOfWhatWasSettled() {
+    void shouldReportRedeliveryOfASettledMessage() {
         confirm(ONE, QUEUE);
         ledger.settle(List.of(deliver(ONE)), new Settlement(null));
         assertThat(ledger.deliver(QUEUE, Body.of(ONE, 20), true)).isNull();
-        assertFault("delivered: message 1/1 in direct-0, which was settled in this life");
+        assertFault("delivered: message 1/1 in direct-0, which was settled in this run");
     }
 
     @Test
-    void shouldAllowThatWhileTheBrokerStops() {
+    void shouldAllowRedeliveryDuringShutdown() {
         confirm(ONE, QUEUE);
         Copy copy = deliver(ONE);
         ledger.settle(List.of(copy), new Settlement(null));
@@ -201,22 +201,22 @@ class LedgerTest {
     }
 
     @Test
-    void shouldNoticeADamagedBody() {
+    void shouldReportACorruptBody() {
         confirm(ONE, QUEUE);
         byte[] body = Body.of(ONE, 20);
         body[15] ^= 1;
         assertThat(ledger.deliver(QUEUE, body, false)).isNull();
-        assertFault("delivered: a body in direct-0 of 20 bytes that nobody has sent");
+        assertFault("delivered: a body in direct-0 of 20 bytes that is corrupt");
     }
 
     @Test
-    void shouldWantCommittedMessages() {
+    void shouldRequireCommittedMessages() {
         Transaction transaction = new Transaction();
         ledger.publish(ONE, true, List.of(QUEUE), transaction);
         ledger.committing(transaction);
         ledger.committed(transaction);
         restart();
-        assertFault("1/1", "lost, which was committed");
+        assertFault("1/1", "lost although it was committed");
     }
 
     @Test
@@ -233,7 +233,7 @@ class LedgerTest {
         ledger.publish(TWO, true, List.of(OTHER), transaction);
         ledger.committing(transaction);
         restart(fresh(ONE));
-        assertFault("half of a transaction", "1/1 in direct-0 was published", "1/2 in direct-1 was not published");
+        assertFault("partially applied transaction", "1/1 in direct-0 was published", "1/2 in direct-1 was not published");
     }
 
     @Test
@@ -244,7 +244,7 @@ class LedgerTest {
         ledger.publish(TWO, true, List.of(OTHER), transaction);
         ledger.committing(transaction);
         restart();
-        assertFault("half of a transaction", "1/1 in direct-0 was acked", "1/2 in direct-1 was not published");
+        assertFault("partially applied transaction", "1/1 in direct-0 was acked", "1/2 in direct-1 was not published");
     }
 
     @Test
@@ -262,8 +262,8 @@ class LedgerTest {
         ledger.committing(second);
         restart(List.of(again(Body.id(2, 1))), List.of(again(TWO)));
         assertNoFault();
-        assertThat(findings.counts()).containsEntry("unanswered commits that were kept", 1L)
-                .containsEntry("unanswered commits that left no trace", 1L);
+        assertThat(findings.counts()).containsEntry("in-doubt commits that were kept", 1L)
+                .containsEntry("in-doubt commits that left no trace", 1L);
     }
 
     @Test
@@ -274,11 +274,11 @@ class LedgerTest {
         ledger.committing(transaction);
         ledger.committed(transaction);
         audit(List.of(again(ONE)), List.of(), System.nanoTime(), false);
-        assertFault("1/1", "is back, whose ack was committed");
+        assertFault("1/1", "reappeared although its ack was committed");
     }
 
     @Test
-    void shouldMissAMessageWhoseAckWasNotCommitted() {
+    void shouldReportALostMessageWhoseAckWasNotCommitted() {
         confirm(ONE, QUEUE);
         confirm(TWO, QUEUE);
         ledger.settle(List.of(deliver(ONE)), new Settlement(new Transaction()));
@@ -289,6 +289,6 @@ class LedgerTest {
         restart();
         assertThat(findings.faults()).hasSize(2)
                 .anySatisfy(fault -> assertThat(fault).contains("1/1", "lost", "not committed"))
-                .anySatisfy(fault -> assertThat(fault).contains("1/2", "lost, which was confirmed"));
+                .anySatisfy(fault -> assertThat(fault).contains("1/2", "lost although it was confirmed"));
     }
 }

@@ -12,17 +12,16 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 
-/** The folder with the log of a broker that does not run, to look at and to damage. */
+/** Inspects and corrupts the journal files of a stopped broker. */
 final class LogFolder {
 
     private static final int HEADER_BYTES = 4096;
-    /** So many bytes other than zero in a row are found in the bodies of these tests only. */
+    /** In these tests, only message bodies contain this many consecutive non-zero bytes. */
     private static final int BODY_RUN_BYTES = 50;
     private static final String CHECKPOINT = "checkpoint-";
 
     private final Path folder;
 
-    /** @param data the broker's data folder */
     LogFolder(Path data) {
         this.folder = data.resolve("log");
     }
@@ -31,7 +30,7 @@ final class LogFolder {
         return folder;
     }
 
-    /** The last segment that has records: one that is ready for use holds nothing behind its header. */
+    /** Returns the last segment with records, skipping a preallocated one. */
     Path lastSegment() throws IOException {
         List<Path> segments;
         try (Stream<Path> files = Files.list(folder)) {
@@ -45,7 +44,7 @@ final class LogFolder {
         throw new IOException("no segment with records in " + folder + ": " + segments);
     }
 
-    /** Offset behind the last byte that is not zero; what is behind was never written. 4096 if there is none. */
+    /** Returns the offset after the last non-zero byte; 4096 for an empty segment. */
     long end(Path segment) throws IOException {
         byte[] bytes = Files.readAllBytes(segment);
         int end = bytes.length;
@@ -55,7 +54,7 @@ final class LogFolder {
         return Math.min(end, bytes.length);
     }
 
-    /** The first offset in a segment that a start reads: behind the last checkpoint, if that is within. */
+    /** Returns the offset in a segment at which recovery starts to replay. */
     long replayedFrom(Path segment) throws IOException {
         long start = Long.parseLong(segment.getFileName().toString().replace(".log", ""), 16);
         try (Stream<Path> files = Files.list(folder)) {
@@ -68,10 +67,7 @@ final class LogFolder {
         }
     }
 
-    /**
-     * An offset at or behind another within the body of a message: between records there may be zeros that nobody
-     * checks, and that are none of anybody's business.
-     */
+    /** Returns the next offset inside a message body; padding between records is not checksummed. */
     long withinABody(Path segment, long from) throws IOException {
         byte[] bytes = Files.readAllBytes(segment);
         int run = 0;
@@ -84,7 +80,6 @@ final class LogFolder {
         throw new IOException("no body behind offset " + from + " of " + segment);
     }
 
-    /** Turns a byte into another. */
     void flip(Path segment, long offset) throws IOException {
         try (FileChannel channel = FileChannel.open(segment, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
             ByteBuffer one = ByteBuffer.allocate(1);
@@ -106,7 +101,7 @@ final class LogFolder {
         }
     }
 
-    /** All files with a checksum of what they hold. */
+    /** Returns a checksum for each file. */
     Map<String, Long> contents() throws IOException {
         Map<String, Long> contents = new TreeMap<>();
         try (Stream<Path> files = Files.list(folder)) {

@@ -9,7 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
-/** Puts messages into queues of a broker, and takes them out. Each call has a connection of its own. */
+/** Publishes and consumes test messages. */
 final class Messages {
 
     private static final BasicProperties PERSISTENT = new BasicProperties.Builder().deliveryMode(2).build();
@@ -18,7 +18,6 @@ final class Messages {
 
     private Messages() {}
 
-    /** What a test does on a channel. */
     interface Work {
         void on(Channel channel) throws Exception;
     }
@@ -29,10 +28,7 @@ final class Messages {
         }
     }
 
-    /**
-     * Declares a durable queue and publishes persistent messages from one number to another into it, confirmed in
-     * batches.
-     */
+    /** Declares a durable queue and publishes a range of numbered persistent messages with confirms. */
     static void publish(BrokerProcess broker, String queue, int from, int to, int bytes) throws Exception {
         onChannel(broker, channel -> {
             channel.queueDeclare(queue, true, false, false, Map.of());
@@ -46,10 +42,7 @@ final class Messages {
         });
     }
 
-    /**
-     * Takes all messages of a queue, in a transaction, so that none may come back; the numbers they were published
-     * with.
-     */
+    /** Consumes all messages in a transaction, so that none can reappear, and returns their numbers. */
     static List<Long> drain(BrokerProcess broker, String queue) throws Exception {
         List<Long> numbers = new ArrayList<>();
         onChannel(broker, channel -> {
@@ -63,7 +56,7 @@ final class Messages {
         return numbers;
     }
 
-    /** Takes all messages of a queue, of which each body is a text. */
+    /** Consumes all messages and returns their bodies as text. */
     static List<String> texts(Channel channel, String queue) throws Exception {
         List<String> texts = new ArrayList<>();
         for (GetResponse got = channel.basicGet(queue, true); got != null; got = channel.basicGet(queue, true)) {

@@ -32,10 +32,7 @@ import org.junit.jupiter.params.Parameter;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/**
- * What queues, exchanges and messages are and do after a restart. All of them are made in one broker, which then is
- * killed or stopped in order; each test looks at one of them in the broker that comes after.
- */
+/** Sets up queues, exchanges and messages, kills or stops the broker, and checks one feature per test after restart. */
 @ParameterizedClass(name = "stopped in order: {0}")
 @ValueSource(booleans = {false, true})
 class RestartFeaturesTest {
@@ -66,7 +63,7 @@ class RestartFeaturesTest {
     static Path temp;
 
     private static BrokerProcess broker;
-    /** Times of the system's clock, in milliseconds since 1970. */
+    /** Epoch milliseconds. */
     private static long publishedMillis;
     private static long startMillis;
     private static long readyMillis;
@@ -177,7 +174,7 @@ class RestartFeaturesTest {
         channel.basicPublish("", "large", PERSISTENT, Body.of(1, 5_000_000));
     }
 
-    /** Has three of six messages delivered and not acked, and one rejected. */
+    /** Leaves three of six messages unacknowledged and rejects another. */
     private static void use(Connection connection) throws Exception {
         Channel using = connection.createChannel();
         for (int i = 0; i < 3; i++) {
@@ -185,14 +182,14 @@ class RestartFeaturesTest {
         }
         using.basicReject(using.basicGet("rejected", false).getEnvelope().getDeliveryTag(), false);
         await().until(() -> using.messageCount("dead-rejected") == 1);
-        // A reject has no answer, but what is committed later on the way to the same queue has one.
+        // A reject has no response, so a later commit to the same queue proves that it is durable.
         using.txSelect();
         using.basicPublish("", "dead-rejected", PERSISTENT, new byte[0]);
         using.txCommit();
     }
 
     @Test
-    void shouldCountTheTimeInWhichThereWasNoBroker() throws Exception {
+    void shouldCountDowntimeTowardsTheTtl() throws Exception {
         for (String kind : List.of("short", "each")) {
             await().atMost(30, SECONDS).until(() -> channel.messageCount("dead-" + kind) == 3);
             for (int i = 0; i < 3; i++) {
@@ -205,11 +202,10 @@ class RestartFeaturesTest {
     }
 
     @Test
-    void shouldLetMessagesDieWhenTheirTimeIsOver() throws Exception {
+    void shouldExpireMessagesAtTheirOriginalTime() throws Exception {
         await().atMost(30, SECONDS).until(() -> channel.messageCount("dead-longer") == 3);
 
-        // Had their time begun anew with the broker, they would have lived for some seconds more. (A death's time is in
-        // whole seconds.)
+        // A TTL that restarted with the broker would end seconds later. The x-death time is in whole seconds.
         assertThat(timeOfDeath(channel.basicGet("dead-longer", true)))
                 .isBetween(publishedMillis + LONGER_TTL_MILLIS - 1_500,
                         Math.max(publishedMillis + LONGER_TTL_MILLIS, readyMillis) + 2_000);
@@ -223,7 +219,7 @@ class RestartFeaturesTest {
     }
 
     @Test
-    void shouldKeepMessagesWhoseTimeIsNotOver() throws Exception {
+    void shouldKeepUnexpiredMessages() throws Exception {
         assertThat(Messages.texts(channel, "day")).containsExactly("day 0", "day 1", "day 2");
     }
 
@@ -238,7 +234,7 @@ class RestartFeaturesTest {
     }
 
     @Test
-    void shouldKeepWhatQueuesWereDeclaredWith() throws Exception {
+    void shouldKeepQueueArguments() throws Exception {
         declare(channel, "single", Map.of("x-single-active-consumer", true));
         for (String queue : List.of("priorities", "single", "limited", "short", "rejected")) {
             Channel other = connection.createChannel();
@@ -266,7 +262,7 @@ class RestartFeaturesTest {
     }
 
     @Test
-    void shouldMarkWhatWasDeliveredBefore() throws Exception {
+    void shouldFlagRedeliveries() throws Exception {
         for (int i = 0; i < 6; i++) {
             GetResponse got = channel.basicGet("delivered", true);
             assertThat(got.getBody()).asString().isEqualTo("message " + i);
@@ -278,7 +274,7 @@ class RestartFeaturesTest {
     }
 
     @Test
-    void shouldKeepTheStoryOfADeath() throws Exception {
+    void shouldKeepDeadLetterHistory() throws Exception {
         GetResponse got = channel.basicGet("dead-rejected", true);
 
         assertThat(got.getBody()).asString().isEqualTo("rejected");
@@ -304,7 +300,7 @@ class RestartFeaturesTest {
         assertThat(Messages.texts(channel, "full")).containsExactly("full 0", "full 1");
     }
 
-    /** The lease of a queue begins anew: without a broker nobody could have used it. */
+    /** Queue expiry restarts with the broker, because the queue could not be used during the downtime. */
     @Test
     void shouldLetAnUnusedQueueExpire() {
         await().atMost(LEASE_MILLIS + 10_000, MILLISECONDS)
@@ -314,7 +310,7 @@ class RestartFeaturesTest {
                 .isGreaterThanOrEqualTo(startMillis + LEASE_MILLIS);
     }
 
-    /** Asked in a way that is no use of the queue, as a declaration would be. */
+    /** Probes with a publish, because a declaration would reset the expiry timer. */
     private boolean isThereForAnother() throws Exception {
         try (Channel other = connection.createChannel()) {
             AtomicBoolean returned = new AtomicBoolean();
@@ -345,7 +341,7 @@ class RestartFeaturesTest {
     }
 
     @Test
-    void shouldKeepWhatComesWithAMessage() throws Exception {
+    void shouldKeepMessageProperties() throws Exception {
         BasicProperties kept = channel.basicGet("properties", true).getProps();
 
         assertThat(plain(kept.getHeaders())).isEqualTo(plain(ALL_PROPERTIES.getHeaders()));

@@ -20,18 +20,18 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Ends brokers, changes what they have left, and starts others on it. */
+/** Restarts brokers on intact and modified data directories. */
 class RestartTest {
 
     private static final String QUEUE = "orders";
 
-    /** What a write leaves that was cut short, or reached the disk in parts. */
+    /** The results of a torn write. */
     enum Tear {
-        /** The last record has a byte that is not its own. */
+        /** The last record has a corrupt byte. */
         LAST_RECORD,
         /** The file ends within the last record. */
         SHORTER_FILE,
-        /** Behind the last record there is something of another. */
+        /** A partial record follows the last one. */
         BEGINNING_OF_A_RECORD
     }
 
@@ -68,17 +68,17 @@ class RestartTest {
             assertThat(Messages.drain(broker, QUEUE)).isEqualTo(numbers(0, 3_000));
             assertThat(broker.stop()).isZero();
         }
-        assertThat(BrokerProcess.lines(log())).noneMatch(line -> line.matches("(?i).*\\b(torn|cut|damaged)\\b.*"));
+        assertThat(BrokerProcess.lines(log())).noneMatch(line -> line.matches("(?i).*\\b(torn|truncated|corrupt)\\b.*"));
 
         try (BrokerProcess broker = start()) {
             assertThat(Messages.drain(broker, QUEUE)).isEmpty();
         }
     }
 
-    /** Reported of lavinmq (#1910): a start with a file in which all is acked ended in a crash at first use. */
+    /** LavinMQ #1910: starting with a fully acknowledged segment crashed on first use. */
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void shouldGoOnWithALogOfWhichNothingIsLeft(boolean inOrder) throws Exception {
+    void shouldStartWithAFullyAcknowledgedJournal(boolean inOrder) throws Exception {
         try (BrokerProcess broker = start()) {
             Messages.publish(broker, QUEUE, 0, 1_000, 100);
             assertThat(Messages.drain(broker, QUEUE)).hasSize(1_000);
@@ -96,12 +96,12 @@ class RestartTest {
     }
 
     /**
-     * Reported of ActiveMQ (AMQ-7219): transacted non-persistent traffic made every restart replay the journal. {@code
-     * -Dcrash.transient=500000} has as many messages as the report.
+     * AMQ-7219: transacted non-persistent traffic made every ActiveMQ restart replay the journal. Use
+     * {@code -Dcrash.transient=500000} for the reported scale.
      */
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void shouldNotLogTransientMessages(boolean inOrder) throws Exception {
+    void shouldNotJournalTransientMessages(boolean inOrder) throws Exception {
         int messages = Integer.getInteger("crash.transient", 5_000);
         try (BrokerProcess broker = start()) {
             Messages.onChannel(broker, channel -> {
@@ -122,7 +122,7 @@ class RestartTest {
             }
         }
         LogFolder folder = new LogFolder(data());
-        // So there is nothing that a start could spend its time on.
+        // Recovery has nothing to replay.
         assertThat(folder.end(folder.lastSegment())).isLessThan(100_000);
 
         try (BrokerProcess broker = start()) {
@@ -130,9 +130,9 @@ class RestartTest {
         }
     }
 
-    /** A start must not bury before all graves are there. */
+    /** Recovery must not dead-letter messages before all target queues exist. */
     @Test
-    void shouldLoseNoDeadLetterOfWhatExpiredMeanwhile() throws Exception {
+    void shouldDeadLetterMessagesThatExpiredDuringDowntime() throws Exception {
         int queues = 300;
         int ttlMillis = 4_000;
         try (BrokerProcess broker = start()) {
@@ -168,7 +168,7 @@ class RestartTest {
 
     @ParameterizedTest
     @EnumSource(Tear.class)
-    void shouldCutATornTailAndTellHowLongItWas(Tear tear) throws Exception {
+    void shouldTruncateATornTailAndLogItsLength(Tear tear) throws Exception {
         try (BrokerProcess broker = start()) {
             Messages.publish(broker, QUEUE, 0, 500, 1_000);
             broker.kill();
@@ -186,10 +186,10 @@ class RestartTest {
             assertThat(BrokerProcess.lines(log()))
                     .anySatisfy(line -> assertThat(line)
                             .contains(segment.getFileName().toString())
-                            .containsPattern("(?i)\\b(torn|cut)\\b")
+                            .containsPattern("(?i)\\b(torn|truncated)\\b")
                             .containsPattern("\\b[1-9][0-9,]* bytes"));
             List<Long> kept = Messages.drain(broker, QUEUE);
-            // What the tear has destroyed may have been the last message; nothing before it.
+            // The torn write may destroy only the last message.
             assertThat(kept).isEqualTo(numbers(0, kept.size()));
             assertThat(kept.size()).isBetween(tear == Tear.BEGINNING_OF_A_RECORD ? 500 : 499, 500);
 
@@ -202,7 +202,7 @@ class RestartTest {
     }
 
     @Test
-    void shouldNotStartWithADamagedLog() throws Exception {
+    void shouldNotStartWithACorruptJournal() throws Exception {
         try (BrokerProcess broker = start()) {
             Messages.publish(broker, QUEUE, 0, 2_000, 1_000);
             broker.kill();
@@ -220,7 +220,7 @@ class RestartTest {
         assertThat(refusal.exitCode()).isEqualTo(1);
         assertThat(refusal.said())
                 .startsWith("sluicemq: ")
-                .contains(name, "at offset ", "sluicemq log verify " + folder.path());
+                .contains(name, "at offset ", "sluicemq journal verify " + folder.path());
         String offset = refusal.said().replaceAll("(?s).*?at offset (\\d+).*", "$1");
         assertThat(Long.parseLong(offset)).as("where the record begins").isBetween(middle - 3_000, middle);
         assertThat(folder.contents()).isEqualTo(before);
@@ -232,12 +232,12 @@ class RestartTest {
                 .start();
         assertThat(verify.waitFor(60, TimeUnit.SECONDS)).isTrue();
         assertThat(verify.exitValue()).isEqualTo(1);
-        assertThat(told).content().contains("DAMAGED " + name + " at offset " + offset);
+        assertThat(told).content().contains("CORRUPT " + name + " at offset " + offset);
         assertThat(folder.contents()).isEqualTo(before);
     }
 
     @Test
-    void shouldNotTouchALogThatHoldsSomethingElse() throws Exception {
+    void shouldNotModifyAJournalDirectoryWithUnknownFiles() throws Exception {
         try (BrokerProcess broker = start()) {
             Messages.publish(broker, QUEUE, 0, 10, 100);
             broker.stop();
@@ -260,9 +260,9 @@ class RestartTest {
         }
     }
 
-    /** A limit to the size of files stands for a disk without room for a segment. */
+    /** A file size limit simulates a disk without space for a segment. */
     @Test
-    void shouldSayThatThereIsNoRoomForALog() throws Exception {
+    void shouldReportInsufficientSpaceForTheJournal() throws Exception {
         File errors = temp.resolve("errors.txt").toFile();
         List<String> command = new ArrayList<>(List.of("bash", "-c", "ulimit -f 1024; exec \"$@\"", "bash"));
         command.addAll(BrokerProcess.command("serve", "--port", "0", "--set", "http.enabled=false", "--data",

@@ -11,10 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 
-/**
- * A disk of a few megabytes, and a file on it that takes its room: a file system in memory, mounted for a test. Where that
- * is not permitted the test is skipped, and says so.
- */
+/** A tmpfs of a few megabytes that a test can fill. The test is skipped if mounting is not permitted. */
 final class SmallDisk implements AutoCloseable {
 
     private static final int PIECE_BYTES = 4096;
@@ -25,7 +22,7 @@ final class SmallDisk implements AutoCloseable {
         this.point = point;
     }
 
-    /** Mounts one on a new folder. */
+    /** Creates the mount point and mounts the file system. */
     static SmallDisk mount(Path point, int mebibytes) throws IOException, InterruptedException {
         Files.createDirectory(point);
         String refusal;
@@ -38,7 +35,7 @@ final class SmallDisk implements AutoCloseable {
         return new SmallDisk(point);
     }
 
-    /** Runs a command; what it says, nothing if it went well. */
+    /** Runs a command; returns an empty string on success, otherwise its exit code and output. */
     static String command(String... words) throws IOException, InterruptedException {
         Process process = new ProcessBuilder(words).redirectErrorStream(true).start();
         String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
@@ -49,7 +46,7 @@ final class SmallDisk implements AutoCloseable {
         return point;
     }
 
-    /** Takes so many bytes of its room, or all that there is. */
+    /** Occupies the given number of bytes; {@link Long#MAX_VALUE} fills the disk. */
     void fill(long bytes) throws IOException {
         ByteBuffer piece = ByteBuffer.allocate(PIECE_BYTES);
         try (FileChannel channel =
@@ -62,7 +59,7 @@ final class SmallDisk implements AutoCloseable {
         }
     }
 
-    /** Gives the room back that {@link #fill} has taken. */
+    /** Frees the space occupied by {@link #fill}. */
     void clear() throws IOException {
         Files.delete(ballast());
     }

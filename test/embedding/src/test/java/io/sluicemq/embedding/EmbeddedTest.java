@@ -14,7 +14,7 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The examples of a broker inside an application. */
+/** The examples of docs/embedding.md. */
 class EmbeddedTest {
 
     @TempDir
@@ -30,7 +30,7 @@ class EmbeddedTest {
     }
 
     @Test
-    void shouldTakeLimitsOfAddresses() {
+    void shouldApplyAddressSettings() {
         SluiceMQ broker = SluiceMQ.builder()
                 .port(0)
                 .addressSettings(
@@ -46,7 +46,7 @@ class EmbeddedTest {
     }
 
     @Test
-    void shouldTakeOptions() throws Exception {
+    void shouldApplyOptions() throws Exception {
         SluiceMQ broker = SluiceMQ.builder()
                 .port(0)
                 .data(folder.resolve("broker"))

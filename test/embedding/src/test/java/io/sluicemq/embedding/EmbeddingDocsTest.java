@@ -12,7 +12,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** Holds the code in the documentation against this module's, which is compiled and run. */
+/** Checks that the documentation's Java blocks appear in this module, where they are compiled and run. */
 class EmbeddingDocsTest {
 
     @Test
@@ -42,7 +42,7 @@ class EmbeddingDocsTest {
         }
     }
 
-    /** The text without its layout. */
+    /** Normalizes whitespace. */
     private static String words(String text) {
         return text.replaceAll("\\s+", " ").strip();
     }

@@ -5,7 +5,7 @@ import com.rabbitmq.client.MessageProperties;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 
-/** An application that the examples test: it knows nothing of the broker but its address. */
+/** The application under test in the examples. It knows only the broker's URI. */
 final class Shop {
 
     private final ConnectionFactory factory = new ConnectionFactory();
@@ -14,7 +14,7 @@ final class Shop {
         factory.setUri(amqpUri);
     }
 
-    /** Sends an order and waits until the broker has it. */
+    /** Sends an order and waits for the confirm. */
     void order(String what) throws Exception {
         try (var connection = factory.newConnection();
                 var channel = connection.createChannel()) {

@@ -23,7 +23,7 @@ import org.apache.qpid.protonj2.types.transport.Open;
 import org.apache.qpid.protonj2.types.transport.Role;
 import org.apache.qpid.protonj2.types.transport.Transfer;
 
-/** A client of AMQP 1.0 on a socket that writes any bytes. For one thread at a time in each direction. */
+/** An AMQP 1.0 client that can send arbitrary bytes. Supports one reading and one writing thread. */
 public final class Amqp10Peer implements AutoCloseable {
 
     private static final int READ_LIMIT_MILLIS = 20_000;
@@ -38,11 +38,7 @@ public final class Amqp10Peer implements AutoCloseable {
         this.out = socket.getOutputStream();
     }
 
-    /**
-     * Connects and says nothing.
-     *
-     * @param receiveBufferBytes how much the kernel takes for a peer that does not read; 0 for the system's choice
-     */
+    /** Connects without sending anything. A receive buffer size of 0 selects the system default. */
     public static Amqp10Peer dial(int port, int receiveBufferBytes) throws IOException {
         Socket socket = new Socket();
         if (receiveBufferBytes > 0) {
@@ -100,13 +96,13 @@ public final class Amqp10Peer implements AutoCloseable {
         return this;
     }
 
-    /** Sends bytes as they are. Blocks while the broker takes none. */
+    /** Sends raw bytes, blocking while the broker does not read. */
     public void send(byte[]... parts) throws IOException {
         out.write(parts.length == 1 ? parts[0] : Frames.join(parts));
         out.flush();
     }
 
-    /** Reads the next frame or header; null at the end of the stream, cleanly or by a reset. */
+    /** Reads the next frame or header; returns null on end of stream or reset. */
     public Frame read() throws IOException {
         try {
             byte[] head = new byte[8];
@@ -124,7 +120,7 @@ public final class Amqp10Peer implements AutoCloseable {
         }
     }
 
-    /** Reads past anything else up to a performative of this kind. */
+    /** Skips frames until a performative of this type arrives. */
     public <T> T skipTo(Class<T> type) throws IOException {
         for (Frame frame = read(); frame != null; frame = read()) {
             if (type.isInstance(frame.performative())) {
@@ -142,18 +138,17 @@ public final class Amqp10Peer implements AutoCloseable {
         } catch (SocketTimeoutException e) {
             throw new AssertionError("the broker keeps the connection open", e);
         } catch (SocketException e) {
-            // Cut is an end too.
+            // A reset also ends the stream.
         }
     }
 
-    /** Closes in order. */
     public void bye() throws IOException {
         send(Frames.frame(0, new Close()));
         skipTo(Close.class);
         close();
     }
 
-    /** Ends the stream by a reset; no effect if it is closed. */
+    /** Closes with a TCP reset, unless already closed. */
     public void cut() throws IOException {
         if (!socket.isClosed()) {
             socket.setSoLinger(true, 0);

@@ -16,11 +16,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * A campaign of random frames: one hostile peer after the other connects to a broker in this JVM, gets some way through a
- * conversation, and sends valid, mutated and random frames, then leaves in one of several rude ways; meanwhile a peer that
- * behaves must get its answers. At the end nothing of the broker's may have failed, and nobody and nothing of theirs be left.
+ * Fuzzes an in-process broker over AMQP 0-9-1. Each hostile client completes part or all of the handshake, sends valid,
+ * mutated and random frames, and disconnects abruptly. A well-behaved client must be served throughout, and at the end
+ * the broker must have no failed tasks or leaked resources.
  *
- * <p>What a peer sends follows from the seed alone; how it meets what the others do is up to the machine.
+ * <p>The seed determines the bytes sent, but not how the clients interleave.
  */
 public final class FrameCampaign {
 
@@ -37,12 +37,7 @@ public final class FrameCampaign {
         this.seed = seed;
     }
 
-    /**
-     * Runs a campaign.
-     *
-     * @return how many peers there were
-     * @throws AssertionError if the broker was harmed
-     */
+    /** Returns the number of hostile connections made, or throws {@link AssertionError} if the broker misbehaved. */
     public static long run(SluiceMQ broker, long seconds, long seed) throws IOException {
         FrameCampaign campaign = new FrameCampaign(broker, seed);
         try {
@@ -70,7 +65,7 @@ public final class FrameCampaign {
                     witnessIsServed(witness);
                 }
                 if (broker.failedTasks() > 0) {
-                    throw new AssertionError(broker.failedTasks() + " tasks of the broker failed");
+                    throw new AssertionError(broker.failedTasks() + " event loop tasks failed in the broker");
                 }
             } while (System.nanoTime() < end);
             for (RawPeer peer : peers) {
@@ -88,11 +83,11 @@ public final class FrameCampaign {
                 peer.send(piece);
             }
         } catch (IOException e) {
-            // The broker has closed the connection, as well it may.
+            // The broker is allowed to close the connection.
         }
     }
 
-    /** What a peer sends: the beginning of a good handshake, all of it mostly, then what comes to mind. */
+    /** Generates a valid, occasionally incomplete handshake followed by random frames. */
     private static List<byte[]> conversation(SplittableRandom random) {
         List<byte[]> handshake = List.of(
                 RawFrames.protocolHeader(), RawFrames.startOkPlain("guest", "guest"),
@@ -166,7 +161,7 @@ public final class FrameCampaign {
         }
     }
 
-    /** Header flags with expiration and priority, sensible or not. */
+    /** Generates properties with a priority and a possibly invalid expiration. */
     private static byte[] properties(SplittableRandom random) {
         String[] expirations = {"0", "5", "", "-1", "9223372036854775808", "x", "100000"};
         return new RawArguments().shortInt(0x0900).octet(random.nextInt(256))
@@ -203,7 +198,7 @@ public final class FrameCampaign {
                 }
             }
         } catch (IOException | AssertionError e) {
-            // It may be gone, or wait for the rest of what this peer has begun to send.
+            // The broker may have closed the socket, or be waiting for the rest of a partial frame.
             peer.close();
         }
     }
@@ -215,11 +210,11 @@ public final class FrameCampaign {
             witness.read();
             witness.read();
         } catch (SocketTimeoutException e) {
-            throw new AssertionError("a peer that behaves gets no answer", e);
+            throw new AssertionError("the well-behaved client timed out waiting for a response", e);
         }
     }
 
-    /** Deletes what the others may have left behind; what is there already is no error. */
+    /** Deletes the queues and exchanges that hostile clients may have created. */
     private void tidy(RawPeer witness) throws IOException {
         for (int i = 0; i < 4; i++) {
             witness.send(RawFrames.queueDelete(1, "h" + i), RawFrames.exchangeDelete(1, "x-h" + i, false, false));
@@ -236,13 +231,13 @@ public final class FrameCampaign {
         while (!isQuiet()) {
             if (System.nanoTime() > end) {
                 throw new AssertionError(
-                        "something is left: " + broker.counters() + " " + broker.listenerCounters());
+                        "the broker leaked resources: " + broker.counters() + " " + broker.listenerCounters());
             }
             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(20));
         }
     }
 
-    /** Mutated names may have made queues and exchanges that nobody knows to delete; nothing else may be left. */
+    /** Queues and exchanges with mutated names may remain; all other resources must be released. */
     private boolean isQuiet() {
         BrokerCounters now = broker.counters();
         ListenerCounters sockets = broker.listenerCounters().values().iterator().next();
@@ -251,14 +246,14 @@ public final class FrameCampaign {
                 && (now.readyMessages() > 0 || now.messageBytes() == 0);
     }
 
-    /** {@code FrameCampaign SECONDS SEED}: runs a campaign against a broker of its own. */
+    /** Starts a broker and fuzzes it. Arguments: {@code SECONDS SEED}. */
     public static void main(String[] args) throws IOException {
         long seconds = Long.parseLong(args[0]);
         long seed = Long.parseLong(args[1]);
         System.out.println("seed " + seed);
-        // Or all peers would be held off after some failed logins, as they come from one address, and reach nothing behind the login.
+        // All clients share one address, so login throttling would stop them at the handshake.
         try (SluiceMQ broker = SluiceMQ.builder().port(0).limit(LimitsSection.LOGIN_FAILURES, 1_000_000).start()) {
-            System.out.println(run(broker, seconds, seed) + " hostile peers, no harm done");
+            System.out.println(run(broker, seconds, seed) + " hostile connections, no failures");
         }
     }
 }

@@ -15,13 +15,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/**
- * A broker in a JVM of its own, of a heap as small as wished, that tells its numbers when asked. The process is this class's
- * {@link #main}; the object, for one thread, talks to it.
- */
+/** Runs a broker in a child JVM ({@link #main}) with a chosen heap size, and queries its statistics. */
 public final class HostedBroker implements AutoCloseable {
 
-    /** What an answer begins with. */
     private static final String ANSWER = "= ";
 
     private static final Pattern COLLECTOR = Pattern.compile("-XX:\\+Use\\w+GC");
@@ -39,9 +35,7 @@ public final class HostedBroker implements AutoCloseable {
     }
 
     /**
-     * Starts one.
-     *
-     * @param flags for its JVM, such as {@code -Xmx256m}; it collects serially if none of them says otherwise
+     * Starts a broker with JVM flags such as {@code -Xmx256m}. Uses the serial collector unless a flag overrides it.
      */
     public static HostedBroker start(String... flags) throws IOException {
         Path log = Files.createTempFile("hosted-broker", ".log");
@@ -58,17 +52,10 @@ public final class HostedBroker implements AutoCloseable {
                 new ProcessBuilder(command).redirectError(log.toFile()).start(), log);
     }
 
-    /**
-     * The broker's numbers.
-     *
-     * @param counters all that there is now, as text
-     * @param failedTasks of the broker's own defects
-     * @param heapBytes in use after a collection
-     * @param directBytes buffers outside the heap that connections hold
-     */
+    /** The broker's counters as text, its internal errors, and its heap and direct memory use after a GC. */
     public record Numbers(String counters, long failedTasks, long heapBytes, long directBytes) {}
 
-    /** Collects garbage and tells. */
+    /** Triggers a garbage collection and returns the statistics. */
     public Numbers numbers() throws IOException {
         String[] parts = ask("numbers").split("\\|");
         return new Numbers(
@@ -83,7 +70,6 @@ public final class HostedBroker implements AutoCloseable {
         return process.isAlive();
     }
 
-    /** What it has logged so far. */
     public List<String> log() throws IOException {
         return Files.readAllLines(log);
     }
@@ -94,10 +80,10 @@ public final class HostedBroker implements AutoCloseable {
         }
         String answer = answers.readLine();
         while (answer != null && !answer.startsWith(ANSWER)) {
-            answer = answers.readLine(); // the JVM's own words
+            answer = answers.readLine(); // skip output from the JVM itself
         }
         if (answer == null) {
-            throw new AssertionError("the broker has died:\n" + String.join("\n", log()));
+            throw new AssertionError("the broker process exited:\n" + String.join("\n", log()));
         }
         return answer.substring(ANSWER.length());
     }
@@ -116,8 +102,8 @@ public final class HostedBroker implements AutoCloseable {
     }
 
     /**
-     * The process: a line with the port, then a line for each that is read, until the input ends. It keeps what is durable in the
-     * folder that the property {@code hosted.data} names, if there is one.
+     * Prints the port, then one line of statistics per input line until end of input. The optional system property
+     * {@code hosted.data} sets the data directory.
      */
     public static void main(String[] args) throws IOException {
         SluiceMQBuilder builder = SluiceMQ.builder().port(0);

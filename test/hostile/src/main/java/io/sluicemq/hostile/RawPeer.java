@@ -14,10 +14,7 @@ import java.net.SocketException;
 import java.net.SocketTimeoutException;
 import java.nio.ByteBuffer;
 
-/**
- * A socket that sends whatever it is told, right or wrong, and reads frames one by one. It knows no state and answers
- * nothing of itself. Used by one thread.
- */
+/** A stateless AMQP 0-9-1 client that sends arbitrary bytes and never responds automatically. Not thread-safe. */
 public final class RawPeer implements AutoCloseable {
 
     private static final int READ_LIMIT_MILLIS = 20_000;
@@ -32,16 +29,11 @@ public final class RawPeer implements AutoCloseable {
         this.out = socket.getOutputStream();
     }
 
-    /** Connects and says nothing. */
     public static RawPeer dial(int port) throws IOException {
         return dial(port, 0);
     }
 
-    /**
-     * Connects and says nothing.
-     *
-     * @param receiveBufferBytes how much the kernel takes for a peer that does not read; 0 for the system's choice
-     */
+    /** Connects without sending anything. A receive buffer size of 0 selects the system default. */
     public static RawPeer dial(int port, int receiveBufferBytes) throws IOException {
         Socket socket = new Socket();
         if (receiveBufferBytes > 0) {
@@ -58,7 +50,7 @@ public final class RawPeer implements AutoCloseable {
         return open(port, 0, 2047, 131_072, 0);
     }
 
-    /** As {@link #open(int)} with limits of one's own. */
+    /** Like {@link #open(int)}, with custom limits. */
     public static RawPeer open(int port, int receiveBufferBytes, int channelMax, int frameMax, int heartbeat)
             throws IOException {
         RawPeer peer = dial(port, receiveBufferBytes);
@@ -76,27 +68,27 @@ public final class RawPeer implements AutoCloseable {
         return open(port).channel(1);
     }
 
-    /** Opens a channel and waits for the answer. */
+    /** Opens a channel and waits for open-ok. */
     public RawPeer channel(int number) throws IOException {
         send(RawFrames.channelOpen(number));
         expect(number, 20, 11);
         return this;
     }
 
-    /** Declares a queue with no arguments, deleted with this connection only if it is exclusive. */
+    /** Declares a transient, non-exclusive queue without arguments. */
     public RawPeer queue(int channel, String name) throws IOException {
         send(RawFrames.queueDeclare(channel, name, none -> {}, false, false, false, false, false));
         expect(channel, 50, 11);
         return this;
     }
 
-    /** Sends bytes as they are. Blocks while the broker takes none. */
+    /** Sends raw bytes, blocking while the broker does not read. */
     public void send(byte[]... parts) throws IOException {
         out.write(parts.length == 1 ? parts[0] : RawFrames.join(parts));
         out.flush();
     }
 
-    /** Reads the next frame; null at the end of the stream, cleanly or by a reset. */
+    /** Reads the next frame; returns null on end of stream or reset. */
     public RawFrame read() throws IOException {
         try {
             return RawFrame.read(in);
@@ -105,7 +97,7 @@ public final class RawPeer implements AutoCloseable {
         }
     }
 
-    /** Reads the next frame, past heartbeats, which must be this method on this channel. */
+    /** Asserts that the next frame other than a heartbeat is this method on this channel. */
     public RawFrame expect(int channel, int classId, int methodId) throws IOException {
         RawFrame frame = read();
         while (frame != null && frame.type() == 8) {
@@ -118,7 +110,7 @@ public final class RawPeer implements AutoCloseable {
         return frame;
     }
 
-    /** Reads past anything else up to this method on this channel. */
+    /** Skips frames until this method arrives on this channel. */
     public RawFrame skipTo(int channel, int classId, int methodId) throws IOException {
         RawFrame frame = read();
         while (frame != null && !(frame.channel() == channel && frame.isMethod(classId, methodId))) {
@@ -130,7 +122,7 @@ public final class RawPeer implements AutoCloseable {
         return frame;
     }
 
-    /** Reads past anything else to the connection.close, and returns its code; 0 if the stream ended without. */
+    /** Skips to connection.close and returns its reply code, or 0 if the stream ends first. */
     public int connectionCloseCode() throws IOException {
         for (RawFrame frame = read(); frame != null; frame = read()) {
             if (frame.isMethod(10, 50)) {
@@ -140,7 +132,7 @@ public final class RawPeer implements AutoCloseable {
         return 0;
     }
 
-    /** Reads past anything else to the close of a channel, and returns its code. */
+    /** Skips to channel.close and returns its reply code. */
     public int channelCloseCode(int channel) throws IOException {
         return skipTo(channel, 20, 40).closeCode();
     }
@@ -153,7 +145,7 @@ public final class RawPeer implements AutoCloseable {
         } catch (SocketTimeoutException e) {
             throw new AssertionError("the broker keeps the connection open", e);
         } catch (SocketException e) {
-            // Cut is an end too.
+            // A reset also ends the stream.
         }
     }
 
@@ -165,30 +157,28 @@ public final class RawPeer implements AutoCloseable {
         return answer.getInt() & 0xFFFFFFFFL;
     }
 
-    /** Closes in order: connection.close, close-ok. */
     public void bye() throws IOException {
         send(RawFrames.connectionClose(200, "bye"));
         skipTo(0, 10, 51);
         close();
     }
 
-    /** How long a read waits from now on, in milliseconds. */
     public RawPeer readLimit(int millis) throws IOException {
         socket.setSoTimeout(millis);
         return this;
     }
 
-    /** Sends the end of the stream and can still read. */
+    /** Half-closes the socket. */
     public void shutdownOutput() throws IOException {
         socket.shutdownOutput();
     }
 
-    /** The port by which the broker's log names this peer. */
+    /** Returns the port that identifies this client in the broker's log. */
     public int localPort() {
         return socket.getLocalPort();
     }
 
-    /** Ends the stream by a reset, as a machine that lost its power does once it is back. */
+    /** Closes with a TCP reset. */
     public void cut() throws IOException {
         socket.setSoLinger(true, 0);
         socket.close();

@@ -1,2 +1,2 @@
-/** Broken and malicious AMQP 0-9-1 peers: raw frames over real sockets, and a campaign of random ones. */
+/** Raw-socket clients that simulate broken and malicious peers, and a frame fuzzer. */
 package io.sluicemq.hostile;

@@ -31,7 +31,7 @@ import org.apache.qpid.protonj2.types.transport.Transfer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Broken and malicious peers of AMQP 1.0: they are told off, others are served, nothing is left and no trace logged. */
+/** Hostile AMQP 1.0 clients get an error without affecting others, leaking resources or causing stack traces. */
 class Amqp10HostileTest {
 
     private final TestBroker broker = new TestBroker();
@@ -58,13 +58,13 @@ class Amqp10HostileTest {
 
     // §2.2, §2.3
     @Test
-    void shouldTakeRandomBytesForWhatTheyAre() throws IOException {
+    void shouldRejectRandomBytes() throws IOException {
         Random random = new Random(10);
         for (int i = 0; i < 200; i++) {
             byte[] noise = new byte[1 + random.nextInt(2_000)];
             random.nextBytes(noise);
             if (noise.length > 8) {
-                // What looks like a frame of a size that does not come is waited for; here it comes.
+                // The broker waits for the rest of an apparent frame, so supply it.
                 noise[0] = (byte) random.nextInt(1, 256);
             }
             try (Amqp10Peer peer = i % 3 == 0 ? dial() : i % 3 == 1 ? inSasl() : open()) {
@@ -114,7 +114,7 @@ class Amqp10HostileTest {
     }
 
     @Test
-    void shouldNotMakeMemoryOfCountsAndSizes() throws IOException {
+    void shouldNotAllocateFromDeclaredCountsAndSizes() throws IOException {
         for (byte[] body : List.of(
                 new byte[] {0, 0x53, 0x11, (byte) 0xD0, 0, 0, 0, 4, 0x7F, -1, -1, -1},
                 new byte[] {0, 0x53, 0x11, (byte) 0xC0, 4, (byte) 255, 0x43, 0x43, 0x43},
@@ -130,9 +130,9 @@ class Amqp10HostileTest {
         }
     }
 
-    /** A body that is much larger than its bytes must not be believed; and one whose arrays take no bytes. */
+    /** Covers a declared size beyond the actual bytes, and arrays of zero-width elements. */
     @Test
-    void shouldRejectMessagesThatPromiseMoreThanTheyHold() throws IOException {
+    void shouldRejectMessagesWithInflatedSizes() throws IOException {
         try (Amqp10Peer peer = open().attachSender(0, "q")) {
             long id = 0;
             for (byte[] message : List.of(
@@ -150,7 +150,7 @@ class Amqp10HostileTest {
 
     // §2.4.1
     @Test
-    void shouldEndASlowHandshake() throws IOException {
+    void shouldTimeOutSlowHandshake() throws IOException {
         Amqp10Peer[] slow = {dial(), inSasl(), dial()};
         slow[2].send(java.util.Arrays.copyOf(Frames.SASL, 5));
         for (Amqp10Peer peer : slow) {
@@ -161,7 +161,7 @@ class Amqp10HostileTest {
 
     // §2.3
     @Test
-    void shouldEndAFrameThatComesByteByByteForEver() throws IOException {
+    void shouldTimeOutTrickledFrame() throws IOException {
         try (Amqp10Peer peer = dial()) {
             peer.send(Frames.SASL, java.util.Arrays.copyOf(Frames.head(16_000, 2, 1, 0), 8));
             peer.readToEnd();
@@ -191,7 +191,7 @@ class Amqp10HostileTest {
 
     // §2.5.1, §2.5.2
     @Test
-    void shouldBearManyBeginsAndEnds() throws IOException {
+    void shouldSurviveSessionChurn() throws IOException {
         byte[] round = Frames.join(
                 Frames.frame(0, new End()), Frames.frame(0, Amqp10Peer.begin()),
                 Frames.frame(7, Amqp10Peer.begin()), Frames.frame(7, new End()));
@@ -211,7 +211,7 @@ class Amqp10HostileTest {
 
     // §2.6.2, §2.6.3
     @Test
-    void shouldBearAFloodOfAttaches() throws IOException {
+    void shouldSurviveAttachFlood() throws IOException {
         try (Amqp10Peer peer = open()) {
             for (int round = 0; round < 5; round++) {
                 for (int handle = 0; handle < 1000; handle++) {
@@ -220,7 +220,7 @@ class Amqp10HostileTest {
                 for (int handle = 0; handle < 1000; handle++) {
                     peer.send(Frames.frame(0, new Detach().setHandle(handle).setClosed(true)));
                 }
-                // A link is answered when its queue has been asked, so others may be gone by then.
+                // The attach response waits for the queue lookup, so other links may have detached by then.
                 int attached = 0;
                 int detached = 0;
                 while (attached < 1000 || detached < 1000) {
@@ -237,7 +237,7 @@ class Amqp10HostileTest {
 
     // §2.4.6
     @Test
-    void shouldLetGoOfPeersThatVanishAtAnyMoment() throws IOException {
+    void shouldReleaseResourcesAfterDisconnectAtAnyPoint() throws IOException {
         List<byte[]> steps = List.of(
                 Frames.frame(0, Amqp10Peer.receiver(0, "q")),
                 Frames.frame(0, Amqp10Peer.credit(0, 100)),
@@ -262,7 +262,7 @@ class Amqp10HostileTest {
 
     // §2.6.1, §2.6.5, §2.6.13
     @Test
-    void shouldHandALinkFromConnectionToConnection() throws IOException {
+    void shouldResumeLinkAcrossConnections() throws IOException {
         try (Amqp10Peer sender = open()) {
             sender.attachSender(0, "q").send(Frames.frame(
                     0, Amqp10Peer.transfer(0, 0), Frames.encode(new Data(new byte[100]))));
@@ -292,7 +292,7 @@ class Amqp10HostileTest {
             }
             tag = transfer.getDeliveryTag().tagBytes();
             if (i % 2 == 0) {
-                peer.close(); // the broker may know of that or not when the next one comes
+                peer.close(); // races with the next connection
             } else {
                 stolenFrom.add(peer);
             }

@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/** Large messages (§2.6.14) and greedy peers of AMQP 1.0 (§2.6.7), and a broker with a small heap. */
+/** Large messages (§2.6.14) and abusive AMQP 1.0 clients (§2.6.7) on a broker with a small heap. */
 @Execution(ExecutionMode.CONCURRENT)
 class Amqp10MemoryTest {
 
@@ -67,11 +67,7 @@ class Amqp10MemoryTest {
         return Frames.frame(0, new Transfer().setHandle(handle).setMore(true), part);
     }
 
-    /**
-     * Sends a message of a pattern without having all of it; returns its digest.
-     *
-     * @param inTheMiddle done when half of it has been sent
-     */
+    /** Streams a generated message and returns its digest. Runs {@code halfway} after sending half of it. */
     private static byte[] sendLarge(
             Amqp10Peer peer, int handle, long id, int bytes, boolean durable, Runnable inTheMiddle) throws Exception {
         MessageDigest digest = MessageDigest.getInstance("SHA-256");
@@ -93,11 +89,7 @@ class Amqp10MemoryTest {
         return digest.digest();
     }
 
-    /**
-     * Reads a message of one data section; returns the digest of that.
-     *
-     * @param inTheMiddle done when half of it has been read
-     */
+    /** Reads a message and returns the digest of its data section. Runs {@code halfway} after reading half of it. */
     private static byte[] receiveLarge(Amqp10Peer peer, int bytes, Runnable inTheMiddle) throws Exception {
         MessageDigest digest = MessageDigest.getInstance("SHA-256");
         long arrived = 0;
@@ -127,7 +119,7 @@ class Amqp10MemoryTest {
         return digest.digest();
     }
 
-    /** Behind the header section and the beginning of the data section. */
+    /** Returns the offset of the data, after the header section and the data section's prefix. */
     private static int dataAt(byte[] start) {
         for (int at = 0; at < 64; at++) {
             if (start[at] == 0 && start[at + 1] == 0x53 && start[at + 2] == 0x75) {
@@ -137,10 +129,10 @@ class Amqp10MemoryTest {
         throw new AssertionError("no data section");
     }
 
-    /** Sends small messages one after the other, as far as it has credit, and receives them. Its counter is read by others. */
+    /** Sends and receives small messages continuously within its credit. Other threads read its counter. */
     private static final class SmallOnes {
 
-        /** More than there is credit for at a time. */
+        /** Larger than one credit window. */
         private static final int MANY = 3_000;
 
         private final Amqp10Peer peer;
@@ -188,11 +180,11 @@ class Amqp10MemoryTest {
                     exchanged.incrementAndGet();
                 }
             } catch (IOException e) {
-                // Then they don't go on.
+                // The test detects this as a lack of progress.
             }
         }
 
-        /** Returns when many more of them have passed. */
+        /** Waits until many more messages have made the round trip. */
         void goOn() {
             long before = exchanged.get();
             Awaitility.await().atMost(Duration.ofSeconds(60)).until(() -> exchanged.get() >= before + MANY);
@@ -248,9 +240,9 @@ class Amqp10MemoryTest {
         other.bye();
     }
 
-    /** Several connections, each with several links that begin 100 MiB and never end: all wait or are ended, nobody else does. */
+    /** Several links on several connections start 100 MiB transfers and never finish. Only they may be affected. */
     @Test
-    void shouldBoundMessagesThatNeverEnd() throws Exception {
+    void shouldBoundMemoryOfUnfinishedMessages() throws Exception {
         broker = HostedBroker.start("-Xmx128m");
         List<Thread> floods = new ArrayList<>();
         for (int i = 0; i < 5; i++) {
@@ -283,7 +275,7 @@ class Amqp10MemoryTest {
     }
 
     @Test
-    void shouldBoundWhatPeersAreSentThatDoNotRead() throws Exception {
+    void shouldBoundDeliveriesToNonReadingPeers() throws Exception {
         broker = HostedBroker.start("-Xmx128m");
         Amqp10Peer publisher = peer(0).attachSender(0, "q");
         for (int i = 0; i < 200; i++) {
@@ -304,9 +296,9 @@ class Amqp10MemoryTest {
         staysBounded();
     }
 
-    /** Echoes, empty begins and attaches whose answers nobody reads. */
+    /** The client sends echoes, begins and attaches without reading the responses. */
     @Test
-    void shouldBoundAnswersThatAreNotRead() throws Exception {
+    void shouldBoundUnreadResponses() throws Exception {
         broker = HostedBroker.start("-Xmx128m");
         Amqp10Peer lazy = peer(NOT_READ);
         byte[][] echoes = new byte[2_000][];
@@ -319,7 +311,7 @@ class Amqp10MemoryTest {
                     lazy.send(all);
                 }
             } catch (IOException e) {
-                // The broker has had enough of it.
+                // The broker closed the connection.
             }
         });
         await().pollDelay(Duration.ofSeconds(2)).until(() -> broker.numbers().failedTasks() == 0);

@@ -19,7 +19,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Wrong frames in every state of a conversation: the right error on the right level, one line in the log (spec §4.2). */
+/** An invalid frame in any connection state causes the correct error and one log line (AMQP 0-9-1 §4.2). */
 class BrokenFramesTest {
 
     private static TestBroker broker;
@@ -45,7 +45,7 @@ class BrokenFramesTest {
         broker.isUnharmed();
     }
 
-    /** What a peer has said before it goes wrong. */
+    /** The valid frames that lead to each state. */
     private static final Map<String, List<byte[]>> STATES = new LinkedHashMap<>();
 
     static {
@@ -62,7 +62,7 @@ class BrokenFramesTest {
         }
     }
 
-    /** States of peers in no virtual host yet: how often these are logged is bounded for all together. */
+    /** States before a virtual host is open, in which all connections share one log rate limit. */
     private static final List<String> STRANGE = List.of("started", "authenticated", "tuned");
 
     private static final Map<String, byte[]> WRONG = new LinkedHashMap<>();
@@ -99,7 +99,7 @@ class BrokenFramesTest {
 
     @ParameterizedTest(name = "{1}, {0}")
     @MethodSource("wrongFramesInEachState")
-    void shouldEndInAnErrorAndOneLine(String state, String wrong) throws IOException {
+    void shouldCloseWithErrorAndLogOnce(String state, String wrong) throws IOException {
         try (RawPeer peer = RawPeer.dial(broker.port())) {
             peer.send(RawFrames.join(STATES.get(state).toArray(byte[][]::new)));
             peer.send(WRONG.get(wrong), RawFrames.heartbeat());
@@ -112,7 +112,7 @@ class BrokenFramesTest {
             }
             assertThat(close).as("connection.close").isNotNull();
             assertThat(close.closeCode()).isBetween(501, 541);
-            assertThat(broker.lines()).hasSizeLessThanOrEqualTo(1).allMatch(line -> line.contains("connection error"));
+            assertThat(broker.lines()).hasSizeLessThanOrEqualTo(1).allMatch(line -> line.contains("Connection error"));
             if (!STRANGE.contains(state)) {
                 assertThat(broker.lines()).as("a line, as the peer is in a virtual host").hasSize(1);
             }
@@ -120,7 +120,7 @@ class BrokenFramesTest {
     }
 
     @Test
-    void shouldEndWhereverTheStreamIsCut() throws IOException {
+    void shouldHandleTruncationAtAnyOffset() throws IOException {
         int end = conversation("q").length;
         for (int length = 0; length < end; length++) {
             try (RawPeer peer = RawPeer.dial(broker.port())) {
@@ -147,7 +147,7 @@ class BrokenFramesTest {
     }
 
     @Test
-    void shouldLogStrangersAtABoundedRate() throws IOException {
+    void shouldRateLimitHandshakeErrorLogs() throws IOException {
         for (int i = 0; i < 200; i++) {
             try (RawPeer peer = RawPeer.dial(broker.port())) {
                 peer.send(RawFrames.protocolHeader(), RawFrames.channelOpen(1));
@@ -159,7 +159,7 @@ class BrokenFramesTest {
     }
 
     @Test
-    void shouldTakeNamesAndNumbersAtTheirEdges() throws IOException {
+    void shouldAcceptBoundaryNamesAndNumbers() throws IOException {
         try (RawPeer peer = broker.peer()) {
             String longest = "n".repeat(255);
             for (String name : List.of(longest, "\u0000", "ä".repeat(127))) {

@@ -6,12 +6,12 @@ import java.io.IOException;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A few seconds of what {@code bin/fuzz} does for as long as asked. */
+/** A short run of the frame fuzzer. */
 class FrameCampaignTest {
 
     @ParameterizedTest
     @ValueSource(longs = {1, 20_260_101})
-    void shouldComeToNoHarmByRandomFrames(long seed) throws IOException {
+    void shouldSurviveRandomFrames(long seed) throws IOException {
         try (TestBroker broker = new TestBroker()) {
             assertThat(FrameCampaign.run(broker.broker(), 3, seed)).isPositive();
         }

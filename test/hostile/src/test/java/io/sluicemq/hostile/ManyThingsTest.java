@@ -13,7 +13,7 @@ import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Peers that make as much of everything as they may, go round in circles, or leave in the middle. */
+/** Clients that exhaust resource limits, create message cycles or disconnect mid-operation. */
 class ManyThingsTest {
 
     private final TestBroker broker = new TestBroker();
@@ -26,7 +26,7 @@ class ManyThingsTest {
     }
 
     @Test
-    void shouldOpenAllChannelsAndNoMore() throws IOException {
+    void shouldEnforceChannelMax() throws IOException {
         try (RawPeer peer = RawPeer.open(broker.port())) {
             for (int channel = 1; channel <= 2047; channel++) {
                 peer.send(RawFrames.channelOpen(channel));
@@ -40,10 +40,10 @@ class ManyThingsTest {
     }
 
     @Test
-    void shouldReuseAChannelsNumberHoweverItsEndsCross() throws IOException {
+    void shouldReuseChannelNumberAfterSimultaneousClose() throws IOException {
         try (RawPeer peer = RawPeer.open(broker.port())) {
             for (int i = 0; i < 500; i++) {
-                // The broker's close and the client's cross; the number is used again at once.
+                // Both sides close the channel simultaneously, and its number is reused immediately.
                 peer.send(RawFrames.channelOpen(1), RawFrames.queuePurge(1, "missing", false),
                         RawFrames.channelClose(1, 200, ""), RawFrames.channelCloseOk(1));
             }
@@ -72,7 +72,7 @@ class ManyThingsTest {
     }
 
     @Test
-    void shouldCarryDeadLettersThroughALongChainAndCutItsCircle() throws IOException {
+    void shouldFollowLongDeadLetterChainAndBreakCycle() throws IOException {
         int queues = 500;
         try (RawPeer peer = broker.peer()) {
             for (int i = 0; i < queues; i++) {
@@ -90,9 +90,9 @@ class ManyThingsTest {
         }
     }
 
-    /** A message whose header a client cannot take comes to its queue again and again, with nobody's help. */
+    /** A message whose header is too large for the consumer would be dead-lettered back to its queue forever. */
     @Test
-    void shouldCutTheCircleOfAMessageThatItsConsumerCannotTake() throws IOException {
+    void shouldBreakCycleOfUndeliverableMessage() throws IOException {
         byte[] large =
                 new RawArguments().shortInt(0x2000).table(table -> table.field("large", "x".repeat(6000))).toBytes();
         try (RawPeer peer = broker.peer(); RawPeer consumer = RawPeer.open(broker.port(), 0, 100, 4096, 0).channel(1)) {
@@ -135,7 +135,7 @@ class ManyThingsTest {
     }
 
     @Test
-    void shouldEndWhatConnectionsLeaveInTheMiddle() throws IOException {
+    void shouldCleanUpAfterDisconnectMidOperation() throws IOException {
         try (RawPeer keeper = broker.peer().queue(1, "q")) {
             for (int i = 0; i < 60; i++) {
                 RawPeer peer = broker.peer().channel(2).channel(3);
@@ -162,7 +162,7 @@ class ManyThingsTest {
     }
 
     @Test
-    void shouldForgetThousandsOfPeersThatNeverLogIn() throws IOException {
+    void shouldReleaseThousandsOfUnauthenticatedConnections() throws IOException {
         List<RawPeer> peers = new ArrayList<>();
         for (int i = 0; i < 900; i++) {
             RawPeer peer = RawPeer.dial(broker.port());

@@ -18,12 +18,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/** Peers that would fill a small broker's memory, each in its own way: it stays bounded, others are served, and it recovers. */
+/** Memory exhaustion attacks on a small heap: usage stays bounded, others are served and the broker recovers. */
 @Execution(ExecutionMode.CONCURRENT)
 class SmallMemoryTest {
 
     private static final int HEAP_MIB = 128;
-    /** What the sockets' kernel buffers can't swallow of a peer that does not read. */
+    /** A small receive buffer, so that the kernel cannot absorb the output for a client that does not read. */
     private static final int NOT_READ = 4096;
 
     private HostedBroker broker;
@@ -67,7 +67,7 @@ class SmallMemoryTest {
         return peer(0).queue(1, "q");
     }
 
-    /** Sends until the broker takes no more; the thread ends with the connection. */
+    /** Sends until the broker stops reading. The thread ends when the connection closes. */
     private static Thread flood(RawPeer peer, byte[] frames, int times) {
         return Thread.ofVirtual().start(() -> {
             try {
@@ -99,11 +99,11 @@ class SmallMemoryTest {
 
     private void waitsUntilHeld() {
         await().atMost(Duration.ofSeconds(20)).until(
-                () -> broker.log().stream().anyMatch(line -> line.contains("publishers wait")));
+                () -> broker.log().stream().anyMatch(line -> line.contains("Memory alarm raised")));
     }
 
     @Test
-    void shouldHoldAPublisherAndDrainAllTheSame() throws Exception {
+    void shouldBlockPublisherAndStillDrain() throws Exception {
         int messages = 400_000;
         Thread flood =
                 flood(publisher(), many(RawFrames.message(1, "", "q", new byte[1], 100), 1_000), messages / 1_000);
@@ -118,7 +118,7 @@ class SmallMemoryTest {
     }
 
     @Test
-    void shouldKeepGetsWaitingForAPeerThatDoesNotRead() throws IOException {
+    void shouldDeferGetsForNonReadingPeer() throws IOException {
         RawPeer publisher = publisher();
         for (int i = 0; i < 20; i++) {
             publisher.send(RawFrames.message(1, "", "q", new byte[200_000], 100_000));
@@ -131,7 +131,7 @@ class SmallMemoryTest {
     }
 
     @Test
-    void shouldBoundWhatThousandsOfConsumersOfOnePeerAreSent() throws IOException {
+    void shouldBoundOutputForThousandsOfConsumers() throws IOException {
         RawPeer publisher = publisher();
         RawPeer consumer = peer(NOT_READ);
         for (int i = 0; i < 2_000; i++) {
@@ -196,7 +196,7 @@ class SmallMemoryTest {
     }
 
     @Test
-    void shouldBoundWhatHundredsOfHeldPublishersHaveSent() throws IOException {
+    void shouldBoundInputOfHundredsOfBlockedPublishers() throws IOException {
         flood(publisher(), many(RawFrames.message(1, "", "q", new byte[50_000], 100_000), 10), 200);
         waitsUntilHeld();
         byte[] frames = many(RawFrames.message(1, "", "q", new byte[1_000], 100_000), 300);
@@ -206,9 +206,9 @@ class SmallMemoryTest {
         staysBounded();
     }
 
-    /** Eight messages that together have no room, published at the same time; then delivered to peers that do not read. */
+    /** Eight concurrent messages that do not fit in memory together, delivered to clients that do not read. */
     @Test
-    void shouldTakeLargeMessagesInTurn() throws Exception {
+    void shouldAdmitLargeMessagesSequentially() throws Exception {
         int size = 25 << 20;
         List<Thread> floods = new ArrayList<>();
         byte[] body = many(RawFrames.body(1, new byte[1 << 16]), size >> 16);
@@ -237,9 +237,9 @@ class SmallMemoryTest {
         assertThat(broker.numbers().directBytes()).isLessThan(48L << 20);
     }
 
-    /** Netty (4.2.18) forgets a socket that its peer half-closes while it is not read from. */
+    /** Netty 4.2.18 stops polling a socket that is half-closed while reads are paused. */
     @Test
-    void shouldTakeAllThatAHeldPublisherSentBeforeItsEnd() throws Exception {
+    void shouldReadAllInputOfBlockedPublisherAfterHalfClose() throws Exception {
         flood(publisher(), RawFrames.message(1, "", "q", new byte[100_000], 100_000), 10_000);
         waitsUntilHeld();
         RawPeer last = peer(0);

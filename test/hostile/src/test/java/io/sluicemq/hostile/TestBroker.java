@@ -16,7 +16,7 @@ import java.time.Duration;
 import java.util.List;
 import org.slf4j.LoggerFactory;
 
-/** A broker in this JVM, what it logs, and the question whether it came to harm. For one thread. */
+/** An in-process broker with log capture and assertions for leaks and internal errors. Not thread-safe. */
 final class TestBroker implements AutoCloseable {
 
     private static final Duration PATIENCE = Duration.ofSeconds(20);
@@ -24,7 +24,7 @@ final class TestBroker implements AutoCloseable {
     private final SluiceMQ broker = SluiceMQ.builder()
             .port(0)
             .loops(2)
-            // All peers come from one address; that one is held off after many failed logins is tested elsewhere.
+            // All clients share one address, so disable login throttling, which is tested elsewhere.
             .limit(LimitsSection.LOGIN_FAILURES, 1_000_000)
             .start();
     private final Logger logger = (Logger) LoggerFactory.getLogger("io.sluicemq");
@@ -49,7 +49,7 @@ final class TestBroker implements AutoCloseable {
         return RawPeer.withChannel(port());
     }
 
-    /** The lines so far, without time and place. */
+    /** Returns the logged messages without timestamps or logger names. */
     List<String> lines() {
         synchronized (log) {
             return log.list.stream().map(ILoggingEvent::getFormattedMessage).toList();
@@ -62,7 +62,7 @@ final class TestBroker implements AutoCloseable {
         }
     }
 
-    /** Waits until nothing is left of anybody, and checks that nothing failed and no trace was logged. */
+    /** Waits until all resources are released, and asserts that no task failed and no stack trace was logged. */
     void isUnharmed() {
         await().pollInterval(Duration.ofMillis(5)).atMost(PATIENCE).untilAsserted(() -> {
             BrokerCounters now = broker.counters();
@@ -77,7 +77,7 @@ final class TestBroker implements AutoCloseable {
                 line -> line.getLevel() == Level.ERROR);
     }
 
-    /** Another peer is served at once. */
+    /** Asserts that a new client is served. */
     void servesOthers() throws IOException {
         try (RawPeer other = peer()) {
             other.send(

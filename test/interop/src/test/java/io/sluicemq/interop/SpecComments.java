@@ -12,8 +12,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * Finds the sections of a specification that tests name in their sources: in {@code @Spec} or in the comment of a class or a method,
- * or in a line {@code // ----} that heads the methods below it. It is for modules that can't depend on the tests with real clients.
+ * Finds specification references in test sources: in {@code @Spec}, in class and method comments, and in
+ * {@code // ----} headings. Used for modules that cannot depend on this one.
  */
 final class SpecComments {
 
@@ -27,9 +27,9 @@ final class SpecComments {
     private SpecComments() {}
 
     /**
-     * Adds what tests below a folder name, each section with {@code prefix}, to the tests by section.
+     * Adds the references found under a directory to the index, with {@code prefix} before each section.
      *
-     * @param names how the files' names begin
+     * @param names the prefix of the file names to scan
      */
     static void collect(Path folder, String names, String prefix, Map<String, TreeSet<String>> tests)
             throws IOException {

@@ -19,9 +19,9 @@ import org.junit.platform.commons.support.HierarchyTraversalMode;
 import org.junit.platform.commons.support.ReflectionSupport;
 
 /**
- * Writes {@code target/spec-coverage.md}: which tests cover which method of AMQP 0-9-1, which section of its specification
- * and of that of AMQP 1.0, and which extension; and fails if a method of AMQP 0-9-1, or a section that says how peers of AMQP 1.0
- * behave, is covered by none. For AMQP 1.0 the tests of its protocol's module and those with hostile peers count as well.
+ * Writes {@code target/spec-coverage.md}, which maps methods, specification sections and extensions to tests. Fails if
+ * an AMQP 0-9-1 method or a behavioural section of AMQP 1.0 has no test. AMQP 1.0 coverage includes the protocol module
+ * and the hostile-client tests whose names start with {@code Amqp10}.
  */
 class SpecReportTest {
 
@@ -29,7 +29,7 @@ class SpecReportTest {
 
     private static final Pattern SECTION = Pattern.compile("(0-9-1|1\\.0) §\\d+(\\.\\d+)*( .*)?");
 
-    /** All methods of AMQP 0-9-1, exchange.bound, which Qpid has added, included. */
+    /** All AMQP 0-9-1 methods, plus Qpid's exchange.bound. */
     private static final List<String> METHODS = List.of("connection.start", "connection.start-ok", "connection.secure",
             "connection.secure-ok", "connection.tune", "connection.tune-ok", "connection.open", "connection.open-ok",
             "connection.close", "connection.close-ok", "channel.open", "channel.open-ok", "channel.flow",
@@ -47,7 +47,7 @@ class SpecReportTest {
             "connection.secure", "no mechanism on offer asks a second question",
             "connection.secure-ok", "no mechanism on offer asks a second question");
 
-    /** The sections of the specification of AMQP 1.0 that say how peers behave, and how many subsections each has. */
+    /** The behavioural sections of the AMQP 1.0 specification, with their number of subsections. */
     private static final Map<String, Integer> BEHAVIOUR = Map.ofEntries(
             Map.entry("1.0 §2.2", 0), Map.entry("1.0 §2.3", 0), Map.entry("1.0 §2.4", 0), Map.entry("1.0 §2.5", 0),
             Map.entry("1.0 §2.6", 14), Map.entry("1.0 §2.7", 9), Map.entry("1.0 §3.2", 0), Map.entry("1.0 §3.4", 0),
@@ -56,7 +56,6 @@ class SpecReportTest {
 
     private static final Path OF_AMQP_1_0 = Path.of("..", "..", "protocol", "amqp10", "src", "test", "java");
 
-    /** Those of them that are about AMQP 1.0 are named so. */
     private static final Path OF_HOSTILE_PEERS = Path.of("..", "hostile", "src", "test", "java");
 
     private static final String SYNCHRONOUS_ANSWER = "-ok";
@@ -110,7 +109,7 @@ class SpecReportTest {
         return sections;
     }
 
-    /** A method, or the one that it answers: a client's call that returns has had its answer. */
+    /** A response counts as covered if its request is, because the client call waits for it. */
     private static boolean isCovered(String method, Map<String, TreeSet<String>> tests) {
         String asked = method.endsWith(SYNCHRONOUS_ANSWER)
                 ? method.substring(0, method.length() - SYNCHRONOUS_ANSWER.length())

@@ -16,10 +16,7 @@ import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 
-/**
- * Looks after each step at the accounts of one life of the broker: no limit is exceeded, what is counted is what is there, and
- * nobody waits in vain. Looks between turns and changes nothing.
- */
+/** Checks after each step that accounts respect their limits and match their queues, and that no wake-up is lost. */
 final class AccountWatch {
 
     private final Machine machine;
@@ -30,12 +27,11 @@ final class AccountWatch {
     private final Map<Account, Seen> seen = new IdentityHashMap<>();
     private long looks;
 
-    /** An account when it was looked at last. */
     private static final class Seen {
         private AddressLimits limits;
         private long bytes;
         private long messages;
-        /** Whether something may be on its way that nobody has reserved room for, as there was no limit when it left. */
+        /** Whether messages sent while the account was unlimited may still be in flight. */
         private boolean mayGrow = true;
     }
 
@@ -51,7 +47,7 @@ final class AccountWatch {
         return view.counters();
     }
 
-    /** What must hold whenever no turn runs. */
+    /** Call between iterations. */
     void look() {
         boolean idle = !machine.isAnyLoopReady();
         boolean still = idle && !machine.workers.isReady() && !view.waitsForLog() && !lettersWaitForLog();
@@ -72,19 +68,18 @@ final class AccountWatch {
         }
     }
 
-    /** Whether the policy is of no meaning for accounts of that kind. */
+    /** The ring policy applies only to queues. */
     private static boolean isUnlimited(Account account) {
         return account.kind() != Account.Kind.QUEUE && account.limits().policy() == FullPolicy.RING;
     }
 
-    /** That an account never holds more than it may, or less than nothing. */
     private void checkLimit(Account account, boolean still) {
         long bytes = account.usedBytes();
         long messages = account.usedMessages();
         Broken.unless(bytes >= 0 && messages >= 0, "%s holds %d bytes and %d messages", account, bytes, messages);
         AddressLimits limits = account.limits();
         Seen before = seen.computeIfAbsent(account, key -> new Seen());
-        // Not by what they say: producers may have been let go, and held anew, in one turn.
+        // Compare by identity: producers may have been unblocked and blocked again in one iteration.
         boolean changed = limits != before.limits;
         before.mayGrow |= changed || mayBeUnreserved(account);
         boolean comparable = still || !reservesForRing(account);
@@ -101,10 +96,7 @@ final class AccountWatch {
         }
     }
 
-    /**
-     * Whether something may be on its way to it now that nobody has reserved room for. Of one whose producers may be held its own
-     * limits tell, whatever the configured ones are.
-     */
+    /** Whether unreserved messages may be in flight. Under the flow policy the effective limits decide. */
     private boolean mayBeUnreserved(Account account) {
         if (account.kind() == Account.Kind.QUEUE && limits.mayBeHeld(account.name())) {
             AddressLimits now = account.limits();
@@ -117,7 +109,7 @@ final class AccountWatch {
         return limits.mayBeUnreserved(account.name());
     }
 
-    /** Whether its messages are counted as soon as they are on their way, but make room when they arrive. */
+    /** Whether messages are charged when sent but evict older ones only on arrival. */
     private static boolean reservesForRing(Account account) {
         return account.limits().policy() == FullPolicy.RING && account.parent() != null;
     }
@@ -128,7 +120,7 @@ final class AccountWatch {
                 account.limits());
     }
 
-    /** All accounts, those of queues with their queue. */
+    /** Maps each account to its queue, or to null. */
     private Map<Account, Queue> accounts() {
         Map<Account, Queue> all = new IdentityHashMap<>();
         view.queues().forEach(queue -> all.put(queue.account(), queue));
@@ -145,19 +137,19 @@ final class AccountWatch {
         return tickets;
     }
 
-    /** That whoever waits does so for a reason, and that what waits is counted. With idle loops only. */
+    /** Checks that every ticket has a reason to wait. Requires idle loops. */
     private void checkGates() {
         for (Map.Entry<Account, Queue> each : accounts().entrySet()) {
             Account account = each.getKey();
             List<Ticket> tickets = tickets(account);
-            Broken.unless(account.isWaited() == !tickets.isEmpty(), "%s is kept free for %d who wait", account,
+            Broken.unless(account.isWaited() == !tickets.isEmpty(), "%s has a wrong waiter flag for %d tickets", account,
                     tickets.size());
             if (tickets.isEmpty()) {
                 continue;
             }
             boolean drained = each.getValue() == null || each.getValue().ready() == 0;
             Broken.unless(GateView.reason(account, tickets, drained) != null,
-                    "%s of %s waits in vain for room in %s, which holds %d bytes and %d messages, with %s",
+                    "%s of %s is needlessly blocked on %s, which holds %d bytes and %d messages, with %s",
                     tickets.getFirst().holder().producer(), tickets.getFirst().holder().connection(), account,
                     account.usedBytes(), account.usedMessages(), account.limits());
             for (Ticket ticket : tickets) {
@@ -177,8 +169,8 @@ final class AccountWatch {
     }
 
     /**
-     * That whatever waits does so at one gate, of an account that it counts in; or behind what came before it from the same producer
-     * to one of its queues; or stands aside for a moment. With idle loops only.
+     * Checks that each blocked request is at one of its gates, behind a predecessor or backing off. Requires idle
+     * loops.
      */
     private void checkOrder() {
         Map<Ticket.Holder, Account> gates = gatesByHolder();
@@ -203,7 +195,7 @@ final class AccountWatch {
                 statistics.stoodAside(each.aside() ? 1 : 0);
             }
         }
-        Broken.unless(standing == gates.size(), "%d wait at gates, but only %d have something that waits",
+        Broken.unless(standing == gates.size(), "%d tickets are at gates, but only %d belong to blocked requests",
                 gates.size(), standing);
         BrokerCounters counters = view.counters();
         Broken.unless(messages == counters.parkedMessages() && bytes == counters.parkedBytes(),
@@ -223,32 +215,32 @@ final class AccountWatch {
         return gates;
     }
 
-    /** What waits of a client's producer, in the order in which it came. */
+    /** One producer's blocked requests, in order. */
     List<Waiting> waiting(String connection, String producer) {
         return view.waiting(connection).stream().filter(each -> each.producer().equals(producer)).toList();
     }
 
-    /** That nobody keeps room that he does not use and that others wait for: when nothing has gone on for long. */
+    /** Checks, after a long idle period, that no unused credit blocks another producer. */
     void checkIdleCredit() {
         for (Account account : accounts().keySet()) {
             long[] credit = view.credit(account);
             Broken.unless(!account.isWaited() || credit[1] == 0,
-                    "somebody waits for %s, in which there is credit for %d",
+                    "a producer is blocked on %s despite idle credit for %d messages",
                     account, credit[1]);
             Broken.unless(account.creditLines() > 0 == (credit[1] > 0), "%s has %d credit lines, for %d messages",
                     account, account.creditLines(), credit[1]);
         }
     }
 
-    /** That nobody stands aside who has had all the time to come back: when nothing has gone on for long. */
+    /** Checks, after a long idle period, that no request is still backing off. */
     void checkAside() {
         for (Waiting each : view.waiting()) {
-            Broken.unless(!each.aside(), "%s of %s steps aside again and again, though nothing goes on;%s",
+            Broken.unless(!each.aside(), "%s of %s keeps backing off although the broker is idle;%s",
                     each.producer(), each.connection(), gates());
         }
     }
 
-    /** How many dead letters of each queue wait for room in their addresses, by the words for that queue. */
+    /** Blocked dead-lettered messages by producer description. */
     private Map<String, Long> letters() {
         Map<String, Long> letters = new HashMap<>();
         for (Waiting each : view.waiting()) {
@@ -260,7 +252,7 @@ final class AccountWatch {
     }
 
     private static String lettersOf(Object queue) {
-        return "dead letters of " + queue;
+        return "dead-lettering from " + queue;
     }
 
     private boolean lettersWaitForLog() {
@@ -276,7 +268,7 @@ final class AccountWatch {
         return false;
     }
 
-    /** That accounts hold what is in their queues. When loops are idle and nothing waits for the log. */
+    /** Compares accounts with queue contents. Requires idle loops and no parked journal writes. */
     private void compare() {
         statistics.compared();
         looks++;
@@ -331,13 +323,13 @@ final class AccountWatch {
                 queue.account().droppedMessages() + droppedTogether());
     }
 
-    /** How many messages were dropped since there was no room in accounts that queues share; counted once for all their queues. */
+    /** Messages dropped by exchange and virtual host accounts, counted once for all their queues. */
     private long droppedTogether() {
         long host = view.virtualHost() == null ? 0 : view.virtualHost().droppedMessages();
         return host + view.exchanges().stream().mapToLong(Account::droppedMessages).sum();
     }
 
-    /** The same for all queues, when all is quiet. */
+    /** Checks all queues at quiescence. */
     void checkBooks() {
         Map<String, Long> letters = letters();
         for (Queue queue : view.queues()) {
@@ -345,24 +337,21 @@ final class AccountWatch {
         }
     }
 
-    /** Whether dead letters of a queue wait. */
     boolean lettersWait(QueueModel model) {
         return view.queues().stream()
                 .anyMatch(queue -> queue.name().equals(model.name) && view.lettersWait(queue))
                 || letters().keySet().stream().anyMatch(each -> each.contains("'" + model.name + "'"));
     }
 
-    /** How many dead letters wait for room in their addresses. */
     long waitingLetters() {
         return letters().values().stream().mapToLong(each -> each).sum();
     }
 
-    /** How many publishes and commits of clients wait. */
     long parkedByClients() {
         return view.counters().parkedMessages() - waitingLetters();
     }
 
-    /** Who waits where, for people. */
+    /** Describes all blocked producers. */
     String gates() {
         StringBuilder words = new StringBuilder();
         for (Account account : accounts().keySet()) {
@@ -378,17 +367,16 @@ final class AccountWatch {
         return words.toString();
     }
 
-    /** That nothing is counted where nothing is. */
     void checkEmpty() {
         for (Account account : accounts().keySet()) {
             Broken.unless(account.usedBytes() == 0 && account.usedMessages() == 0,
                     "%s is empty, but counts %d bytes and %d messages", account, account.usedBytes(),
                     account.usedMessages());
-            Broken.unless(!account.isWaited(), "somebody waits for %s, which is empty", account);
+            Broken.unless(!account.isWaited(), "a producer is blocked on empty %s", account);
         }
         BrokerCounters counters = view.counters();
         Broken.unless(counters.parkedMessages() == 0 && counters.parkedBytes() == 0,
-                "%d messages of %d bytes are left that wait for room", counters.parkedMessages(),
+                "%d messages of %d bytes are still parked", counters.parkedMessages(),
                 counters.parkedBytes());
     }
 }

@@ -2,7 +2,7 @@ package io.sluicemq.simulation;
 
 import java.util.Locale;
 
-/** Something that must always hold does not. */
+/** Thrown when the broker violates an invariant. */
 final class Broken extends AssertionError {
 
     private static final long serialVersionUID = 1;

@@ -3,13 +3,13 @@ package io.sluicemq.simulation;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
 
-/** Something that owes one answer. */
+/** A command that must receive exactly one response. */
 final class Command {
 
     private final String what;
     private final long step;
     private final Set<Command> open;
-    /** Whether it may still wait for room in addresses when nothing else goes on; null if it must be answered. */
+    /** Whether the command is blocked on address capacity; null if it can never block. */
     private final BooleanSupplier excuse;
     private boolean abandoned;
 
@@ -22,21 +22,19 @@ final class Command {
     }
 
     void answered() {
-        Broken.unless(open.remove(this) || abandoned, "%s was answered twice", this);
+        Broken.unless(open.remove(this) || abandoned, "%s received two responses", this);
     }
 
-    /** Whoever waits for the answer has gone: it may come or not. */
+    /** Makes the response optional because the client disconnected. */
     void abandon() {
         abandoned = true;
         open.remove(this);
     }
 
-    /** Whether it may wait for room. */
     boolean mayWait() {
         return excuse != null;
     }
 
-    /** Whether it has a reason to wait though nothing goes on. */
     boolean isExcused() {
         return excuse != null && excuse.getAsBoolean();
     }

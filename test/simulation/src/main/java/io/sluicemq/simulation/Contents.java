@@ -6,13 +6,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/** What was found in a broker's queues: numbers of messages by queue, in order. A queue that is not in it does not exist. */
+/** The message ids drained from each queue, in order. An absent queue does not exist. */
 final class Contents {
 
     private final Map<String, List<Long>> queues = new HashMap<>();
     private final Map<String, Set<Long>> sets = new HashMap<>();
     private final Set<String> bound = new HashSet<>();
-    /** When the broker has had what was delayed, if there was any; 0 if no time has passed. */
+    /** The time reached while waiting for scheduled messages, or 0. */
     long waitedUntilNanos;
 
     void found(String queue, List<Long> ids, boolean isBound) {
@@ -23,7 +23,6 @@ final class Contents {
         }
     }
 
-    /** How many messages were found in all queues together. */
     long size() {
         return queues.values().stream().mapToLong(List::size).sum();
     }

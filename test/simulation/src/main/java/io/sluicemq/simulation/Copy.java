@@ -1,42 +1,37 @@
 package io.sluicemq.simulation;
 
-/**
- * A message in one queue, as the clients' knowledge allows to say: it is there for certain, gone for certain, or one of the two
- * that only the broker knows.
- */
+/** The expected state of one message in one queue: certainly present, certainly gone, or undetermined. */
 final class Copy {
 
     final Sent sent;
     final QueueModel queue;
-    /** Whether its publisher knows that the queue has it. */
+    /** Whether the enqueue was confirmed. */
     boolean certain;
-    /** Whether it was ever delivered. */
     boolean delivered;
-    /** Whether something was begun that may have taken it out. */
+    /** Whether an operation that may remove it has started. */
     boolean mayBeGone;
-    /** Whether it was rejected, so that it may be among the dead letters instead. */
+    /** Whether it was rejected and so may have been dead-lettered. */
     boolean rejected;
     /** Whether it must not be seen again. */
     boolean gone;
-    /** Why, for people. */
     String goneWhy;
-    /** Whether it is gone, but the log need not have heard of that: after a crash it may be there once more. */
+    /** Whether its removal may not be durable, so that it can reappear after a crash. */
     boolean mayReturn;
     /** The transaction that is to accept it. */
     Work ending;
-    /** Whether it is there only if it died elsewhere. */
+    /** Whether it exists only if the message was dead-lettered. */
     boolean letter;
-    /** The life of the broker in which its queue was deleted. */
+    /** The broker generation in which its queue was deleted. */
     int deletedIn = -1;
-    /** The oldest limits that may have taken it out. */
+    /** The index of the oldest limits that may have removed it. */
     int limitsFrom;
-    /** The limits that may have kept it out end before these. */
+    /** The exclusive end index of the limits that may have dropped it on arrival. */
     int limitsEnd = Integer.MAX_VALUE;
-    /** When it may expire first; {@link Long#MAX_VALUE} for never. */
+    /** The earliest expiry time, or {@link Long#MAX_VALUE}. */
     long expiresNanos = Long.MAX_VALUE;
     /** The client that holds it unsettled, if that is known. */
     Peer holder;
-    /** The life of the broker in which it was accepted. */
+    /** The broker generation in which it was accepted. */
     int acceptedIn = -1;
 
     Copy(Sent sent, QueueModel queue) {

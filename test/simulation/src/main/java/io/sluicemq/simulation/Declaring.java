@@ -4,7 +4,7 @@ import io.sluicemq.api.Client;
 import java.util.List;
 import java.util.Map;
 
-/** What a {@link Peer} declares, binds, purges and deletes. On its peer's loop. */
+/** Declares, binds, purges and deletes for a {@link Peer}, on that client's loop. */
 final class Declaring {
 
     private final Peer peer;
@@ -24,7 +24,7 @@ final class Declaring {
         });
     }
 
-    /** Declares all that stays, as far as it isn't there. */
+    /** Declares the permanent exchanges and queues. */
     void declaresAll() {
         peer.later(() -> {
             peer.client().declareExchange(
@@ -68,7 +68,7 @@ final class Declaring {
             }
             switch (queue.existence) {
                 case UNKNOWN -> {
-                    // Its answer comes first.
+                    // Wait for the pending response.
                 }
                 case NO -> {
                     queue.existence = QueueModel.Existence.UNKNOWN;

@@ -12,9 +12,8 @@ import java.util.Set;
 import java.util.function.LongSupplier;
 
 /**
- * The books of all clients together, kept outside of the broker: what was published, confirmed, delivered and settled, and so what
- * must be in a queue, what must not, and what only the broker can know. A crash settles what was open: what is found after it
- * must stay, what isn't must not return.
+ * The expected broker state, derived only from the clients' publishes, confirms, deliveries and settlements. Recovery
+ * resolves undetermined messages: those found must stay, and the others must not return.
  */
 final class Ledger {
 
@@ -92,7 +91,7 @@ final class Ledger {
         return Map.copyOf(more);
     }
 
-    /** A broker was driven until then on what a crash would have left: there, messages may have expired that here have not. */
+    /** Records how far a crash audit advanced its clock; messages may have expired in the audit only. */
     void seenUntil(long nanos) {
         seenUntilNanos = Math.max(seenUntilNanos, nanos);
     }
@@ -167,7 +166,6 @@ final class Ledger {
         });
     }
 
-    /** It reached no queue. */
     void reachedNone(Sent sent) {
         sent.copies.forEach(copy -> copy.gone("it was not routed"));
     }
@@ -180,7 +178,7 @@ final class Ledger {
         }
     }
 
-    /** It was refused, as an address has no room for it or never will have: so it is nowhere. */
+    /** Records a rejection by an address limit; the message must be in no queue. */
     void refusedByLimits(Sent sent, BrokerError error) {
         Broken.unless(limits.mayRefuse(sent.limitsFrom, sent.addresses(), sent.bytes, 1, sent.copies.size()),
                 "%s of %d bytes was refused, but no limit allows that: %s%s", sent, sent.bytes, error,
@@ -206,11 +204,11 @@ final class Ledger {
                 work.publishes.stream().mapToInt(sent -> sent.copies.size()).max().orElse(0));
     }
 
-    /** Its client went while it waited for room: so it is nowhere. */
+    /** Records that the client disconnected while the publish was blocked. */
     void goneWithClient(Sent sent) {
         for (Copy copy : sent.copies) {
             Broken.unless(copy.holder == null, "%s went with its client and was delivered", copy);
-            copy.gone("it waited for room when its client went");
+            copy.gone("its client disconnected while it was blocked");
         }
     }
 
@@ -218,7 +216,7 @@ final class Ledger {
         for (Copy copy : sent.copies) {
             Broken.unless(copy.queue.refuses, "%s was refused, but nothing may refuse it", copy);
             Broken.unless(copy.holder == null, "%s was refused and delivered", copy);
-            // Its record may have come to the disk, and the record of its refusal may not.
+            // The message record may be durable while its removal is not.
             copy.mayReturn = true;
             copy.gone("it was refused");
         }
@@ -226,21 +224,20 @@ final class Ledger {
 
     // ---- consuming
 
-    /** A message comes to a client. */
     Copy delivered(String queueName, long id, Peer to, boolean settled) {
         QueueModel queue = queue(queueName);
         Broken.unless(queue != null, "a delivery from a queue '%s'", queueName);
         Copy copy = queue.copies.get(id);
         Broken.unless(copy != null, "message %d was delivered from %s, to which nobody sent it", id, queue);
         if (queue.isForDeadLetters && copy.letter) {
-            // Dead letters may come twice after a crash: that is for the checks of what must be there.
+            // Dead-lettered messages may be duplicated by a crash; only their presence is checked.
             if (settled) {
                 Broken.unless(copy.mayBeGone, "%s was settled by a delivery that nobody asked for", copy);
             }
             return copy;
         }
         copy.delivered = true;
-        // What was on its way when its queue was deleted still comes.
+        // Deliveries in flight when the queue was deleted still arrive.
         Broken.unless(
                 !copy.gone || copy.deletedIn == life, "%s was delivered, but %s", copy, copy.goneWhy);
         Broken.unless(copy.holder == null, "%s was delivered while it was still held", copy);
@@ -258,7 +255,7 @@ final class Ledger {
         return copy;
     }
 
-    /** A client sees a message, which stays where it is; it may have been taken since. */
+    /** Records a browsed message, which may have been consumed since. */
     Copy shown(String queueName, long id) {
         QueueModel queue = queue(queueName);
         Broken.unless(queue != null, "a message was shown from a queue '%s'", queueName);
@@ -280,7 +277,7 @@ final class Ledger {
     void accepted(Copy copy) {
         settledCount++;
         if (!copy.letter) {
-            copy.gone("it had been accepted, and this was answered");
+            copy.gone("its acceptance was confirmed");
         }
     }
 
@@ -300,7 +297,7 @@ final class Ledger {
             return;
         }
         settledCount++;
-        copy.gone("it had been rejected, and this was answered");
+        copy.gone("its rejection was confirmed");
         Copy letter = copy.queue.deadLetters.copies.get(copy.sent.id);
         if (!copy.mayBeGone) {
             letter.certain = true;
@@ -337,7 +334,7 @@ final class Ledger {
         }
     }
 
-    /** Its client has gone before the answer: what it was to accept may be back in its queue. */
+    /** The client disconnected before the commit response, so its accepted messages may be requeued. */
     void isLost(Work work) {
         if (work.state == Work.State.COMMITTING) {
             for (Copy copy : work.accepts) {
@@ -347,12 +344,12 @@ final class Ledger {
         }
     }
 
-    /** Nothing of it is done; what it was to accept is the client's again. */
+    /** Returns the transaction's deliveries to the client. */
     void isNothing(Work work, Peer client) {
         work.state = Work.State.NOTHING;
         for (Sent sent : work.publishes) {
             for (Copy copy : sent.copies) {
-                copy.gone("its transaction was not done");
+                copy.gone("its transaction was rolled back");
             }
         }
         for (Copy copy : work.accepts) {
@@ -366,7 +363,7 @@ final class Ledger {
 
     // ---- temporary queues
 
-    /** A deletion was answered: what was there before it began is gone. */
+    /** Records a confirmed deletion; messages that preceded it must be gone. */
     void deleted(QueueModel queue, Collection<Copy> before) {
         queue.existence = QueueModel.Existence.NO;
         queue.bound = false;
@@ -380,7 +377,7 @@ final class Ledger {
 
     // ---- checks
 
-    /** Whether a copy must be in its queue, or among the dead letters of that. */
+    /** Whether the message must be in its queue or that queue's dead-letter queue. */
     private boolean mustBe(Copy copy, boolean quiet) {
         boolean wasTaken = copy.certain || quiet && !copy.letter;
         if (!wasTaken || copy.gone || copy.mayBeGone || mayBeLimited(copy)) {
@@ -392,7 +389,7 @@ final class Ledger {
         return isKept(copy);
     }
 
-    /** Whether a copy must be among the ready messages of its queue. When nothing goes on. */
+    /** Whether the message must be ready at quiescence. */
     boolean isReady(Copy copy) {
         QueueModel queue = copy.queue;
         boolean mayBeElsewhere = copy.gone || copy.mayBeGone || copy.rejected || copy.holder != null
@@ -403,7 +400,7 @@ final class Ledger {
                 && !mayBeLimited(copy);
     }
 
-    /** Whether the limits of its addresses may have kept it out of its queue, or taken it out. */
+    /** Whether address limits may have dropped, rejected or evicted the message. */
     private boolean mayBeLimited(Copy copy) {
         if (!limits.isOn()) {
             return false;
@@ -423,10 +420,10 @@ final class Ledger {
     }
 
     /**
-     * Compares how many messages a queue's account counts with the books. When loops are idle.
+     * Compares a queue account's message count with the model. Requires idle loops.
      *
-     * @param letters dead letters of it that wait
-     * @param dropped how many its account has dropped in this life of the broker
+     * @param letters the queue's blocked dead-lettered messages
+     * @param dropped messages dropped in this broker generation
      */
     void checkCount(QueueModel queue, long counted, long letters, long dropped) {
         if (queue == null || queue.isForDeadLetters) {
@@ -460,7 +457,7 @@ final class Ledger {
                 dropped, least, most, example);
     }
 
-    /** Whether nothing but a client takes it away. */
+    /** Whether only a client can remove the message. */
     private boolean isKept(Copy copy) {
         boolean mayLeave = copy.queue.dropsHead || copy.mayBeExpired(latest());
         return !mayLeave || copy.queue.deadLetters != null;
@@ -479,10 +476,10 @@ final class Ledger {
     }
 
     /**
-     * Compares what was found with the books.
+     * Compares drained queues with the model.
      *
-     * @param onDisk whether it was read from what a crash at this moment would leave, so that transient messages are not in it
-     * @param quiet whether every command was answered, so that what was published without a confirm must be there, too
+     * @param onDisk whether they were recovered from disk and so lack transient messages
+     * @param quiet whether all commands completed, so unconfirmed publishes must be present too
      */
     void check(Contents contents, boolean onDisk, boolean quiet) {
         for (QueueModel queue : queues.values()) {
@@ -500,7 +497,7 @@ final class Ledger {
             for (Copy copy : queue.copies.values()) {
                 boolean there = !onDisk || copy.isDurable();
                 if (there && mustBe(copy, quiet) && !isThere(copy, contents)) {
-                    throw new Broken(copy + " is not there" + (copy.rejected ? ", nor its dead letter" : ""));
+                    throw new Broken(copy + " was not found" + (copy.rejected ? " and was not dead-lettered" : ""));
                 }
             }
         }
@@ -517,7 +514,7 @@ final class Ledger {
         for (long id : contents.of(queue)) {
             Copy copy = queue.copies.get(id);
             Broken.unless(copy != null, "message %d is in %s, to which nobody sent it", id, queue);
-            Broken.unless(!onDisk || copy.sent.durable, "%s is there after the broker's end", copy);
+            Broken.unless(!onDisk || copy.sent.durable, "%s survived a restart", copy);
             Broken.unless(!copy.gone || copy.mayReturn && onDisk, "%s is there, but %s", copy, copy.goneWhy);
             if (copy.sent.work != null && !copy.letter) {
                 Work.State state = copy.sent.work.state;
@@ -526,9 +523,9 @@ final class Ledger {
             if (queue.isForDeadLetters) {
                 continue;
             }
-            Broken.unless(seen.add(id), "%s is there twice", copy);
+            Broken.unless(seen.add(id), "%s is duplicated", copy);
             if (limits.isOn() && queue.sendsDeadLetters() && (copy.delivered || copy.mayBeExpired(latest()))) {
-                // Dead letters that have waited come back before all others, in the order in which they left.
+                // Messages whose dead-lettering was blocked recover first, in the order in which they left.
                 continue;
             }
             if (copy.sent.notBeforeMillis > 0) {
@@ -553,7 +550,7 @@ final class Ledger {
                 } else
                     if (!copy.mayBeGone && !copy.gone && copy.ending == null && isKept(copy)
                             && !mayBeLimited(copy) && !isThere(copy, contents)) {
-                                open = copy + " is not there";
+                                open = copy + " was not found";
                             }
             }
         }
@@ -572,9 +569,9 @@ final class Ledger {
         Broken.unless(done == null || open == null, "%s is done in part: %s, but %s", work, done, open);
     }
 
-    // ---- the broker's end
+    // ---- crashes
 
-    /** All that was in memory is lost, and nothing under way will be answered. */
+    /** Transient state is lost, and in-flight commands get no response. */
     void lostMemory() {
         life++;
         for (QueueModel queue : queues.values()) {
@@ -587,7 +584,7 @@ final class Ledger {
             for (Copy copy : queue.copies.values()) {
                 copy.holder = null;
                 if (!copy.isDurable() && !copy.gone) {
-                    copy.gone("it was in memory only when the broker ended");
+                    copy.gone("it was transient and the broker restarted");
                 }
                 if (copy.mayReturn) {
                     copy.gone = false;
@@ -603,7 +600,7 @@ final class Ledger {
         }
     }
 
-    /** What was open is decided by what was found after the crash. */
+    /** Resolves undetermined state from the recovered contents. */
     void settleBy(Contents contents) {
         for (QueueModel queue : queues.values()) {
             if (!queue.durable) {
@@ -629,7 +626,7 @@ final class Ledger {
 
     private void settle(Copy copy, Contents contents) {
         if (copy.queue.dropsHead || copy.mayBeExpired(latest()) && copy.queue.deadLetters != null) {
-            // The broker itself may still move it. What is not certain stays so.
+            // The broker may still move the message, so it stays undetermined.
             copy.mayBeGone |= copy.ending != null || !copy.certain || mayBeLimited(copy);
             return;
         }
@@ -650,18 +647,17 @@ final class Ledger {
         boolean onlyLater = copy.queue.hasDelayed() || limits.mayCycle(limits.end() - 1, copy.queue.name);
         if (copy.letter || copy.queue.isForDeadLetters || contents.waitedUntilNanos > 0 && copy.mayBeExpired(latest())
                 || mayBeDropped && onlyLater) {
-            // A ring also drops when delayed messages are due, and one by a rule about consumers is told of that some turns after
-            // a start; until then a consumer may take what the look saw dropped.
+            // A ring also drops when scheduled messages fall due, and the cycle policy applies a few iterations after
+            // start-up. Until then a consumer may take a message that the audit saw dropped.
             copy.mayBeGone = true;
             return;
         }
-        // What a ring drops when it starts is dropped by every start from this disk, but the log need not have heard of it when
-        // the next crash comes, and then there may be no ring any more.
+        // A drop at start-up may not be durable by the next crash, after which the ring limit may be gone.
         copy.mayReturn = mayBeDropped;
-        copy.gone("a start of the broker did not find it");
+        copy.gone("recovery did not find it");
     }
 
-    /** Whether a letter's own message can't die again. */
+    /** Whether the source message cannot be dead-lettered again. */
     private boolean hasLeftForCertain(Copy letter) {
         return letter.sent.copies.stream()
                 .filter(copy -> copy.queue.deadLetters == letter.queue)

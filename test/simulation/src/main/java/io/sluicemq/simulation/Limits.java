@@ -19,9 +19,8 @@ import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 
 /**
- * The limits of addresses of a run: chosen by its seed, changed on the way, and what they allow the broker to do with a publish.
- * Changes reach the broker's loops one after the other, so that for a while several may hold: every one since the last
- * moment at which no loop had anything to do.
+ * Chooses and changes a run's address limits and decides which publish outcomes they permit. Changes reach the loops
+ * one by one, so any setting since the last quiescent moment may be in effect.
  */
 final class Limits {
 
@@ -35,31 +34,29 @@ final class Limits {
     private final boolean host;
     private final boolean exchanges;
     private final List<Setting> settings = new ArrayList<>();
-    /** The first of them that may still hold. */
+    /** The index of the oldest setting that may be in effect. */
     private int oldest;
     private long changes;
 
-    /** Limits, and rules about consumers, that were asked for together. */
+    /** Limits and slow consumer settings applied together. */
     private record Setting(AddressSettings addresses, AddressLimits host) {
 
-        /** Those that are configured. */
         AddressLimits of(String address) {
             return addresses.limitsOf(address);
         }
 
-        /** Whether a queue has a rule about its consumers of that policy. */
         boolean has(ConsumerPolicy policy, String queue) {
             ConsumerRule rule = addresses.consumerRuleByName(queue);
             return rule != null && rule.policy() == policy;
         }
 
-        /** Whether its oldest messages may make room for others. */
+        /** Whether the oldest messages may be evicted. */
         boolean rings(String address) {
             return of(address).policy() == FullPolicy.RING || has(ConsumerPolicy.CYCLE, address);
         }
     }
 
-    /** @param random its own, so that a run without limits is the same as if there were none to choose */
+    /** @param random a separate generator, so that choosing limits does not affect the rest of the run */
     private Limits(RandomGenerator random, Setting first, boolean host, boolean exchanges) {
         this.random = random;
         this.host = host;
@@ -77,7 +74,6 @@ final class Limits {
         return new Limits(random, random.nextBoolean() ? NONE : choose(random, host, exchanges), host, exchanges);
     }
 
-    /** Whether there ever are any. */
     boolean isOn() {
         return random != null;
     }
@@ -116,7 +112,7 @@ final class Limits {
         return new Setting(new AddressSettings(rules), hosts);
     }
 
-    /** @param consumers what is said about its consumers; null for nothing */
+    /** @param consumers the slow consumer settings, or null */
     private static Rule rule(RandomGenerator random, String address, ConsumerRule consumers) {
         FullPolicy policy = policy(random, consumers == null ? ConsumerPolicy.NOTIFY : consumers.policy());
         boolean cycles = consumers != null && consumers.cycles();
@@ -127,7 +123,7 @@ final class Limits {
                 random.nextInt(3) > 0 ? null : oneOf(random, 1, 50, 1000) * MILLI, null, null, null, null, consumers);
     }
 
-    /** One that the configuration takes beside that of the consumers. */
+    /** Chooses a policy compatible with the slow consumer policy. */
     private static FullPolicy policy(RandomGenerator random, ConsumerPolicy consumers) {
         FullPolicy[] policies = switch (consumers) {
             case DELETE, NOTIFY ->
@@ -139,10 +135,7 @@ final class Limits {
         return policies[random.nextInt(policies.length)];
     }
 
-    /**
-     * Periods are short, so that consumers are found in runs of a second. No queue is deleted by its rule, since none of them is
-     * a transient subscription.
-     */
+    /** Periods are short enough for one-second runs. No queue is a transient subscription, so none is deleted. */
     private static ConsumerRule consumers(RandomGenerator random) {
         ConsumerPolicy[] policies = {ConsumerPolicy.DELETE, ConsumerPolicy.DELETE, ConsumerPolicy.DELETE,
             ConsumerPolicy.NOTIFY, ConsumerPolicy.FLOW, ConsumerPolicy.FLOW, ConsumerPolicy.CYCLE};
@@ -167,27 +160,25 @@ final class Limits {
         return Plan.oneOf(random, values);
     }
 
-    /** The queues with a rule about their consumers, by the latest setting. */
+    /** The queues that currently have slow consumer settings. */
     List<String> ruled() {
         return Ledger.QUEUES.stream()
                 .filter(queue -> latest().addresses().consumerRuleByName(queue) != null)
                 .toList();
     }
 
-    // ---- telling the broker
+    // ---- applying
 
-    /** What a broker begins with: the latest limits. */
     BrokerConfig configure(BrokerConfig config) {
         BrokerConfig limited = config.withAddressSettings(latest().addresses());
         return host ? limited.withVirtualHostLimits(Map.of(HOST, latest().host())) : limited;
     }
 
-    /** A broker has begun: what held before does so no more. */
+    /** After a start only the latest setting is in effect. */
     void begun() {
         oldest = settings.size() - 1;
     }
 
-    /** Other limits than until now. */
     void change(BrokerEngine engine) {
         if (isOn()) {
             set(engine, random.nextInt(5) == 0 ? NONE : choose(random, host, exchanges));
@@ -207,12 +198,11 @@ final class Limits {
         return settings.getLast();
     }
 
-    /** No loop has anything to do, and nothing waits for the log: only the latest limits hold. */
+    /** At quiescence only the latest setting is in effect. */
     void settled() {
         begun();
     }
 
-    /** The limits of an address that may hold now, for people. */
     String words(int from, Iterable<String> addresses) {
         StringBuilder words = new StringBuilder();
         for (Setting setting : settings.subList(from, settings.size())) {
@@ -222,9 +212,8 @@ final class Limits {
         return words.toString();
     }
 
-    // ---- what they allow
+    // ---- permitted outcomes
 
-    /** Which limits are the oldest that may hold now. */
     int oldest() {
         return oldest;
     }
@@ -242,11 +231,7 @@ final class Limits {
         return false;
     }
 
-    /**
-     * Whether the broker may have refused what takes so much in each of these addresses, by the limits since then.
-     *
-     * @param copies how many times as much it takes in the virtual host
-     */
+    /** Whether any setting since {@code from} permits a rejection; the virtual host is charged {@code copies} times. */
     boolean mayRefuse(int from, Iterable<String> addresses, long bytes, long messages, long copies) {
         return any(from, settings.size(), setting -> {
             if (mayRefuse(setting.host(), bytes * copies, messages * copies)) {
@@ -282,7 +267,7 @@ final class Limits {
         };
     }
 
-    /** Whether the broker may have dropped what came to these addresses, by the limits between then and then. */
+    /** Whether any setting in the range permits a drop. */
     boolean mayDrop(int from, int end, Iterable<String> addresses) {
         return any(from, end, setting -> {
             if (drops(setting.host())) {
@@ -301,7 +286,7 @@ final class Limits {
         return limits.policy() == FullPolicy.DROP;
     }
 
-    /** Whether messages may be on their way to an address for which nobody has reserved room: there is, or was, no limit. */
+    /** Whether the address is or was unlimited, so that unreserved messages may be in flight. */
     boolean mayBeUnreserved(String address) {
         return any(oldest, settings.size(), setting -> {
             AddressLimits limits = address.equals(HOST) ? setting.host() : setting.of(address);
@@ -311,17 +296,16 @@ final class Limits {
         });
     }
 
-    /** Whether messages of an address may have had to make room for others, by the limits since then. */
     boolean mayMakeRoom(int from, String address) {
         return any(from, settings.size(), setting -> setting.rings(address));
     }
 
-    /** Whether that may be since a rule about consumers says so: which a start tells the queue of when it is there already. */
+    /** Whether the cycle policy may apply; it reaches a queue only after start-up. */
     boolean mayCycle(int from, String queue) {
         return any(from, settings.size(), setting -> setting.has(ConsumerPolicy.CYCLE, queue));
     }
 
-    /** Whether producers of a queue may be held for a while by a rule about its consumers, whatever its own limits are. */
+    /** Whether the flow policy may block the queue's producers. */
     boolean mayBeHeld(String queue) {
         return any(oldest, settings.size(), setting -> setting.has(ConsumerPolicy.FLOW, queue));
     }

@@ -4,17 +4,15 @@ import io.sluicemq.api.Client;
 import io.sluicemq.api.CreditLine;
 import io.sluicemq.testkit.ManualLoop;
 
-/**
- * A link of a client that sends to one address by credit, as a protocol would keep count of it. Lives on its client's loop.
- */
+/** Sends to one address and tracks credit as a protocol would. Owned by the client's loop. */
 final class Link implements CreditLine.Sink {
 
     private final ManualLoop loop;
     private final String name;
     private final CreditLine line;
-    /** What its client was granted, less what was revoked and what it has sent. */
+    /** Credit granted, less credit revoked or spent. */
     private long credit;
-    /** How many it has sent for which the line had no credit any more. */
+    /** Messages sent without credit. */
     private long without;
 
     Link(ManualLoop loop, Client client, String exchange, String key, Outlet outlet) {
@@ -23,7 +21,7 @@ final class Link implements CreditLine.Sink {
         this.line = client.openCredit(exchange, key, outlet, this);
     }
 
-    /** Asks for so many more, unless it waits for an answer. */
+    /** Requests credit unless a request is pending. */
     void asks(int messages, long bytesEach) {
         if (!line.isAsking()) {
             int found = line.ask(messages, bytesEach);
@@ -37,7 +35,7 @@ final class Link implements CreditLine.Sink {
         return credit > 0;
     }
 
-    /** Its outlet is about to publish something, here or elsewhere. */
+    /** Call before each publish, whatever its address. */
     void sends() {
         credit--;
         without += line.messages() == 0 ? 1 : 0;
@@ -48,7 +46,7 @@ final class Link implements CreditLine.Sink {
         line.close();
     }
 
-    /** What must hold when nothing goes on. */
+    /** Call at quiescence. */
     void check() {
         Broken.unless(credit + without == line.messages(),
                 "%s has credit for %d messages, and %d sent without, but the line has %d",

@@ -29,10 +29,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.random.RandomGenerator;
 
-/**
- * A broker from its start on a disk to its end: its loops, its log's workers and their clock. Nothing runs unless it is driven; a
- * crash is to drop it.
- */
+/** One broker generation with manually driven loops, journal workers and clock. Discarding it simulates a crash. */
 final class Machine {
 
     private static final long LONGEST_DELAY_NANOS = 1_000_000_000L;
@@ -48,10 +45,7 @@ final class Machine {
     private final RandomGenerator random;
     private int names;
 
-    /**
-     * @param nowNanos where its clock stands
-     * @param view the loops as the broker sees them: the loops themselves, but for tests of the simulation
-     */
+    /** @param view wraps each loop to inject bugs; normally the identity */
     Machine(
             Disk disk, Plan plan, Limits limits, Function<ManualLoop, Loop> view, long nowNanos,
             RandomGenerator random)
@@ -99,7 +93,7 @@ final class Machine {
         workers.step(random);
     }
 
-    /** Runs all that is ready until nothing is. Time stands still. */
+    /** Runs until idle without advancing time. */
     void drive() {
         for (int steps = 0; steps < MOST_STEPS; steps++) {
             boolean loopReady = isAnyLoopReady();
@@ -115,7 +109,7 @@ final class Machine {
         throw new Broken("the broker is still busy after " + MOST_STEPS + " steps, though time stands still; " + this);
     }
 
-    /** Lets time pass until {@code done}, or for {@code nanos}; what is ready runs. */
+    /** Advances time until {@code done}, for at most {@code nanos}. */
     boolean driveUntil(java.util.function.BooleanSupplier done, long nanos) {
         long end = loops.nanoTime() + nanos;
         drive();
@@ -132,12 +126,12 @@ final class Machine {
         return counters.join();
     }
 
-    /** How many messages the log keeps. */
+    /** The number of live journal records. */
     long retained() {
         return store.log().segmentUse().stream().mapToLong(each -> each.retainedRecords()).sum();
     }
 
-    /** Something that was asked for, driven until it is answered. */
+    /** Sends a request and runs until it completes. */
     private <T> T ask(String what, java.util.function.Consumer<Reply<T>> request) {
         List<T> results = new ArrayList<>();
         List<BrokerError> errors = new ArrayList<>();
@@ -145,7 +139,7 @@ final class Machine {
         loops.get(0).execute(() -> request.accept(new Reply<>() {
             @Override
             public void done(T result) {
-                Broken.unless(!answered[0], "%s was answered twice", what);
+                Broken.unless(!answered[0], "%s received two responses", what);
                 answered[0] = true;
                 results.add(result);
             }
@@ -157,7 +151,7 @@ final class Machine {
             }
         }));
         drive();
-        Broken.unless(answered[0], "%s is not answered; %s", what, this);
+        Broken.unless(answered[0], "%s received no response; %s", what, this);
         if (!errors.isEmpty()) {
             if (errors.get(0) instanceof BrokerError.NotFound) {
                 return null;
@@ -167,7 +161,7 @@ final class Machine {
         return results.get(0);
     }
 
-    /** Takes everything out of these queues. Nothing else may use them. */
+    /** Empties the queues, which must have no other users. */
     Contents drain(Collection<QueueModel> queues) {
         Client client = reader();
         BrokerCounters before = counters();
@@ -179,7 +173,6 @@ final class Machine {
         return contents;
     }
 
-    /** A client that takes everything. */
     Client reader() {
         return this.<Client>ask(
                 "a connection",
@@ -189,7 +182,7 @@ final class Machine {
                         loops.get(0), reply));
     }
 
-    /** Takes everything out of these queues, also what waits for the room that this makes. */
+    /** Empties the queues, including publishes that this unblocks. */
     Contents takeAll(Client client, Collection<QueueModel> queues) {
         Contents contents = new Contents();
         Map<QueueModel, List<Long>> taken = new LinkedHashMap<>();
@@ -229,7 +222,7 @@ final class Machine {
         return contents;
     }
 
-    /** Deletes these queues, of which everything was taken out, and has the reader go; nothing may be left. */
+    /** Deletes the emptied queues, closes the reader and checks for leaks. */
     void clear(Client client, Collection<QueueModel> queues, Contents contents) {
         checkEmpty();
         for (QueueModel queue : queues) {
@@ -238,7 +231,7 @@ final class Machine {
                         "the deletion of " + queue, reply -> client.deleteQueue(queue.name, false, false, reply));
             }
         }
-        this.<Void>ask("a good-bye", client::close);
+        this.<Void>ask("a close", client::close);
         BrokerCounters after = counters();
         Broken.unless(after.messageBytes() == 0, "%d bytes of messages without queues", after.messageBytes());
         Broken.unless(after.queues() == 0 && after.bindings() == 0 && after.connections() == 0,
@@ -249,7 +242,7 @@ final class Machine {
         return this.<Delivery>ask("a get from " + queue, reply -> client.get(queue.name, true, reply));
     }
 
-    /** Nothing may be left of messages when all queues are empty. */
+    /** Checks that empty queues retain no memory or journal records. */
     void checkEmpty() {
         driveUntil(() -> retained() == 0, 1_000_000_000L);
         BrokerCounters counters = counters();
@@ -265,10 +258,9 @@ final class Machine {
 
     @Override
     public String toString() {
-        return "log " + store.log().state() + ", durable " + store.log().durable() + " of " + store.log().end();
+        return "journal " + store.log().state() + ", durable " + store.log().durable() + " of " + store.log().end();
     }
 
-    /** Hears nothing. */
     private static final class Deaf implements ClientEvents {
 
         @Override

@@ -12,16 +12,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/**
- * What one client publishes from, as a channel would: knows which of its publishes wait for room in their addresses. Lives on its
- * client's loop.
- */
+/** A producer, like a channel, that tracks its blocked publishes. Owned by the client's loop. */
 final class Outlet extends Producer {
 
     private final String name;
     private final Statistics statistics;
     private final boolean mayBeRefused;
-    /** Its publishes that the broker has parked and that it was not answered for, in their order. */
+    /** Parked publishes without a confirm yet, in order. */
     private final Map<Sent, Ticket.Holder> parked = new LinkedHashMap<>();
     private boolean held;
     private long refusedUnconfirmed;
@@ -34,35 +31,29 @@ final class Outlet extends Producer {
         this.mayBeRefused = mayBeRefused;
     }
 
-    /** Whether it was asked to pause by a queue whose consumers are a little behind. */
     boolean isHeld() {
         return held;
     }
 
-    /** A publish of it was parked; {@code holder} stands for it in the broker. */
+    /** Records a parked publish and its blocked request. */
     void waits(Sent sent, Ticket.Holder holder) {
         parked.put(sent, holder);
     }
 
-    /** Whether one of its publishes is known to wait by that. */
     boolean isKnown(Ticket.Holder holder) {
         return parked.containsValue(holder);
     }
 
-    /** A publish was answered. */
     void answered(Sent sent) {
         parked.remove(sent);
     }
 
-    /** Those that wait, and unconfirmed ones that may. */
+    /** May include admitted publishes that requested no confirm. */
     Set<Sent> parked() {
         return parked.keySet();
     }
 
-    /**
-     * Which of its publishes wait in the broker: all that it knows of, except such without a confirm of which nobody has said that they
-     * wait no more. When nothing goes on.
-     */
+    /** Matches parked publishes with the broker's at quiescence. Only those that requested no confirm may be absent. */
     Map<Sent, Waiting> found(List<Waiting> waiting) {
         Map<Ticket.Holder, Waiting> left = new IdentityHashMap<>();
         waiting.forEach(each -> left.put(each.holder(), each));
@@ -81,7 +72,6 @@ final class Outlet extends Producer {
         return found;
     }
 
-    /** How many of its publishes without a confirm were refused. */
     long refusedUnconfirmed() {
         return refusedUnconfirmed;
     }
@@ -98,7 +88,7 @@ final class Outlet extends Producer {
 
     @Override
     protected void parkedChanged() {
-        Broken.unless(loop().isCurrent(), "%s was told on another loop what waits", name);
+        Broken.unless(loop().isCurrent(), "%s was notified of parked publishes on the wrong loop", name);
         Broken.unless(parkedMessages() >= 0 && parkedBytes() >= 0, "%s has %d parked messages of %d bytes", name,
                 parkedMessages(), parkedBytes());
         Broken.unless(parkedMessages() > 0 == (latestHold() != null), "%s has %d parked messages, and %s", name,
@@ -117,7 +107,7 @@ final class Outlet extends Producer {
     @Override
     public void refused(BrokerError error) {
         Broken.unless(mayBeRefused && error instanceof BrokerError.AddressFull, "a publish was refused: %s", error);
-        Broken.unless(loop().isCurrent(), "%s was told on another loop of a refusal", name);
+        Broken.unless(loop().isCurrent(), "%s was notified of a rejection on the wrong loop", name);
         refusedUnconfirmed++;
         statistics.refused();
     }

@@ -13,16 +13,13 @@ import java.util.Map;
 import java.util.Set;
 import java.util.random.RandomGenerator;
 
-/**
- * All that one client publishes from: several channels, something without a name, and transactions; and what of that waits for
- * room in its addresses. Lives on its client's loop.
- */
+/** One client's channels, anonymous producer and commits, with their blocked requests. Owned by the client's loop. */
 final class Outlets {
 
-    /** Beyond so many parked publishes most clients would be stopped by their protocol. */
+    /** A protocol would stop most clients at about this many parked publishes. */
     private static final int MOST_PARKED = 60;
 
-    /** What the broker calls a commit that waits. */
+    /** The broker's producer description for a blocked commit. */
     private static final String TRANSACTION = "transaction";
 
     private final Simulation simulation;
@@ -46,7 +43,7 @@ final class Outlets {
         nameless = new Outlet(loop, "publisher", simulation.statistics, false);
     }
 
-    /** One of them; null if there are no limits, so that it makes no difference. */
+    /** Chooses a producer; null if the run has no limits. */
     Outlet any() {
         if (!simulation.limits.isOn()) {
             return null;
@@ -56,12 +53,12 @@ final class Outlets {
         return choice == 0 ? nameless : named.get(choice < 7 ? 0 : choice < 9 ? 1 : 2);
     }
 
-    /** One that may be a link: the busy one never is. */
+    /** Chooses a producer to use as a link, never the busy one. */
     Outlet anyLink() {
         return named.get(1 + random.nextInt(named.size() - 1));
     }
 
-    /** Whose messages come in order. */
+    /** The ordering scope of the producer's messages. */
     String order(Outlet outlet) {
         return outlet == null ? client : client + "/" + outlet;
     }
@@ -70,7 +67,6 @@ final class Outlets {
         return outlet == nameless;
     }
 
-    /** What the broker is told that a publish comes from. */
     Producer producer(Outlet outlet) {
         if (outlet == null) {
             return random.nextBoolean() ? named.getFirst() : null;
@@ -86,12 +82,11 @@ final class Outlets {
         return outlet != null && outlet.parked().size() >= MOST_PARKED;
     }
 
-    /** What stands in the broker for the latest of an outlet's publishes that wait; null if none does. */
+    /** The producer's most recent blocked request, or null. */
     Ticket.Holder latest(Outlet outlet) {
         return outlet == null ? null : latest(outlet.description());
     }
 
-    /** The same of commits. */
     Ticket.Holder latestCommit() {
         return simulation.limits.isOn() ? latest(TRANSACTION) : null;
     }
@@ -101,7 +96,7 @@ final class Outlets {
         return waiting.isEmpty() ? null : waiting.getLast().holder();
     }
 
-    /** A publish has been handed out; {@code before} was the latest that waited before that. */
+    /** Call after a publish; {@code before} is the latest blocked request before it. */
     void published(Outlet outlet, Sent sent, Ticket.Holder before) {
         Ticket.Holder latest = latest(outlet);
         if (latest == null || latest == before || outlet.isKnown(latest)) {
@@ -113,7 +108,7 @@ final class Outlets {
         }
     }
 
-    /** A commit has been handed out; {@code before} was the latest that waited before that. */
+    /** Call after a commit; {@code before} is the latest blocked commit before it. */
     void committed(Work work, Ticket.Holder before) {
         Ticket.Holder latest = latestCommit();
         if (latest != null && latest != before && !parkedWorks.containsValue(latest)) {
@@ -153,7 +148,7 @@ final class Outlets {
         openWorks.remove(work);
     }
 
-    /** The client goes: what waits will never be answered. */
+    /** Abandons pending commands when the client disconnects. */
     void close() {
         simulation.statistics.vanished(parkedCount());
         open.forEach(Command::abandon);
@@ -164,18 +159,17 @@ final class Outlets {
         openWorks.forEach(simulation.ledger::isLost);
     }
 
-    /** Nobody will be told what became of it. */
     private static void isLost(Sent sent) {
         sent.copies.forEach(copy -> copy.mayBeGone = true);
     }
 
-    // ---- what waits
+    // ---- blocked requests
 
     long parkedCount() {
         return named.stream().mapToLong(Producer::parkedMessages).sum() + nameless.parked().size() + parkedWorks.size();
     }
 
-    /** What must hold of what waits when nothing goes on. */
+    /** Call at quiescence. */
     void check() {
         named.forEach(this::check);
         check(nameless);
@@ -184,10 +178,7 @@ final class Outlets {
                 parkedWorks.keySet());
     }
 
-    /**
-     * That of the outlet's publishes exactly those wait that may, each of them for room in its own addresses or behind one that came
-     * before it to one of its queues.
-     */
+    /** Checks that each blocked publish waits for its own addresses or for an earlier publish to one of its queues. */
     private void check(Outlet outlet) {
         Map<Sent, Waiting> waiting = outlet.found(simulation.watch().waiting(client, outlet.description()));
         Set<QueueModel> before = new HashSet<>();
@@ -200,7 +191,7 @@ final class Outlets {
             Broken.unless(!each.behind() || !shared.isEmpty(),
                     "%s of %s waits behind others that are not for its queues;%s",
                     sent, client, simulation.watch().gates());
-            // What the other waits for may have been another queue of the name, which is gone.
+            // The predecessor may be blocked on a deleted queue of the same name.
             Broken.unless(each.behind() || shared.stream().allMatch(queue -> queue.temporary),
                     "%s of %s waits beside others for its queue;%s", sent, client, simulation.watch().gates());
             sent.copies.stream().map(copy -> copy.queue).filter(queue -> each.queues().contains(queue.name))

@@ -7,11 +7,10 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
 
-/** What the simulation's messages consist of: a number, and bytes that follow from it, so that a mix-up is seen. Stateless. */
+/** Messages consist of an id and bytes derived from it, so that corruption is detected. */
 enum Payload implements MessageFormat {
     FORMAT;
 
-    /** A body that says which message it is. */
     static byte[] body(long id, int bytes) {
         byte[] body = new byte[Long.BYTES + bytes];
         ByteBuffer.wrap(body).putLong(id);
@@ -21,13 +20,13 @@ enum Payload implements MessageFormat {
         return body;
     }
 
-    /** A header that says so, too, and which group it belongs to; a negative number for none. */
+    /** Encodes the id and the group, which is negative for none. */
     static byte[] header(long id, int group) {
         ByteBuffer header = ByteBuffer.allocate(Long.BYTES + (group < 0 ? 0 : 1)).putLong(~id);
         return (group < 0 ? header : header.put((byte) group)).array();
     }
 
-    /** The number of a message, whose bytes must all be as they were. */
+    /** Verifies the message and returns its id. */
     static long id(Message message) {
         byte[] body = message.body();
         long id = ByteBuffer.wrap(body).getLong();

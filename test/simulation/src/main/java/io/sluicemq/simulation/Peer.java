@@ -25,8 +25,8 @@ import java.util.Map;
 import java.util.random.RandomGenerator;
 
 /**
- * A client on one loop: does what the simulation chooses, as a protocol would do it, and keeps the {@link Ledger}. Everything it
- * asks for is an event on its loop, so a busy broker answers late.
+ * Performs the simulation's actions as a protocol would and updates the {@link Ledger}. Each action is a task on the
+ * client's loop.
  */
 final class Peer implements ClientEvents {
 
@@ -44,7 +44,7 @@ final class Peer implements ClientEvents {
     private final Map<Outlet, Target> linkTargets = new HashMap<>();
     private Client client;
     boolean closing;
-    /** Whether what comes to it goes back at once. */
+    /** Whether deliveries are requeued immediately. */
     boolean stopped;
     private boolean low;
     private int works;
@@ -53,7 +53,6 @@ final class Peer implements ClientEvents {
     private final List<Held> committing = new ArrayList<>();
     private Work openWork;
 
-    /** A delivery that waits to be settled. */
     record Held(Delivery delivery, Copy copy, Tap tap) {}
 
     Peer(Simulation simulation, Machine machine, int loop, String name) {
@@ -97,23 +96,22 @@ final class Peer implements ClientEvents {
         return held.size() + inTransaction.size() + committing.size();
     }
 
-    /** Whether a commit of it waits that may give back, or keep, what it was to settle. */
+    /** Whether a commit with acknowledgements is pending. */
     boolean commits() {
         return !committing.isEmpty();
     }
 
-    /** How many of its publishes and commits wait for room in their addresses. */
     long parkedCount() {
         return outlets.parkedCount();
     }
 
-    /** What must hold of what waits for room when nothing goes on. */
+    /** Checks blocked requests and credit at quiescence. */
     void checkWaiting() {
         outlets.check();
         links.values().forEach(Link::check);
     }
 
-    /** Does something on its loop, unless it has gone by then. */
+    /** Runs the task on the client's loop unless the client has closed by then. */
     void later(Runnable task) {
         loop.execute(() -> {
             if (isReady()) {
@@ -122,7 +120,7 @@ final class Peer implements ClientEvents {
         });
     }
 
-    /** A reply that must come once, and may not be a refusal. */
+    /** A callback that must succeed exactly once. */
     final class Answer<T> implements Reply<T> {
         private final Command command;
         private final java.util.function.Consumer<T> then;
@@ -141,7 +139,7 @@ final class Peer implements ClientEvents {
 
         @Override
         public void failed(BrokerError error) {
-            // A log that has failed takes nothing, and says so; that leaves it open what became of it.
+            // A failed journal rejects requests and leaves their outcome undetermined.
             Broken.unless(error instanceof BrokerError.Unavailable && machine.hasFailed(), "%s was refused: %s",
                     command, error);
             command.answered();
@@ -164,7 +162,7 @@ final class Peer implements ClientEvents {
 
     // ---- credit
 
-    /** One of its outlets becomes a link to one address, asks for credit, sends by it or without, or is a link no more. */
+    /** Randomly opens or closes a link, requests credit, or sends with or without credit. */
     void usesCredit() {
         Outlet outlet = outlets.anyLink();
         Target target = target();
@@ -198,7 +196,7 @@ final class Peer implements ClientEvents {
         }
     }
 
-    /** Publishes many messages to one address, from one outlet. */
+    /** Publishes many messages to one address from one producer. */
     void bursts(int count) {
         Target target = target();
         Outlet outlet = outlets.any();
@@ -252,7 +250,7 @@ final class Peer implements ClientEvents {
         return sent;
     }
 
-    /** @param outlet null if the client is to choose one that is as good as another, since nothing is ever parked */
+    /** @param outlet null if the run has no limits, so that any producer will do */
     private void publish(Target target, Outlet outlet) {
         if (low && random.nextInt(20) > 0 || client.congested(() -> {}) || outlets.isFull(outlet)) {
             return;
@@ -437,7 +435,7 @@ final class Peer implements ClientEvents {
         subscribes(new Tap(this, queue, settles, shared, prefetch));
     }
 
-    /** Subscribes to a queue, sends to it, and keeps for a while what it has got of it. */
+    /** Acts as a slow consumer: subscribes, publishes and delays its acknowledgements. */
     void dawdles(QueueModel queue, int prefetch, int count) {
         Tap tap = new Tap(this, queue, false, false, prefetch);
         tap.dawdles = true;
@@ -452,7 +450,7 @@ final class Peer implements ClientEvents {
         simulation.afterAWhile(() -> tap.dawdles = false);
     }
 
-    /** What it holds and may settle. */
+    /** The deliveries that may be settled now. */
     private List<Held> free() {
         List<Held> free = new ArrayList<>(held);
         free.removeIf(each -> each.tap.dawdles);
@@ -547,7 +545,7 @@ final class Peer implements ClientEvents {
         getsFrom(anyQueue());
     }
 
-    /** Takes several messages from one queue, and ends as many. */
+    /** Gets and settles several messages from one queue. */
     void drains(int count) {
         QueueModel queue = anyQueue();
         for (int i = 0; i < count; i++) {
@@ -663,7 +661,7 @@ final class Peer implements ClientEvents {
         }
     }
 
-    /** What is answered when some deliveries have ended; a rejection waits for its dead letter. */
+    /** A rejection completes only once the message is dead-lettered, so it may block. */
     private Command settlement(List<Held> some, boolean accepts) {
         String what = "the settlement of " + some.size() + " by " + name;
         List<QueueModel> dying = accepts || !simulation.limits.isOn()
@@ -674,7 +672,6 @@ final class Peer implements ClientEvents {
                 : simulation.command(what, () -> dying.stream().anyMatch(simulation.watch()::lettersWait));
     }
 
-    /** Rejects all that it holds. */
     void rejects() {
         later(() -> {
             List<Held> all = List.copyOf(held);
@@ -685,12 +682,12 @@ final class Peer implements ClientEvents {
         });
     }
 
-    /** Ends its consumers and gives everything back, but stays. */
+    /** Cancels all consumers and requeues their messages, staying connected. */
     void takesNoMore() {
         later(() -> {
             List.copyOf(taps).forEach(this::cancel);
             stopped = true;
-            // Else what was reserved is free a moment after all queues were found to be empty.
+            // Otherwise reserved credit would be freed just after the queues were found empty.
             links.values().forEach(Link::close);
             links.clear();
             if (openTransaction != null) {
@@ -708,7 +705,7 @@ final class Peer implements ClientEvents {
         later(() -> List.copyOf(taps).forEach(Tap::write));
     }
 
-    // ---- the end
+    // ---- closing
 
     void disconnects() {
         later(() -> {
@@ -725,32 +722,32 @@ final class Peer implements ClientEvents {
             }
             giveBackAll();
             outlets.close();
-            client.close(new Answer<>("the good-bye of " + name, result -> {
-                // The others end when their own good-bye is answered.
+            client.close(new Answer<>("the close of " + name, result -> {
+                // The others end when their cancel completes.
                 taps.stream().filter(tap -> !tap.cancelling).toList().forEach(Tap::ends);
                 simulation.hasGone(this);
             }));
         });
     }
 
-    /** What it waits for though nothing is in the way; null if all is well. Only while all is quiet. */
+    /** Describes a consumer that should have received a message, or returns null. Call at quiescence. */
     String hungry(Map<String, Long> ready) {
         for (Tap tap : taps) {
             if (simulation.filters != null) {
                 for (Copy copy : tap.queue.copies.values()) {
                     if (tap.isHungry() && tap.wants(copy) && ledger.isReady(copy)) {
-                        return "a consumer of " + name + " with room waits at " + tap.queue + " that wants " + copy;
+                        return "a consumer of " + name + " with credit on " + tap.queue + " did not receive " + copy;
                     }
                 }
             } else if (tap.isHungry() && ready.getOrDefault(tap.queue.name, 0L) > 0) {
-                return "a consumer of " + name + " with room waits at " + tap.queue + ", which has "
+                return "a consumer of " + name + " with credit is starved on " + tap.queue + ", which has "
                         + ready.get(tap.queue.name) + " ready messages";
             }
         }
         return null;
     }
 
-    /** Asks how many messages wait in each of its consumers' queues. */
+    /** Fetches the ready count of each consumed queue. */
     void counts(Map<String, Long> into) {
         later(() -> taps.stream().map(tap -> tap.queue).distinct()
                 .filter(queue -> queue.existence == QueueModel.Existence.YES)

@@ -4,21 +4,15 @@ import io.sluicemq.store.LogOptions;
 import java.util.random.RandomGenerator;
 
 /**
- * What one run is like: each seed has its own sizes, and does some things often and others never, so that all runs together
- * reach more than equal ones would. Immutable.
+ * The sizes and action weights of one run. Varying them by seed (swarm testing) covers more states.
  *
- * @param log small measures, so that segments, buffers and reads end often
- * @param memoryBytes the budget for messages
- * @param publish how often messages are published, compared to the other numbers
- * @param settle how often deliveries are settled
- * @param consume how often consumers come and go
- * @param transact how often transactions are made
- * @param topology how often queues come, go and are purged
- * @param disturb in 10,000 steps: crashes, faults of the disk and orderly restarts
- * @param audit in 10,000 steps: looks at what a crash at this moment would leave
- * @param loopTurns in 100 steps: turns of loops; the rest is divided among clients, the disk and time
- * @param workerTurns in 100 steps: turns of the log's workers
- * @param mostBodyBytes of usual messages
+ * @param log small sizes, so that segment, buffer and read boundaries are frequent
+ * @param publish a relative weight, as are {@code settle}, {@code consume}, {@code transact} and {@code topology}
+ * @param disturb crashes, disk faults and restarts per 10,000 steps
+ * @param audit simulated recoveries per 10,000 steps
+ * @param loopTurns loop iterations per 100 steps
+ * @param workerTurns journal worker steps per 100 steps
+ * @param mostBodyBytes the maximum body size of ordinary messages
  */
 record Plan(
         int loops,

@@ -3,47 +3,45 @@ package io.sluicemq.simulation;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
-/** A queue and what is known of its messages. */
+/** The expected state of a queue. */
 final class QueueModel {
 
     /** Whether it exists, as far as is known. */
     enum Existence {
         NO,
         YES,
-        /** A declaration or a deletion is not answered. */
+        /** A declaration or deletion is pending. */
         UNKNOWN
     }
 
     final String name;
     final boolean durable;
     final Map<String, Object> arguments;
-    /** Whether it comes and goes. */
+    /** Whether the run deletes and redeclares it. */
     final boolean temporary;
-    /** How many priorities its order is kept in. */
+    /** The number of priority levels. */
     int levels = 1;
     long ttlMillis = -1;
     boolean dropsHead;
-    /** How many ready messages it holds at most, whenever nothing goes on. */
+    /** The most ready messages at quiescence. */
     int mostReady = Integer.MAX_VALUE;
     boolean refuses;
     QueueModel deadLetters;
     boolean isForDeadLetters;
-    /** Whether its messages may come from, and go to, another such queue in a circle: they are only counted. */
+    /** Whether it is part of a dead-letter cycle, where messages are only counted. */
     boolean isInCircle;
     boolean mayAutoAccept;
     boolean mayPurge;
 
     Existence existence = Existence.NO;
-    /** Whether a binding is not answered yet, so that other changes wait. */
+    /** Whether a bind is pending, which defers other changes. */
     boolean changing;
-    /** Whether its binding was answered. */
     boolean bound;
-    /** How many commands are under way that take out messages which nobody can tell. */
+    /** The number of in-flight commands that remove unspecified messages. */
     int takers;
 
     final Map<Long, Copy> copies = new LinkedHashMap<>();
 
-    /** Whether any of its messages was to wait before it is delivered. */
     boolean hasDelayed() {
         return copies.values().stream().anyMatch(copy -> copy.sent.notBeforeMillis > 0);
     }
@@ -55,7 +53,6 @@ final class QueueModel {
         this.arguments = arguments;
     }
 
-    /** Whether what is rejected here is published again. */
     boolean sendsDeadLetters() {
         return arguments.containsKey("x-dead-letter-exchange");
     }
@@ -64,7 +61,7 @@ final class QueueModel {
         return Math.min(sent.priority, levels - 1);
     }
 
-    /** A command begins that may take out any of its messages, those of the next moments among them. */
+    /** Starts a command that may remove any current or arriving message. */
     void takerBegins() {
         takers++;
         copies.values().forEach(copy -> copy.mayBeGone = true);

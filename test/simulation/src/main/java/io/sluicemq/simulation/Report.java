@@ -3,7 +3,7 @@ package io.sluicemq.simulation;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 
-/** What to say of a run that has found something. */
+/** Formats a failed run and the command that reproduces it. */
 final class Report {
 
     private Report() {}

@@ -3,11 +3,11 @@ package io.sluicemq.simulation;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A message that was published, as its publisher knows it. */
+/** A published message as seen by its producer. */
 final class Sent {
 
     final long id;
-    /** Whose messages come in the order of {@link #id}. */
+    /** The scope within which messages must arrive in {@link #id} order. */
     final String producer;
     final boolean durable;
     final int priority;
@@ -17,15 +17,15 @@ final class Sent {
     final List<Copy> copies = new ArrayList<>(1);
     /** The exchange it is published to. */
     final String exchange;
-    /** The oldest limits that it may have met. */
+    /** The index of the oldest limits that may apply. */
     final int limitsFrom;
     /** When it may be delivered first, in milliseconds since 1970; 0 for at once. */
     long notBeforeMillis;
     /** The group of messages that it belongs to; negative for none. */
     int group = -1;
-    /** What it counts for in each queue's account. */
+    /** The charge in each queue's account. */
     int bytes;
-    /** Whether its publisher asks for an answer. */
+    /** Whether a confirm was requested. */
     boolean confirmed = true;
 
     Sent(
@@ -41,7 +41,7 @@ final class Sent {
         this.work = work;
     }
 
-    /** The addresses whose limits it may meet. */
+    /** The addresses whose limits apply. */
     List<String> addresses() {
         List<String> all = new ArrayList<>();
         copies.forEach(copy -> all.add(copy.queue.name));

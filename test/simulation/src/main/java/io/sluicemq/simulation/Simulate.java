@@ -4,14 +4,14 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
 
-/** What {@code bin/simulate} runs: one seed after the other, until one of them finds something. */
+/** The command-line entry point: runs consecutive seeds until one fails. */
 public final class Simulate {
 
     private Simulate() {}
 
     /**
-     * Arguments: the first seed, the steps of each, how many seeds, and {@code all}, {@code no-limits}, {@code credit} or {@code
-     * filters}. Ends with 1 when something was found.
+     * Arguments: first seed, steps per seed, seed count, then any of {@code all}, {@code no-limits}, {@code credit} and
+     * {@code filters}. Exits with 1 on failure.
      */
     public static void main(String[] arguments) {
         long first = Long.parseLong(arguments[0]);
@@ -44,7 +44,7 @@ public final class Simulate {
         }
     }
 
-    /** Runs a seed; returns what it has found, and how to see that again, or null. */
+    /** Runs one seed and returns the failure report, or null. */
     private static String problem(
             long seed, long steps, boolean limited, boolean credit, boolean filters, Statistics statistics) {
         Simulation simulation = new Simulation(seed, limited, credit, filters);

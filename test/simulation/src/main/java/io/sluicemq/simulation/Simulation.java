@@ -22,11 +22,8 @@ import java.util.function.Function;
 import java.util.random.RandomGenerator;
 
 /**
- * One run: clients that do what the seed says, on a broker whose loops and log take their turns as the seed says, with a disk that
- * fails when the seed says. What must always hold is checked on the way, on what a crash would leave, after each crash, and at
- * the end, when all must come to rest.
- *
- * <p>Runs on the caller's thread, in virtual time; the seed and the number of steps make the run.
+ * One deterministic run, on the caller's thread in virtual time. The seed chooses client actions, scheduling and disk
+ * faults. Invariants are checked after each step, in simulated recoveries, after each crash and at the end.
  */
 final class Simulation {
 
@@ -36,9 +33,9 @@ final class Simulation {
 
     final long seed;
     final RandomGenerator random;
-    /** Chooses limits of consumers, their drains, and delays of messages; null if there are none of these. */
+    /** Chooses consumer credit, drains and message delays; null if disabled. */
     final RandomGenerator credit;
-    /** Chooses groups of messages, and consumers with filters, that refuse or only look; null if there are none of these. */
+    /** Chooses message groups, filters, browsers and undeliverable-here outcomes; null if disabled. */
     final RandomGenerator filters;
     final Plan plan;
     final Ledger ledger;
@@ -59,29 +56,18 @@ final class Simulation {
     private long audits;
     private String phase = "the start";
 
-    /** Something to be done at a later step. */
     private record Later(long step, Runnable task) {}
 
-    /**
-     * @param limited whether there are limits of addresses; without them the seed means what it does without their parts of the
-     *     simulation
-     */
+    /** @param limited enables address limits; a disabled feature does not affect the seed's other choices */
     Simulation(long seed, boolean limited) {
         this(seed, limited, false, false);
     }
 
-    /**
-     * @param credit whether consumers have limits and are drained, and messages are delayed, too; likewise
-     * @param filters whether there are groups of messages, and consumers that want, or see, only some, too; likewise
-     */
     Simulation(long seed, boolean limited, boolean credit, boolean filters) {
         this(seed, limited, credit, filters, disk -> disk, loop -> loop);
     }
 
-    /**
-     * @param view the disk as the broker sees it: the disk itself, but for tests of the simulation
-     * @param loops the loops as the broker sees them, likewise
-     */
+    /** {@code view} and {@code loops} wrap the disk and the loops to inject bugs. */
     Simulation(
             long seed, boolean limited, boolean credit, boolean filters, Function<SimulatedDisk, Disk> view,
             Function<ManualLoop, Loop> loops) {
@@ -100,7 +86,7 @@ final class Simulation {
         }
     }
 
-    /** Runs it to its end; throws what it finds. */
+    /** Throws on the first violation. */
     void run(long steps) {
         start();
         phase = "step";
@@ -113,14 +99,12 @@ final class Simulation {
         statistics.ran();
     }
 
-    /** Where it is, for people. */
     String where() {
         return phase + " " + step;
     }
 
-    /** What has happened, for people. */
     String summary() {
-        return crashes + " ends of the broker, " + audits + " looks at the disk, " + ledger.confirmed() + " confirmed, "
+        return crashes + " restarts, " + audits + " disk audits, " + ledger.confirmed() + " confirmed, "
                 + ledger.settled() + " settled";
     }
 
@@ -132,7 +116,7 @@ final class Simulation {
         return command(what, null);
     }
 
-    /** @param excuse whether there is a reason for it to wait though nothing goes on; null if there never is */
+    /** @param excuse whether the command is legitimately blocked; null if it never is */
     Command command(String what, BooleanSupplier excuse) {
         return new Command(what, step, open, excuse);
     }
@@ -149,7 +133,7 @@ final class Simulation {
         peers.remove(peer);
     }
 
-    // ---- the broker's lives
+    // ---- starts and crashes
 
     private void start() {
         begin();
@@ -224,16 +208,16 @@ final class Simulation {
             return;
         }
         List.copyOf(peers).forEach(Peer::disconnects);
-        waitForAll("the good-byes");
-        // What nobody waits for a confirm of may still wait for room in the log; an engine at rest does not wait for it.
+        waitForAll("the closes");
+        // Let parked publishes that requested no confirm reach the journal.
         machine.driveUntil(() -> false, QUIET_NANOS);
         CompletableFuture<Void> rest = machine.engine.rest();
-        Broken.unless(machine.driveUntil(rest::isDone, LONGEST_WAIT_NANOS), "the engine does not come to rest");
+        Broken.unless(machine.driveUntil(rest::isDone, LONGEST_WAIT_NANOS), "the final checkpoint timed out");
         machine.store.close();
         end(Loss.ALL, true);
     }
 
-    /** What a crash at this moment would leave. */
+    /** Checks the state that a crash at this moment would leave. */
     private void audit() {
         audits++;
         nowNanos = machine.loops.nanoTime();
@@ -241,7 +225,7 @@ final class Simulation {
         ledger.check(drained(left), true, false);
     }
 
-    /** What a broker finds on a disk. */
+    /** Recovers a broker from the disk and drains it. */
     private Contents drained(SimulatedDisk left) {
         Contents contents = open(left).drain(ledger.queues.values());
         ledger.seenUntil(contents.waitedUntilNanos);
@@ -349,7 +333,7 @@ final class Simulation {
         }
     }
 
-    /** What leads to full addresses, and out of them. */
+    /** Chooses an action that fills or drains addresses. */
     private void actOnLimits(Peer peer) {
         switch (random.nextInt(36)) {
             case 32, 33, 34, 35 -> {
@@ -360,7 +344,7 @@ final class Simulation {
                 }
             }
             case 0 -> {
-                // Often enough to be met by what waits, but seldom enough for others to make room before.
+                // Often enough to affect blocked requests, but rarely enough that consumers also unblock them.
                 if (random.nextInt(2) == 0) {
                     limits.change(machine.engine);
                 }
@@ -383,14 +367,14 @@ final class Simulation {
         }
     }
 
-    // ---- rest
+    // ---- quiescence
 
     private void waitForAll(String what) {
         machine.driveUntil(() -> isAllAnswered() || machine.hasFailed(), LONGEST_WAIT_NANOS);
-        Broken.unless(isAllAnswered(), "%s: not answered, though all works: %s; %s", what, open, machine);
+        Broken.unless(isAllAnswered(), "%s: no response from a healthy broker: %s; %s", what, open, machine);
     }
 
-    /** Whether only such commands are open as may wait for room in addresses. */
+    /** Whether all pending commands are of a kind that may block. */
     private boolean isAllAnswered() {
         return open.stream().allMatch(Command::mayWait);
     }
@@ -402,7 +386,7 @@ final class Simulation {
         disk.failWrite(Integer.MAX_VALUE);
     }
 
-    /** With a disk that works and nobody that does anything new, everything is answered; false if the log had failed before. */
+    /** Repairs the disk and waits for all responses; returns false if the journal had already failed. */
     private boolean settlesDown() {
         heal();
         machine.driveUntil(() -> isAllAnswered() || machine.hasFailed(), LONGEST_WAIT_NANOS);
@@ -414,10 +398,10 @@ final class Simulation {
         return true;
     }
 
-    /** Lets all that goes on end, and looks whether it does. */
+    /** Runs until idle and checks the invariants that hold at quiescence. */
     private void quietDown() {
         while (!settlesDown()) {
-            // A crash was needed, and is over.
+            // The broker was restarted.
         }
         machine.driveUntil(() -> false, QUIET_NANOS);
         watch.look();
@@ -425,10 +409,10 @@ final class Simulation {
         watch.checkIdleCredit();
         peers.forEach(Peer::checkWaiting);
         for (Command each : List.copyOf(open)) {
-            Broken.unless(each.isExcused(), "%s is not answered, and waits for nothing; %s", each, machine);
+            Broken.unless(each.isExcused(), "%s has no response and is not blocked; %s", each, machine);
         }
         for (Peer peer : peers) {
-            Broken.unless(!peer.isPaced(), "%s is held back though nothing goes on", peer);
+            Broken.unless(!peer.isPaced(), "%s is throttled although the broker is idle", peer);
         }
         long parked = peers.stream().mapToLong(Peer::parkedCount).sum();
         Broken.unless(parked == watch.parkedByClients(), "%d publishes of clients wait, but they know of %d",
@@ -460,10 +444,10 @@ final class Simulation {
             reader = machine.reader();
             contents = machine.takeAll(reader, ledger.queues.values());
             Broken.unless(machine.driveUntil(open::isEmpty, LONGEST_WAIT_NANOS),
-                    "all was taken out, but this still waits for room: %s%s", open, watch.gates());
+                    "all queues are empty, but commands are still blocked: %s%s", open, watch.gates());
         }
         List.copyOf(peers).forEach(Peer::disconnects);
-        waitForAll("the good-byes");
+        waitForAll("the closes");
         BrokerCounters before = machine.counters();
         Broken.unless(before.connections() == (reader == null ? 0 : 1), "%d connections are left",
                 before.connections());

@@ -3,7 +3,7 @@ package io.sluicemq.simulation;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFilter;
 
-/** Wants one of some messages. */
+/** Matches message ids with the given remainder. */
 record Some(int rest) implements MessageFilter {
 
     static final int OF = 3;

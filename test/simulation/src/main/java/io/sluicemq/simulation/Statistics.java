@@ -1,6 +1,6 @@
 package io.sluicemq.simulation;
 
-/** How often runs have met the limits of addresses, so that one can see that they do. */
+/** Counts flow control events, to show that the runs exercise them. */
 final class Statistics {
 
     private long runs;
@@ -22,12 +22,10 @@ final class Statistics {
         limitChanges += times;
     }
 
-    /** A publish has begun to wait for room. */
     void waits() {
         waited++;
     }
 
-    /** A publish waits no more: it was let in, refused or dropped. */
     void unparked() {
         granted++;
     }
@@ -40,42 +38,35 @@ final class Statistics {
         dropped += messages;
     }
 
-    /** A client has gone while publishes of it waited. */
+    /** Counts publishes that were blocked when their client disconnected. */
     void vanished(long publishes) {
         vanished += publishes;
     }
 
-    /** Dead letters were seen that wait. */
     void lettersWait() {
         letters++;
     }
 
-    /** So many were seen that had left the gates to others for a moment. */
     void stoodAside(long times) {
         aside += times;
     }
 
-    /** A link was seen that waits for credit. */
     void creditWaits() {
         creditWaited++;
     }
 
-    /** Credit was seen for so many messages. */
     void creditHeld(long messages) {
         creditHeld += messages;
     }
 
-    /** All accounts and gates were compared with what is in the queues. */
     void compared() {
         idleLooks++;
     }
 
-    /** A consumer was cut that was too slow. */
     void cut() {
         cuts++;
     }
 
-    /** A queue was seen whose producers are held for a consumer that is too slow. */
     void heldForAConsumer() {
         heldFor++;
     }
@@ -103,14 +94,11 @@ final class Statistics {
 
     @Override
     public String toString() {
-        return "limits: " + limitChanges + " changes, " + waited + " publishes waited, and " + granted
-                + " of them were granted room or refused; " + refused + " refused, " + dropped + " messages dropped, "
-                + vanished
-                + " publishes gone with their client, " + letters + " looks at dead letters that waited, " + aside
-                + " at somebody who stood aside, " + creditWaited + " at links without credit, " + creditHeld
-                + " at messages with it, " + idleLooks
-                + " comparisons of all accounts; " + cuts + " slow consumers cut, "
-                + heldFor + " looks at queues whose producers were held for one";
+        return "limits: " + limitChanges + " changes; publishes: " + waited + " blocked, " + granted + " unblocked, "
+                + refused + " rejected, " + dropped + " dropped, " + vanished + " abandoned; samples: " + letters
+                + " blocked dead-lettering, " + aside + " backing off, " + creditWaited + " links without credit, "
+                + creditHeld + " credits, " + heldFor + " queues blocked by a slow consumer; " + idleLooks
+                + " account comparisons; " + cuts + " slow consumers disconnected";
     }
 
     long looksAtLinksWithoutCredit() {

@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/** Something of a {@link Peer} that takes deliveries, and checks each. On its peer's peer.loop. */
+/** Receives and verifies deliveries for a {@link Peer}, on that client's loop. */
 final class Tap implements ConsumerSink {
     private final Peer peer;
     private final Ledger ledger;
@@ -27,15 +27,14 @@ final class Tap implements ConsumerSink {
     private boolean counted;
     private long unwritten;
     private int unsettled;
-    /** Whether it has a limit; not of one that was given. */
+    /** Whether it uses a cumulative delivery limit. */
     boolean limited;
-    /** What it wants; null for all. */
+    /** Null to match all messages. */
     Some filter;
-    /** Whether it only looks. */
     boolean browses;
-    /** Whether it keeps what it has, for a while. */
+    /** Whether it is delaying its acknowledgements. */
     boolean dawdles;
-    /** Which messages it must not have again. */
+    /** Messages settled as undeliverable-here. */
     final Set<Long> refused = new HashSet<>();
 
     private int given;
@@ -75,7 +74,7 @@ final class Tap implements ConsumerSink {
 
     @Override
     public void deliver(Delivery delivery) {
-        Broken.unless(peer.loop.isCurrent(), "a delivery on another peer.loop than the client's");
+        Broken.unless(peer.loop.isCurrent(), "a message was delivered on the wrong loop");
         long id = Payload.id(delivery.message());
         Broken.unless(filter == null || filter.wants(id), "message %d is not for %s", id, filter);
         Copy copy = browses
@@ -91,7 +90,7 @@ final class Tap implements ConsumerSink {
         Broken.unless(peer.loop.currentTimeMillis() >= copy.sent.notBeforeMillis || queue.isForDeadLetters,
                 "%s was delivered before its time", copy);
         if (!delivery.redelivered() && !queue.isForDeadLetters && copy.sent.notBeforeMillis == 0) {
-            // What was for the consumer of a group may come when that has gone; others may have had the rest.
+            // A group's messages may arrive after its owner leaves, when others have consumed the rest.
             String group = copy.sent.group < 0 ? "" : "/" + copy.sent.group + '/' + id % Some.OF;
             Long before = last.put(copy.sent.producer + '/' + queue.level(copy.sent) + group, id);
             Broken.unless(before == null || before < id, "%s was delivered behind message %d to %s", copy, before,
@@ -131,7 +130,7 @@ final class Tap implements ConsumerSink {
 
     @Override
     public void tooSlow(Cut cut) {
-        Broken.unless(peer.loop.isCurrent(), "%s was cut on another loop", this);
+        Broken.unless(peer.loop.isCurrent(), "%s was disconnected on the wrong loop", this);
         if (peer.closing || cancelling || ended) {
             return;
         }
@@ -159,16 +158,15 @@ final class Tap implements ConsumerSink {
 
     @Override
     public void creditReturned(int messages) {
-        // Each wish is granted anew.
+        // Each request gets new credit.
     }
 
-    /** Whether nothing on the client's side keeps a message from it. */
     boolean isHungry() {
         return consumer != null && !shared && !cancelling && !ended && unwritten == 0
                 && (settles || prefetch == 0 || unsettled < prefetch) && (!limited || given < limit);
     }
 
-    /** Whether a message that is ready is for it and for anybody else. */
+    /** Whether a ready, ungrouped message could be dispatched to this consumer. */
     boolean wants(Copy copy) {
         return !browses && copy.sent.group < 0 && (filter == null || filter.wants(copy.sent.id))
                 && !refused.contains(copy.sent.id);
@@ -180,7 +178,7 @@ final class Tap implements ConsumerSink {
                 + (filter == null ? "" : " that wants " + filter);
     }
 
-    /** It may have so many more than it has had. */
+    /** Sets the limit relative to the deliveries so far. */
     void limit(int more) {
         limits++;
         limit = Math.max(0, given + more);

@@ -2,10 +2,10 @@ package io.sluicemq.simulation;
 
 import java.util.List;
 
-/** Where a publish goes. */
+/** An exchange and routing key with the queues they should reach. */
 record Target(String exchange, String key, List<QueueModel> queues) {
 
-    /** What the order depends on beside the client: 0-9-1 §4.7 promises it for one exchange. */
+    /** Part of the ordering scope: 0-9-1 §4.7 guarantees order only through one exchange. */
     String path() {
         return exchange.isEmpty() ? "" : " by " + exchange;
     }

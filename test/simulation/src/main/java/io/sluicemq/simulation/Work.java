@@ -3,16 +3,16 @@ package io.sluicemq.simulation;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A transaction, as its client knows it. */
+/** A transaction as seen by its client. */
 final class Work {
 
     enum State {
         OPEN,
         COMMITTING,
         COMMITTED,
-        /** Refused or forgotten: nothing of it may be seen. */
+        /** Rejected or discarded; it must have no effect. */
         NOTHING,
-        /** A crash came before the answer, and what it left is known. */
+        /** A crash preceded the response, and recovery determined the outcome. */
         SETTLED_BY_CRASH
     }
 

@@ -1,2 +1,2 @@
-/** The real broker core and the real log on simulated loops, clock, disk and workers: one seed is one run. */
+/** Deterministic simulation of the real broker core and journal on simulated loops, clock, disk and workers. */
 package io.sluicemq.simulation;

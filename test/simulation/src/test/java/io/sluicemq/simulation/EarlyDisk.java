@@ -9,10 +9,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A disk with a bug, on purpose: the last record that was written to a segment is not yet on its way when a sync of the segment
- * returns. So whoever relies on syncs takes one position too much for durable. All else is as it should be.
- *
- * <p>For one life of a broker: what is held back is lost with it.
+ * A deliberately faulty disk whose sync omits the end of the last segment write, so one record too many is considered
+ * durable. Use it for one broker generation; the deferred bytes are lost with it.
  */
 final class EarlyDisk implements Disk {
 

@@ -3,23 +3,19 @@ package io.sluicemq.simulation;
 import io.sluicemq.base.Loop;
 import io.sluicemq.testkit.ManualLoop;
 
-/**
- * A loop with a bug, on purpose: of what the accounts and gates of flow control send, it loses or repeats events of one
- * kind. All else goes to the loop below as it is. The events are told by the class that made them.
- */
+/** A deliberately faulty loop that loses or duplicates one kind of flow control task, recognised by its class. */
 final class FaultyLoop implements Loop {
 
-    /** What goes wrong. */
     enum Bug {
-        /** An account's home is not told that something was given back, so that its gate does not look who may go on. */
+        /** A gate is not notified of released capacity. */
         LOST_WAKE_UP("io.sluicemq.broker.flow.Account$$Lambda", 1),
-        /** A loop is not told that others wait for room that its credit lines hold. */
+        /** A loop is not notified that its producers' credit blocks others. */
         LOST_RECALL("io.sluicemq.broker.engine.Credits$$Lambda", 2),
-        /** A grant comes twice; the second is not wanted, so that its holder gives back what it never had. */
+        /** A grant is duplicated, so its holder releases capacity that it never had. */
         DOUBLE_RELEASE("io.sluicemq.broker.flow.Gate$$Lambda", 3);
 
         private final String eventClass;
-        /** How much the event has to know: of a gate's, only a grant knows its ticket, the bytes and the messages. */
+        /** The number of values that the lambda captures, which distinguishes it from others in its class. */
         private final int captured;
 
         Bug(String eventClass, int captured) {
@@ -42,7 +38,7 @@ final class FaultyLoop implements Loop {
         this.bug = bug;
     }
 
-    /** How often its bug has struck. */
+    /** How often the bug was triggered. */
     long hits() {
         return hits;
     }

@@ -6,16 +6,16 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** The simulation finds what it is there for: bugs that were put in on purpose, below the broker. */
+/** Verifies that the simulation detects deliberately injected bugs. */
 class SeededBugTest {
 
     private static final long STEPS = 2000;
     private static final int SEEDS = 20;
 
-    /** What a bug has come to in all seeds: a run in which it never struck says nothing. */
+    /** The number of runs that triggered the bug, and the failures reported. */
     private record Outcome(int struck, List<String> found) {
 
-        /** Not always: the end of the broker, or other limits, may come before anything is to be seen of it. */
+        /** A crash or limit change may hide the bug before it is observable. */
         void assertMostlyFound() {
             assertThat(struck).isGreaterThan(SEEDS * 3 / 4);
             assertThat(found).hasSizeGreaterThan(struck * 2 / 3);
@@ -26,23 +26,23 @@ class SeededBugTest {
     void shouldFindThatAWakeUpIsLost() {
         Outcome outcome = withFaultyLoops(FaultyLoop.Bug.LOST_WAKE_UP);
         outcome.assertMostlyFound();
-        assertThat(outcome.found).anySatisfy(report -> assertThat(report).contains("waits in vain for room in"));
+        assertThat(outcome.found).anySatisfy(report -> assertThat(report).contains("is needlessly blocked on"));
     }
 
     @Test
-    void shouldFindThatRoomIsGivenBackTwice() {
+    void shouldDetectADoubleRelease() {
         Outcome outcome = withFaultyLoops(FaultyLoop.Bug.DOUBLE_RELEASE);
         outcome.assertMostlyFound();
         assertThat(outcome.found)
                 .anySatisfy(report -> assertThat(report).containsPattern("are counted|holds -\\d+ bytes"));
     }
 
-    /** In few runs: mostly the link has used its credit before all is quiet. */
+    /** Rarely observable: most links spend their credit before quiescence. */
     @Test
-    void shouldFindThatCreditIsNotCalledBack() {
+    void shouldDetectALostCreditRecall() {
         Outcome outcome = withFaultyLoops(FaultyLoop.Bug.LOST_RECALL, 3 * SEEDS);
         assertThat(outcome.struck).isGreaterThan(SEEDS);
-        assertThat(outcome.found).anySatisfy(report -> assertThat(report).contains("in which there is credit for"));
+        assertThat(outcome.found).anySatisfy(report -> assertThat(report).contains("despite idle credit for"));
     }
 
     private static Outcome withFaultyLoops(FaultyLoop.Bug bug) {
@@ -75,15 +75,15 @@ class SeededBugTest {
     }
 
     @Test
-    void shouldFindThatOnePositionTooMuchIsTakenForDurable() {
+    void shouldDetectAnIncompleteSync() {
         List<String> found = new ArrayList<>();
         for (long seed = 1; seed <= SEEDS; seed++) {
             found.addAll(run(new Simulation(seed, false, false, false, EarlyDisk::new, loop -> loop)));
         }
-        // In few runs nothing is ever lost; in the others it is the log itself that sees it, or a message is missing.
+        // A few runs lose nothing; in the rest the journal detects the loss or a message is missing.
         assertThat(found).hasSizeGreaterThan(SEEDS / 2);
         assertThat(found).anySatisfy(report -> assertThat(report)
-                .contains("is not there")
+                .contains("was not found")
                 .containsPattern("repeat with: bin/simulate --seed \\d+ --steps " + STEPS));
     }
 }

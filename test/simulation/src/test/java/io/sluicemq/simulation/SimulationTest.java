@@ -6,14 +6,14 @@ import static org.assertj.core.api.Assertions.fail;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A bounded number of seeds in each build; bin/simulate runs as many as one likes. */
+/** Runs a fixed set of seeds in each build; the simulation campaign runs more. */
 class SimulationTest {
 
     private static final long STEPS = 2000;
 
     @ParameterizedTest
     @ValueSource(longs = {1, 101, 201, 301})
-    void shouldKeepWhatItHasPromisedWhateverTheSchedule(long first) {
+    void shouldKeepItsGuaranteesUnderAnySchedule(long first) {
         for (long seed = first; seed < first + 40; seed++) {
             run(seed, false);
         }
@@ -21,7 +21,7 @@ class SimulationTest {
 
     @ParameterizedTest
     @ValueSource(longs = {1001, 1101, 1201, 1301})
-    void shouldKeepToLimitsAndForgetNobodyWhoWaits(long first) {
+    void shouldRespectLimitsAndLoseNoWakeUp(long first) {
         Statistics statistics = new Statistics();
         for (long seed = first; seed < first + 25; seed++) {
             statistics.add(run(seed, true));
@@ -45,20 +45,19 @@ class SimulationTest {
         }
     }
 
-    /** Messages have groups, and some consumers want only some, refuse some or only look. */
     @ParameterizedTest
     @ValueSource(longs = {3001, 3101, 3201})
-    void shouldGiveToEachWhatIsForIt(long first) {
+    void shouldRespectGroupsFiltersAndBrowsers(long first) {
         for (long seed = first; seed < first + 25; seed++) {
             run(seed, seed % 2 == 0, seed % 3 == 0, true);
         }
     }
 
     /**
-     * Seeds that have found something: a checkpoint in the middle of a publish (258, 21767), or without what compaction had just
-     * moved (21437) or what was about to become a dead letter (350, 574, 2214), a transaction's message recovered twice (27), a
-     * settlement answered before the deletion of its queue was durable (189), and housekeeping that never paused on a full disk
-     * (328, 1043). They mean what they did for as long as the simulation chooses as it did.
+     * Seeds that found bugs: a checkpoint during a publish (258, 21767), or missing just-compacted records (21437) or
+     * messages about to be dead-lettered (350, 574, 2214); a transactional message recovered twice (27); a settlement
+     * completed before its queue's deletion was durable (189); and maintenance spinning on a full disk (328, 1043).
+     * They reproduce those cases only while the simulation's random choices are unchanged.
      */
     @ParameterizedTest
     @ValueSource(longs = {258, 21767, 21437, 350, 574, 2214, 27, 189, 328, 1043})

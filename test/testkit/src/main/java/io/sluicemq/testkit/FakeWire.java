@@ -6,7 +6,7 @@ import io.sluicemq.api.Authenticator;
 import io.sluicemq.api.ProtocolSession;
 import io.sluicemq.api.Wire;
 
-/** A socket for tests: what the session writes is read as bytes, what a test sends arrives at once. */
+/** An in-memory connection that captures a protocol engine's output and delivers test input synchronously. */
 public final class FakeWire implements Wire {
 
     private final ManualLoop loop;
@@ -26,7 +26,6 @@ public final class FakeWire implements Wire {
         session = opened;
     }
 
-    /** Bytes arrive. */
     public void arrive(byte[] bytes) {
         kept.writeBytes(bytes);
         if (!paused && !ended()) {
@@ -34,7 +33,7 @@ public final class FakeWire implements Wire {
         }
     }
 
-    /** What was written since the last call. */
+    /** Returns the output since the last call. */
     public byte[] writtenBytes() {
         byte[] bytes = new byte[out.readableBytes()];
         out.readBytes(bytes);
@@ -42,7 +41,6 @@ public final class FakeWire implements Wire {
         return bytes;
     }
 
-    /** Bytes that arrived and that the session has left. */
     public int keptBytes() {
         return kept.readableBytes();
     }
@@ -60,7 +58,7 @@ public final class FakeWire implements Wire {
     public ByteBuf out() {
         loop.assertCurrent();
         if (ended()) {
-            throw new IllegalStateException("written after the end");
+            throw new IllegalStateException("write after the connection was closed");
         }
         return out;
     }
@@ -83,7 +81,7 @@ public final class FakeWire implements Wire {
     @Override
     public void resumeReading() {
         if (ended()) {
-            throw new IllegalStateException("resumed after the end");
+            throw new IllegalStateException("reads resumed after the connection was closed");
         }
         paused = false;
         loop.execute(() -> {

@@ -10,10 +10,7 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.slf4j.LoggerFactory;
 
-/**
- * While open, takes everything that is logged off the console, from DEBUG on where it is ours, and keeps it for the test to
- * look at. Safe from any thread; one at a time.
- */
+/** Redirects all log output, including the broker's DEBUG lines, to memory. Thread-safe; open one at a time. */
 public final class LogCapture extends AppenderBase<ILoggingEvent> implements AutoCloseable {
 
     private final Logger root = (Logger) LoggerFactory.getLogger(org.slf4j.Logger.ROOT_LOGGER_NAME);
@@ -38,19 +35,18 @@ public final class LogCapture extends AppenderBase<ILoggingEvent> implements Aut
         events.add(event);
     }
 
-    /** What was logged at {@code level} or worse. */
     public List<ILoggingEvent> atLeast(Level level) {
         return events.stream()
                 .filter(event -> event.getLevel().isGreaterOrEqual(level))
                 .toList();
     }
 
-    /** The words of what was logged at {@code level} or worse. */
+    /** Returns the messages logged at {@code level} or above. */
     public List<String> messages(Level level) {
         return atLeast(level).stream().map(ILoggingEvent::getFormattedMessage).toList();
     }
 
-    /** What was logged with a stack trace. */
+    /** Returns the events that have a stack trace. */
     public List<ILoggingEvent> withTrace() {
         return events.stream().filter(event -> event.getThrowableProxy() != null).toList();
     }

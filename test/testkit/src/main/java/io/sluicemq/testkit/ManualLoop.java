@@ -9,13 +9,11 @@ import java.util.PriorityQueue;
 import java.util.function.Supplier;
 
 /**
- * A {@link Loop} that the test drives by hand, on the test's thread and in virtual time. A turn runs the timers that are due,
- * then the tasks that were waiting when it began, then its end; what these add waits for the next turn.
+ * A {@link Loop} driven manually on the test thread, in virtual time. An iteration runs the due timers, the tasks
+ * queued before it began, and the end-of-iteration work. Newly added work waits for the next iteration.
  *
- * <p>A test acts as the loop with {@link #run} or {@link #call}, and then lets things happen with {@link #runAll} or {@link
- * #advance}. For more than one loop see {@link ManualLoops}.
- *
- * <p>Invariant: the loop is current only inside {@link #runTurn}, {@link #run} and {@link #call}.
+ * <p>Run code on the loop with {@link #run} or {@link #call}, then process the consequences with {@link #runAll} or
+ * {@link #advance}. The loop is current only inside {@link #runTurn}, {@link #run} and {@link #call}.
  */
 @LoopOwned
 public final class ManualLoop implements Loop {
@@ -36,7 +34,6 @@ public final class ManualLoop implements Loop {
         this.turn = new Turn(this, () -> endRequested = true, loops.failures());
     }
 
-    /** A loop without peers. */
     public static ManualLoop single() {
         return new ManualLoops(1).get(0);
     }
@@ -91,12 +88,11 @@ public final class ManualLoop implements Loop {
         return loops.currentTimeMillis();
     }
 
-    /** The loops that this one belongs to. */
     public ManualLoops loops() {
         return loops;
     }
 
-    /** Acts as this loop: runs {@code work} at once, as a turn of its own that ends after it. What it throws is thrown here. */
+    /** Runs {@code work} immediately as one iteration, and propagates its exceptions. */
     public void run(Runnable work) {
         loops.enter(this, () -> {
             try {
@@ -119,12 +115,12 @@ public final class ManualLoop implements Loop {
         return result.poll();
     }
 
-    /** Whether a turn would find something to do now. */
+    /** Returns whether any work is runnable now. */
     public boolean isReady() {
         return endRequested || !tasks.isEmpty() || nextDeadline() <= nanoTime();
     }
 
-    /** One turn of this loop alone. */
+    /** Runs one iteration of this loop only. */
     public void runTurn() {
         loops.enter(this, () -> {
             int waiting = tasks.size();
@@ -139,22 +135,21 @@ public final class ManualLoop implements Loop {
         });
     }
 
-    /** As {@link ManualLoops#runAll()}: drives this loop and its peers until none has anything ready. */
+    /** Runs all loops of the group until they are idle. */
     public void runAll() {
         loops.runAll();
     }
 
-    /** As {@link ManualLoops#advance}: moves the clock of this loop and its peers. */
+    /** Advances the clock of the whole group; see {@link ManualLoops#advance}. */
     public void advance(long nanos) {
         loops.advance(nanos);
     }
 
-    /** How often {@link #execute} was called so far: the wake-ups that this loop was given. */
+    /** Returns the number of wake-ups, that is, calls to {@link #execute}. */
     public long executeCalls() {
         return executeCalls;
     }
 
-    /** How many timers wait for their time; 0 where everything that was scheduled has been taken back. */
     public int pendingTimers() {
         return timers.size();
     }

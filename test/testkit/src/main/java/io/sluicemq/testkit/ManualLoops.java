@@ -6,14 +6,12 @@ import java.util.List;
 import java.util.random.RandomGenerator;
 
 /**
- * A set of {@link ManualLoop}s with one virtual clock, all driven by the test's own thread: nothing happens until the test
- * says so, and the same calls give the same run. Not safe for use by several threads.
- *
- * <p>Invariant: at most one of the loops is current, and time moves in {@link #advance} and {@link #passTime} only.
+ * A group of {@link ManualLoop}s with one virtual clock, driven deterministically by the test thread. At most one loop
+ * is current, and time moves only in {@link #advance} and {@link #passTime}. Not thread-safe.
  */
 public final class ManualLoops {
 
-    /** The most turns that one call drives before it takes the loops to be busy for ever. */
+    /** The number of iterations after which a call reports a livelock. */
     private static final int MAX_TURNS = 1_000_000;
 
     private static final long WALL_CLOCK_START_MILLIS = 1_767_225_600_000L; // 2026-01-01T00:00:00Z
@@ -39,7 +37,7 @@ public final class ManualLoops {
         return loops.size();
     }
 
-    /** Drives turns, loop after loop, until none has anything ready. Time stands still: timers of the future wait. */
+    /** Runs the loops round-robin until all are idle, without advancing time. */
     public void runAll() {
         int turns = 0;
         boolean ran = true;
@@ -55,7 +53,7 @@ public final class ManualLoops {
         }
     }
 
-    /** As {@link #runAll()}, but {@code random} chooses whose turn it is: one seed is one schedule. */
+    /** Like {@link #runAll()}, with a reproducible random schedule. */
     public void runAll(RandomGenerator random) {
         int turns = 0;
         List<ManualLoop> ready = readyLoops();
@@ -66,7 +64,7 @@ public final class ManualLoops {
         }
     }
 
-    /** Runs what is ready, then moves time on by {@code nanos}, stopping at each timer to run it and what it causes. */
+    /** Runs ready work, then advances time, stopping at each timer to run it and the work it causes. */
     public void advance(long nanos) {
         long end = nanoTime + nanos;
         runAll();
@@ -78,7 +76,7 @@ public final class ManualLoops {
         runAll();
     }
 
-    /** Moves time on by {@code nanos} and runs nothing: timers that have come due are ready. */
+    /** Advances time without running anything. */
     public void passTime(long nanos) {
         nanoTime += nanos;
     }
@@ -91,15 +89,12 @@ public final class ManualLoops {
         return WALL_CLOCK_START_MILLIS + (nanoTime - START_NANOS) / 1_000_000;
     }
 
-    /**
-     * What tasks have thrown. A turn in which a task throws fails the test with an {@link AssertionError}, unless
-     * {@link #expectFailures} announced it.
-     */
+    /** Returns the task failures. Any beyond {@link #expectFailures} fail the test with an {@link AssertionError}. */
     public TaskFailures failures() {
         return failures;
     }
 
-    /** Says that {@code count} more tasks will throw, and that this is what the test is about. */
+    /** Allows {@code count} more tasks to throw. */
     public void expectFailures(int count) {
         expectedFailures += count;
     }
@@ -111,8 +106,8 @@ public final class ManualLoops {
     /** Runs {@code work} with {@code loop} current. */
     void enter(ManualLoop loop, Runnable work) {
         if (current != null) {
-            throw new IllegalStateException("loop " + current.index() + " is in a turn, and loop " + loop.index()
-                    + " can't have one inside it: let it send, then drive the loops from outside");
+            throw new IllegalStateException("loop " + current.index() + " is in an iteration; cannot run loop "
+                    + loop.index() + " inside it. Use send, then drive the loops from the test");
         }
         current = loop;
         try {
@@ -139,7 +134,7 @@ public final class ManualLoops {
 
     private static int counted(int turns) {
         if (turns == MAX_TURNS) {
-            throw new AssertionError("the loops are still busy after " + MAX_TURNS + " turns");
+            throw new AssertionError("the event loops are still busy after " + MAX_TURNS + " iterations");
         }
         return turns + 1;
     }

@@ -24,13 +24,10 @@ import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509ExtendedKeyManager;
 import javax.net.ssl.X509KeyManager;
 
-/**
- * Certificates for one test class, made by the JDK's keytool when they are asked for: {@code ca}, which signs {@code server}, for
- * 127.0.0.1 and localhost; and what a test adds. Used by one thread.
- */
+/** Generates TLS certificates with keytool: {@code ca}, {@code server} for localhost, and any that a test adds. */
 public final class TestCertificates {
 
-    /** Of all stores of keys. */
+    /** The password of all key stores. */
     public static final String PASSWORD = "changeit";
 
     private final Path folder;
@@ -41,7 +38,7 @@ public final class TestCertificates {
         this.store = folder.resolve("keys.p12");
     }
 
-    /** Makes {@code ca} and {@code server}; everything stays in {@code folder}. */
+    /** Creates {@code ca} and {@code server} in the given directory. */
     public static TestCertificates in(Path folder) {
         var made = new TestCertificates(folder);
         made.addIssuer("ca");
@@ -49,13 +46,13 @@ public final class TestCertificates {
         return made;
     }
 
-    /** Adds one that signs others, and itself. */
+    /** Adds a self-signed CA certificate. */
     public TestCertificates addIssuer(String alias) {
         keytool("-genkeypair", "-alias", alias, "-dname", "CN=" + alias, "-ext", "bc:c");
         return this;
     }
 
-    /** Adds one that {@code issuer} signs. */
+    /** Adds a certificate signed by {@code issuer}. */
     public TestCertificates add(String alias, String subject, String issuer, String... more) {
         List<String> all =
                 new ArrayList<>(List.of("-genkeypair", "-alias", alias, "-dname", subject, "-signer", issuer));
@@ -78,7 +75,7 @@ public final class TestCertificates {
                     .redirectOutput(said.toFile())
                     .start();
             if (process.waitFor() != 0) {
-                throw new IllegalStateException(command + " has failed: " + Files.readString(said));
+                throw new IllegalStateException(command + " failed: " + Files.readString(said));
             }
         } catch (IOException e) {
             throw new IllegalStateException(e);
@@ -88,7 +85,7 @@ public final class TestCertificates {
         }
     }
 
-    /** A file with the certificate and those that lead to its issuer, in PEM form. */
+    /** Writes the certificate chain to a PEM file. */
     public Path certificate(String alias) {
         try {
             StringBuilder pem = new StringBuilder();
@@ -101,7 +98,7 @@ public final class TestCertificates {
         }
     }
 
-    /** A file with the key, in PEM form. */
+    /** Writes the private key to a PEM file. */
     public Path key(String alias) {
         try {
             return write(
@@ -125,16 +122,12 @@ public final class TestCertificates {
         }
     }
 
-    /**
-     * What a client needs that trusts {@code ca}.
-     *
-     * @param alias whose certificate it presents if asked; null for none
-     */
+    /** Returns a client context that trusts {@code ca} and presents the given certificate, or none for null. */
     public SSLContext client(String alias) {
         return client(alias, managers -> managers);
     }
 
-    /** As {@link #client}, but it presents its certificate whoever's the server asks for. */
+    /** Like {@link #client}, but presents the certificate even if the server does not accept its issuer. */
     public SSLContext stubbornClient(String alias) {
         return client(alias, managers -> new KeyManager[] {new Stubborn(alias, (X509KeyManager) managers[0])});
     }
@@ -157,12 +150,12 @@ public final class TestCertificates {
         }
     }
 
-    /** A store of keys for a client that presents this certificate. */
+    /** Writes a client key store with this certificate. */
     public Path keyStore(String alias) {
         return write(alias + ".p12", own(alias));
     }
 
-    /** A store of certificates for a client that trusts {@code ca}. */
+    /** Writes a trust store with {@code ca}. */
     public Path trustStore() {
         return write("trusted.p12", trusted());
     }

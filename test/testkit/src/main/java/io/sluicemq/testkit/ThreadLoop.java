@@ -5,7 +5,7 @@ import io.sluicemq.base.TaskFailures;
 import io.sluicemq.base.Turn;
 import java.util.concurrent.LinkedBlockingQueue;
 
-/** A loop with a real thread, for tests in which threads must race. It has no timers. */
+/** An event loop on a real thread, for concurrency tests. Timers are not supported. */
 public final class ThreadLoop implements Loop {
 
     private static final Runnable END = () -> {};
@@ -43,7 +43,7 @@ public final class ThreadLoop implements Loop {
         return failures;
     }
 
-    /** Ends the loop when all that was handed to it is done. */
+    /** Stops the loop after all submitted tasks have run. */
     public void close() throws InterruptedException {
         tasks.add(END);
         thread.join();

@@ -1,2 +1,2 @@
-/** What tests of the loop-owned code stand on: {@link io.sluicemq.testkit.ManualLoop loops driven by hand}, and {@link io.sluicemq.testkit.LogCapture what was logged}. */
+/** Shared test support: manually driven event loops, a fake connection, log capture and TLS certificates. */
 package io.sluicemq.testkit;

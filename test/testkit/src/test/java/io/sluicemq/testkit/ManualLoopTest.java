@@ -28,7 +28,7 @@ class ManualLoopTest {
     }
 
     @Test
-    void shouldLeaveWhatATurnAddsToTheNextTurn() {
+    void shouldDeferNewTasksToNextIteration() {
         first.execute(() -> {
             log.add("one");
             first.execute(() -> log.add("two"));
@@ -41,7 +41,7 @@ class ManualLoopTest {
     }
 
     @Test
-    void shouldRunTimersInTheOrderOfTheirTimes() {
+    void shouldRunTimersInDeadlineOrder() {
         first.run(() -> {
             first.schedule(300, () -> log.add("at 300: " + (first.nanoTime() - 1_000_000_000)));
             first.schedule(100, () -> log.add("at 100"));
@@ -94,7 +94,7 @@ class ManualLoopTest {
     }
 
     @Test
-    void shouldThrowWhatRunThrows() {
+    void shouldPropagateExceptionFromRun() {
         assertThatThrownBy(() -> first.run(() -> {
             throw new IllegalArgumentException("the defect");
         }))
@@ -103,14 +103,14 @@ class ManualLoopTest {
     }
 
     @Test
-    void shouldRefuseATurnInsideATurn() {
+    void shouldRejectNestedIteration() {
         assertThatThrownBy(() -> first.run(() -> second.run(() -> {})))
                 .isInstanceOf(IllegalStateException.class)
-                .hasMessageContaining("loop 0 is in a turn");
+                .hasMessageContaining("loop 0 is in an iteration");
     }
 
     @Test
-    void shouldStopWhenLoopsNeverComeToRest() {
+    void shouldDetectLivelock() {
         var busy = new Runnable() {
             @Override
             public void run() {

@@ -18,7 +18,7 @@ class TaskFailuresTest {
     }
 
     @Test
-    void shouldKeepExceptionsAndErrorsFromTheCaller() {
+    void shouldCatchExceptionsAndErrors() {
         var exception = new IllegalStateException("meant by the test");
         var error = new OutOfMemoryError("meant by the test");
         try (var log = new LogCapture()) {

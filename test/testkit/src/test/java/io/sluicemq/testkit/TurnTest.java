@@ -11,7 +11,7 @@ import net.jqwik.api.Property;
 import net.jqwik.api.constraints.IntRange;
 import org.junit.jupiter.api.Test;
 
-/** What {@link io.sluicemq.base.Loop} promises of ownership, turns and batches. */
+/** The ownership, iteration and batching contract of {@link io.sluicemq.base.Loop}. */
 class TurnTest {
 
     private final ManualLoops loops = new ManualLoops(3);
@@ -24,13 +24,13 @@ class TurnTest {
     void shouldAssertItsOwner() {
         assertThatThrownBy(sender::assertCurrent)
                 .isInstanceOf(IllegalStateException.class)
-                .hasMessageContaining("loop 0 owns this");
+                .hasMessageContaining("state of event loop 0 accessed from");
         assertThatThrownBy(() -> target.run(sender::assertCurrent)).isInstanceOf(IllegalStateException.class);
         sender.run(sender::assertCurrent);
     }
 
     @Test
-    void shouldRefuseToCollectForALoopThatIsNotCurrent() {
+    void shouldRejectCallsFromOutsideLoop() {
         assertThatThrownBy(() -> sender.send(target, () -> {})).isInstanceOf(IllegalStateException.class);
         assertThatThrownBy(() -> sender.atTurnEnd(() -> {})).isInstanceOf(IllegalStateException.class);
         assertThatThrownBy(() -> sender.schedule(1, () -> {})).isInstanceOf(IllegalStateException.class);
@@ -64,7 +64,7 @@ class TurnTest {
     }
 
     @Test
-    void shouldRunWhatIsSentToItselfAtOnce() {
+    void shouldRunSendToSelfImmediately() {
         sender.run(() -> {
             sender.send(sender, () -> log.add("sent"));
             log.add("after");
@@ -114,7 +114,7 @@ class TurnTest {
     }
 
     @Test
-    void shouldRunHooksOnceATurnAndBeforeBatchesLeave() {
+    void shouldRunHooksOnceBeforeSendingBatches() {
         sender.run(() -> {
             sender.send(target, () -> log.add("item"));
             sender.atTurnEnd(() -> {
@@ -132,7 +132,7 @@ class TurnTest {
     }
 
     @Test
-    void shouldRunAHookAddedDuringTheEndInTheNextTurn() {
+    void shouldDeferNestedHookToNextIteration() {
         sender.run(() -> sender.atTurnEnd(() -> {
             log.add("hook");
             sender.atTurnEnd(() -> log.add("hook of the hook"));

@@ -14,13 +14,9 @@ import java.math.BigDecimal;
 import java.util.List;
 import java.util.Map;
 
-/**
- * How to read a message whose header is that of AMQP 0-9-1: property flags and properties as they came, without
- * the BCC header. Stateless.
- */
+/** Reads messages whose header holds AMQP 0-9-1 property flags and properties as received, minus BCC. */
 public final class Amqp091Format implements MessageFormat {
 
-    /** The one instance. */
     public static final Amqp091Format INSTANCE = new Amqp091Format();
 
     private static final String APP_ID = "x-basic-app-id";
@@ -50,8 +46,8 @@ public final class Amqp091Format implements MessageFormat {
     }
 
     /**
-     * Jakarta Messaging §3.8.1.1. A priority that isn't there counts as the default that JMS clients then see (§3.4.10). Decimals
-     * and unsigned integers of headers are numbers; what else JMS has no type for compares with nothing.
+     * Resolves a selector identifier (Jakarta Messaging §3.8.1.1). A missing priority reads as the JMS default
+     * (§3.4.10). Decimal and unsigned headers are numbers; other values without a JMS type match no comparison.
      */
     @Override
     public Object selectable(Message message, String identifier) {
@@ -72,15 +68,15 @@ public final class Amqp091Format implements MessageFormat {
         };
     }
 
-    /** Milliseconds of so many seconds; null if there are none in a long. */
+    /** Converts seconds to milliseconds; returns null on overflow. */
     private static Long millis(long seconds) {
         return Math.abs(seconds) > Long.MAX_VALUE / MILLIS_A_SECOND ? null : (Long) (seconds * MILLIS_A_SECOND);
     }
 
     /**
-     * A message of this format.
+     * Creates a message in this format.
      *
-     * @throws IllegalArgumentException if what it says does not fit into this format: a name that is too long, a header's value
+     * @throws IllegalArgumentException if a name is too long or a header value cannot be encoded
      */
     public static Message message(Publication publication) {
         Map<String, Object> annotations =

@@ -10,18 +10,18 @@ import io.sluicemq.base.LogLimit;
 import io.sluicemq.protocol.amqp091.codec.ProtocolHeader;
 import java.util.concurrent.TimeUnit;
 
-/** AMQP 0-9-1 with RabbitMQ's extensions, for one broker. Stateless: any loop may call it. */
+/** The AMQP 0-9-1 protocol with RabbitMQ's extensions. May be called from any event loop. */
 public final class Amqp091Protocol implements Protocol {
 
-    /** What the protocol is called, in the API and in logs. */
+    /** The protocol name used in the management API and in logs. */
     public static final String NAME = "AMQP 0-9-1";
 
     private final Broker broker;
     private final Authenticator authenticator;
     private final Amqp091Options options;
-    /** What peers that are in no virtual host can make the broker log. */
+    /** Limits logging caused by clients that have not opened a virtual host. */
     private final LogLimit strangers = new LogLimit(TimeUnit.SECONDS.toNanos(10), 10);
-    /** What clients can make the broker log that go on publishing to full addresses. */
+    /** Limits logging caused by clients that keep publishing to full addresses. */
     private final LogLimit fullAddresses = new LogLimit(TimeUnit.SECONDS.toNanos(10));
 
     public Amqp091Protocol(Broker broker, Authenticator authenticator, Amqp091Options options) {

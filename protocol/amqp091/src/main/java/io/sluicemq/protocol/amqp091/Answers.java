@@ -3,12 +3,12 @@ package io.sluicemq.protocol.amqp091;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Reply;
 
-/** Replies whose content is of no interest. Stateless. */
+/** Creates callbacks that ignore their result. */
 final class Answers {
 
     private Answers() {}
 
-    /** Runs {@code action} when there is an answer, whichever. */
+    /** Returns a callback that runs {@code action} on success and on failure. */
     static Reply<Void> either(Runnable action) {
         return new Reply<>() {
             @Override

@@ -4,19 +4,15 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp091.codec.FrameEncoder;
 
 /**
- * What a client has been told by connection.blocked and connection.unblocked (RabbitMQ's extension), if it declares that it
- * understands them. Owned by the connection's loop.
- *
- * <p>Invariant: whatever number of causes come and go, the client hears the first of them, and once that none is left.
+ * Sends connection.blocked and connection.unblocked (RabbitMQ extension) to clients that declare the capability. The
+ * client is notified once for the first cause, and once when the last cause clears.
  */
 @LoopOwned
 final class BlockedNotice {
 
-    /** Why a connection's publishers are kept waiting. */
     enum Cause {
-        /** The broker is short of a resource. */
         SHORTAGE,
-        /** It went on publishing to a full address, and is not read. */
+        /** Reading is paused because the client kept publishing to a full address. */
         FULL_ADDRESS
     }
 
@@ -28,7 +24,7 @@ final class BlockedNotice {
         this.connection = connection;
     }
 
-    /** There is a cause; {@code reason} is for people. */
+    /** Adds a cause; {@code reason} is the human-readable text sent to the client. */
     void add(Cause cause, String reason) {
         causes |= 1 << cause.ordinal();
         if (!told && connection.running() && connection.peer().can("connection.blocked")) {
@@ -37,7 +33,6 @@ final class BlockedNotice {
         }
     }
 
-    /** A cause is gone, or was not there. */
     void remove(Cause cause) {
         causes &= ~(1 << cause.ordinal());
         if (told && causes == 0) {

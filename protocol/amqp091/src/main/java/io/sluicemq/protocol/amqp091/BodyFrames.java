@@ -5,10 +5,10 @@ import io.sluicemq.protocol.amqp091.codec.FrameFormat;
 import java.nio.ByteBuffer;
 
 /**
- * The body frames of a large content (spec §4.2.6): full ones of {@code chunk} bytes of body, and a last one with the rest.
+ * The body frames of a large message (spec §4.2.6), encoded on demand with up to {@code chunk} body bytes each.
  *
- * @param from where the content begins in {@code body}
- * @param bodyLength its bytes, at least 1
+ * @param from the offset of the content in {@code body}
+ * @param bodyLength the content length in bytes, at least 1
  */
 record BodyFrames(int channel, byte[] body, int from, int bodyLength, int chunk) implements LateBytes {
 
@@ -44,7 +44,7 @@ record BodyFrames(int channel, byte[] body, int from, int bodyLength, int chunk)
         }
     }
 
-    /** A byte of frame type, channel and size. */
+    /** Returns one byte of the frame prefix (type, channel, size). */
     private byte prefixByte(int index, int size) {
         return switch (index) {
             case 0 -> FrameFormat.BODY;

@@ -5,12 +5,12 @@ import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.protocol.amqp091.codec.ProtocolFault;
 import io.sluicemq.protocol.amqp091.codec.ReplyCode;
 
-/** The broker's refusals in the codes and words that users of AMQP 0-9-1 know. Stateless. */
+/** Maps broker errors to AMQP 0-9-1 reply codes and RabbitMQ-compatible reply texts. */
 final class BrokerFaults {
 
     private BrokerFaults() {}
 
-    /** What to close a channel with, for a refusal of {@code method}. */
+    /** Returns the fault to report when {@code method} fails with {@code error}. */
     static ProtocolFault of(BrokerError error, int method) {
         return switch (error) {
             case BrokerError.NotFound e when e.kind() == Kind.VIRTUAL_HOST ->
@@ -68,7 +68,7 @@ final class BrokerFaults {
         };
     }
 
-    /** Whether a refusal ends the connection and not only the channel (spec, exchange.declare, rule "support"). */
+    /** Whether the error closes the connection, not just the channel (spec, exchange.declare, rule "support"). */
     static boolean closesConnection(BrokerError error) {
         return error instanceof BrokerError.UnknownExchangeType;
     }
@@ -81,12 +81,12 @@ final class BrokerFaults {
         return ProtocolFault.at(method, ReplyCode.ACCESS_REFUSED, text);
     }
 
-    /** A thing as the field names it: {@code queue 'q' in vhost '/'}. */
+    /** Describes a resource as RabbitMQ does: {@code queue 'q' in vhost '/'}. */
     static String named(Kind kind, String name, String virtualHost) {
         return kind.word() + " '" + name + "' in vhost '" + virtualHost + "'";
     }
 
-    /** The reply text of a fault: {@code NOT_FOUND - no queue 'q' in vhost '/'}. */
+    /** Formats a reply text: {@code NOT_FOUND - no queue 'q' in vhost '/'}. */
     static String replyText(ProtocolFault fault) {
         return fault.code().name() + " - " + fault.text();
     }

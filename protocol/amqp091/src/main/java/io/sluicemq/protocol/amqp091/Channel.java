@@ -20,26 +20,25 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 
 /**
- * One channel: takes its frames in their order, one request at a time, and hands them to the part that knows them.
- * Owned by the connection's loop.
+ * One AMQP 0-9-1 channel. Dispatches frames to its handlers in order, one broker request at a time.
  *
- * <p>While the broker has a request of this channel, and while publishers are held back, further frames are parked here
- * and processed afterwards, so a client that does not wait for answers sees the same as one that does. Settlements alone
- * may overtake publishes that are held back: a shortage must never stop consumers.
+ * <p>While a request is pending or publishers are blocked, later frames are parked, so a pipelining client sees the
+ * same results as a synchronous one. Only acknowledgements may overtake blocked publishes, because a resource alarm
+ * must never stop consumers.
  *
- * <p>Invariant: nothing is parked unless something is awaited; after the end of {@link Phase#OPEN} the broker is asked
- * for nothing but to end what there is, and {@link ConnectionSession#channelReleased} is called once when that is done.
+ * <p>Invariant: frames are parked only while the channel is waiting. After {@link Phase#OPEN} the only broker requests
+ * are for cleanup, and {@link ConnectionSession#channelReleased} is called once when they have completed.
  */
 @LoopOwned
 final class Channel {
 
     private enum Phase {
         OPEN,
-        /** We have closed it for an error and ignore everything but the client's close-ok. */
+        /** Closed by the broker after an error; frames are ignored until the client's close-ok. */
         FAILED,
-        /** The client has closed it and gets the close-ok when all is released. */
+        /** Closed by the client; close-ok is sent once all resources are released. */
         CLOSING,
-        /** Gone with its connection, or closed on both sides. */
+        /** Closed on both sides, or together with the connection. */
         GONE
     }
 
@@ -54,7 +53,7 @@ final class Channel {
     private int awaited;
     private boolean draining;
     private boolean peerClosedToo;
-    /** Whether the close-ok, and one of {@link #awaited}, is for when what waited for room is stored and confirmed. */
+    /** Whether close-ok waits until parked publishes are stored and confirmed. Counts as one pending request. */
     private boolean closesWhenStored;
 
     Channel(ConnectionSession connection, int number) {
@@ -73,7 +72,6 @@ final class Channel {
         return phase == Phase.OPEN;
     }
 
-    /** What there is to know of it, for operators. */
     ClientDetails.Channel details() {
         Producer producer = publishing.producer();
         Hold hold = producer.latestHold();
@@ -87,40 +85,40 @@ final class Channel {
                 transaction != null,
                 producer.parkedMessages(),
                 producer.parkedBytes(),
-                hold == null ? "" : "room in '" + hold.address() + "' (" + hold.limit() + ")",
+                hold == null ? "" : "capacity in '" + hold.address() + "' (" + hold.limit() + ")",
                 List.of(),
                 publishing.targets());
     }
 
-    /** Whether the client is still interested in its confirms: not after an error of its channel. */
+    /** Confirms are still sent during an orderly close, but not after a channel error. */
     boolean confirms() {
         return phase == Phase.OPEN || phase == Phase.CLOSING;
     }
 
-    /** The transaction under way; null if the channel is not in transaction mode. */
+    /** Returns the current transaction, or null if the channel is not transactional. */
     ChannelTransaction transaction() {
         return transaction;
     }
 
-    /** Where direct replies to this channel go; null if nowhere. */
+    /** Returns the direct reply-to address, or null if there is none. */
     String replyAddress() {
         return consuming.replyAddress();
     }
 
-    /** Whether it has nothing left to do of what the client has sent. */
+    /** Whether all frames received so far have been processed. */
     boolean quiet() {
         return phase != Phase.OPEN || awaited == 0 && parked.isEmpty();
     }
 
     /**
-     * Whether the client may open it again: we have closed it, and the client had closed it too; or the client has closed it,
-     * and no longer waits for a close-ok that is withheld (RabbitMQ's Java client does for 10 s).
+     * Whether the client may reuse the channel number: both sides closed it simultaneously, or the client may have
+     * stopped waiting for a deferred close-ok (the RabbitMQ Java client does after 10 s).
      */
     boolean mayBeReplaced() {
         return phase == Phase.FAILED && peerClosedToo || closesWhenStored;
     }
 
-    /** Another channel takes its number: it gets no close-ok any more, whatever of it still waits. */
+    /** A new channel has taken this number, so a deferred close-ok must not be sent. */
     void replaced() {
         if (closesWhenStored) {
             phase = Phase.GONE;
@@ -128,17 +126,17 @@ final class Channel {
         }
     }
 
-    /** Whether it has consumers, or something to settle. */
+    /** Whether the channel has consumers or unacknowledged deliveries. */
     boolean consumes() {
         return phase == Phase.OPEN && !consuming.idle();
     }
 
-    /** Whether nothing of this channel but publishes would be delayed if nothing more were read. */
+    /** Whether pausing reads would delay only publishes on this channel. */
     boolean onlyPublishes() {
         return phase == Phase.OPEN && awaited == 0 && transaction == null && consuming.idle();
     }
 
-    // ---- frames, as they arrive
+    // ---- incoming frames
 
     void onMethod(ChannelMethod method) {
         switch (phase) {
@@ -158,7 +156,7 @@ final class Channel {
         if (method instanceof ChannelMethod.ChannelCloseOk) {
             gone();
         } else if (method instanceof ChannelMethod.ChannelClose) {
-            // Both have closed it at once (spec, channel.close); some clients then answer ours, others do not.
+            // Simultaneous close (spec, channel.close). Only some clients go on to send their own close-ok.
             peerClosedToo = true;
             FrameEncoder.channelCloseOk(connection.out(), number);
         }
@@ -222,7 +220,7 @@ final class Channel {
         connection.parked(frame.sizeBytes());
     }
 
-    /** Processes what was parked, as far as it goes. */
+    /** Processes parked frames until the channel has to wait again. */
     void drain() {
         if (draining) {
             return;
@@ -279,12 +277,12 @@ final class Channel {
             case ChannelMethod.ChannelOpen m ->
                 failConnection(ReplyCode.CHANNEL_ERROR, m.id(), "second 'channel.open' seen");
             case ChannelMethod.ChannelFlow m -> consuming.flow(m.active());
-            // The broker asks for no flow and cancels without waiting, so these answer nothing; they do no harm.
+            // The broker never waits for these two responses.
             case ChannelMethod.ChannelFlowOk m -> {}
             case ChannelMethod.BasicCancelOk m -> {}
             case ChannelMethod.ChannelClose m -> closedByPeer();
             case ChannelMethod.ChannelCloseOk m ->
-                failConnection(ReplyCode.COMMAND_INVALID, m.id(), "a close-ok without a close");
+                failConnection(ReplyCode.COMMAND_INVALID, m.id(), "received channel.close-ok on an open channel");
             case ChannelMethod.AccessRequest m -> FrameEncoder.accessRequestOk(connection.out(), number, 1);
             case ChannelMethod.ExchangeDeclare m -> topology.declareExchange(m);
             case ChannelMethod.ExchangeDelete m -> topology.deleteExchange(m);
@@ -375,12 +373,12 @@ final class Channel {
 
     // ---- requests to the broker
 
-    /** A request to the broker on behalf of {@code method}; {@code done} gets its result if the channel is still open. */
+    /** Starts a broker request for {@code method}; {@code done} gets the result if the channel is still open. */
     <T> Request<T> request(int method, Consumer<T> done) {
         return new Request<>(this, method, done);
     }
 
-    /** The answer to a request: until it comes, the channel's next frames are parked. */
+    /** The callback of a broker request. Later frames on the channel are parked until it completes. */
     static final class Request<T> implements Reply<T> {
 
         private final Channel channel;
@@ -397,19 +395,19 @@ final class Channel {
             channel.awaited++;
         }
 
-        /** What to do with a result that comes when the channel is no longer open. */
+        /** Sets the handler for a result that arrives after the channel has closed. */
         Request<T> orLate(Consumer<T> action) {
             late = action;
             return this;
         }
 
-        /** What to do about a refusal; returns whether that was all, else the channel is closed. */
+        /** Sets the failure handler. Unless the handler returns true, the failure closes the channel. */
         Request<T> orRefused(Predicate<BrokerError> action) {
             refused = action;
             return this;
         }
 
-        /** What to do about a refusal that comes when the channel is no longer open. */
+        /** Sets the handler for a failure that arrives after the channel has closed. */
         Request<T> orRefusedLate(Runnable action) {
             refusedLate = action;
             return this;
@@ -432,17 +430,16 @@ final class Channel {
         }
     }
 
-    /** Something of the broker's is awaited before the next frame. */
+    /** Parks later frames until {@link #answered} is called. */
     void await() {
         awaited++;
     }
 
-    /** What was awaited will not come: the channel is being released. */
+    /** Abandons a pending request while the channel is being released. */
     void awaitNoMore() {
         awaited--;
     }
 
-    /** What was awaited is here. */
     void answered() {
         awaited--;
         if (phase == Phase.OPEN) {
@@ -452,9 +449,9 @@ final class Channel {
         }
     }
 
-    // ---- ends
+    // ---- closing
 
-    /** Closes the channel for an error of the client's (spec, channel.close). */
+    /** Closes the channel because of a client error (spec, channel.close). */
     void fail(ReplyCode code, int method, String text) {
         fail(ProtocolFault.at(method, code, text));
     }
@@ -474,10 +471,7 @@ final class Channel {
         release();
     }
 
-    /**
-     * Closes the channel since a consumer of it is too slow. Clients compare the text, so it stands there as it is; no method of theirs
-     * has caused it.
-     */
+    /** Clients match on the reply text, so it is sent without the code prefix. No method caused the close. */
     void closeForSlowConsumer() {
         if (phase != Phase.OPEN) {
             return;
@@ -498,7 +492,7 @@ final class Channel {
         }
     }
 
-    /** Closes the whole connection for an error of the client's (spec, connection.close). */
+    /** Closes the connection because of a client error (spec, connection.close). */
     void failConnection(ReplyCode code, int method, String text) {
         connection.fail(ProtocolFault.at(method, code, text));
     }
@@ -512,20 +506,18 @@ final class Channel {
         release();
     }
 
-    /** None of its publishes waits for room any more: a close that waits for that goes on, behind their confirms. */
+    /** Continues a deferred close in a later task, so that the confirms are written first. */
     void noneParked() {
         if (closesWhenStored) {
             connection.loop().execute(this::closeIfStored);
         }
     }
 
-    /** Confirms were written: a close that waits for them goes on. */
     void confirmed() {
         noneParked();
         connection.confirmed();
     }
 
-    /** Whether publishes of it are not confirmed yet, and will be. */
     boolean owesConfirms() {
         return confirms() && publishing.owesConfirms();
     }
@@ -545,9 +537,9 @@ final class Channel {
     }
 
     /**
-     * The connection goes, and the channel with it, without a word.
+     * Stops the channel without sending a frame, because its connection is closing.
      *
-     * @return whether {@link #release} is to follow, once all its channels have stopped
+     * @return whether the caller must call {@link #release} after stopping all channels
      */
     boolean stop() {
         if (phase == Phase.OPEN) {
@@ -556,13 +548,13 @@ final class Channel {
         }
         if (phase == Phase.CLOSING) {
             phase = Phase.GONE;
-            // With the connection, the broker drops what is parked.
+            // The broker drops parked publishes when their connection closes.
             stopWaitingForParked();
         }
         return false;
     }
 
-    /** Gives back all it holds. */
+    /** Releases parked frames, incomplete content, consumers and unacknowledged deliveries. */
     void release() {
         awaited++;
         for (ParkedFrame frame : parked) {

@@ -7,7 +7,7 @@ import io.sluicemq.api.connection.WindowOwner;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp091.codec.ShortString;
 
-/** A consumer of a channel: what its client calls it, and what it owes and is owed. Owned by the connection's loop. */
+/** A consumer on a channel: its tag, granted credit and window usage. */
 @LoopOwned
 final class ChannelConsumer implements ConsumerSink, WindowOwner {
 
@@ -20,7 +20,7 @@ final class ChannelConsumer implements ConsumerSink, WindowOwner {
     private int granted;
     private long owedBytes;
 
-    /** @param sharedCredit whether each delivery needs a grant from the channel's allowance */
+    /** @param sharedCredit whether each delivery needs credit from the channel-wide prefetch limit */
     ChannelConsumer(Consuming consuming, ShortString tag, boolean sharedCredit) {
         this.consuming = consuming;
         this.tag = tag;
@@ -35,17 +35,16 @@ final class ChannelConsumer implements ConsumerSink, WindowOwner {
         return sharedCredit;
     }
 
-    /** The broker has accepted it. */
     void started(Consumer accepted) {
         handle = accepted;
     }
 
-    /** What the broker gave for it; null until it has accepted it. */
+    /** Returns the broker's consumer, or null until the subscription has succeeded. */
     Consumer handle() {
         return handle;
     }
 
-    /** Nothing is written to the client for it any more. */
+    /** Stops all further deliveries to the client. */
     void end() {
         ended = true;
     }
@@ -65,7 +64,7 @@ final class ChannelConsumer implements ConsumerSink, WindowOwner {
         handle.grant(messages);
     }
 
-    /** That much of what was granted is used or has come back; returns how much of it was outstanding. */
+    /** Deducts used or returned credit; returns the amount that was outstanding. */
     int takeGranted(int messages) {
         int taken = Math.min(messages, granted);
         granted -= taken;
@@ -81,7 +80,7 @@ final class ChannelConsumer implements ConsumerSink, WindowOwner {
 
     // ---- window
 
-    /** Notes that bytes of its window are in the connection's buffer; returns whether they are the first. */
+    /** Records window bytes written to the output buffer; returns true if none were buffered before. */
     boolean owe(int bytes) {
         boolean first = owedBytes == 0;
         owedBytes += bytes;

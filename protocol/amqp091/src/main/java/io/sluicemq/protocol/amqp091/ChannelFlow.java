@@ -6,19 +6,17 @@ import io.sluicemq.protocol.amqp091.codec.FrameEncoder;
 import java.util.concurrent.TimeUnit;
 
 /**
- * What a client that obeys channel.flow (spec §1.4.2.3) has been told about one channel: to stop, while consumers are a
- * little behind or too many of its publishes wait for room, or to go on. Nobody waits for a flow-ok, which some of these
- * clients never send. Owned by the connection's loop.
+ * Sends channel.flow (spec §1.4.2.3) to stop and resume a channel that is throttled or has too many parked publishes.
+ * Each state change is sent once, and only while the channel is open. The broker does not wait for flow-ok, because
+ * some clients never send it.
  *
- * <p>Qpid JMS gives up a publish after it has waited for 60 s. So it is let on before that: for one more publish, after which
- * it is stopped again and its time begins anew. This goes on as long as there is an allowance for what comes.
- *
- * <p>Invariant: the client has been told each change of the one state, once; nothing is written when the channel is not open.
+ * <p>Qpid JMS fails a send that has been blocked for 60 s. To restart that timeout, the channel is periodically resumed
+ * for one publish, as long as the connection is below its limit on parked bytes.
  */
 @LoopOwned
 final class ChannelFlow {
 
-    /** How long Qpid JMS is stopped at a time: well below its limit, a pause of its own included. */
+    /** Well below the Qpid JMS send timeout, to allow for pauses in the client. */
     private static final long LONGEST_STOP_NANOS = TimeUnit.SECONDS.toNanos(25);
 
     private final Channel channel;
@@ -35,13 +33,11 @@ final class ChannelFlow {
         this.connection = connection;
     }
 
-    /** Consumers are a little behind, or no longer. */
     void paced(boolean hold) {
         paced = hold;
         update();
     }
 
-    /** Too many of its publishes wait for room, or none any more. */
     void crowded(boolean now) {
         crowded = now;
         if (!now) {
@@ -50,7 +46,6 @@ final class ChannelFlow {
         update();
     }
 
-    /** It has published once more. */
     void usedItsTurn() {
         letOn = false;
     }

@@ -6,21 +6,16 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp091.codec.MethodId;
 
 /**
- * A channel as the producer that queues may ask to wait a moment, and whose publishes may have to wait for room in their
- * address. A client known to obey channel.flow is told so, which stops this channel and nothing else of its connection.
- * For another, pacing stops reading, but only if the connection has nothing else that could be delayed: no second channel, no
- * consumer, nothing to settle. What is done about one that goes on publishing to a full address, {@link ParkedPublishes} says.
- * Owned by the connection's loop.
+ * The producer that represents a channel in the broker. Outlives the channel while it has parked publishes.
  *
- * <p>It outlives its channel for as long as publishes of it are parked.
+ * <p>A client known to support channel.flow is throttled and blocked per channel. Other clients are throttled by
+ * pausing reads, but only if that delays nothing else: no other channel, consumer or acknowledgement.
+ * {@link ParkedPublishes} handles clients that keep publishing to a full address.
  */
 @LoopOwned
 final class ChannelProducer extends Producer {
 
-    /**
-     * From here on the channel is asked to stop; below that, fullness of a moment costs nobody anything. In bytes, and in
-     * messages.
-     */
+    /** Below these thresholds the channel is not stopped, so a briefly full address goes unnoticed. */
     static final long CROWDED_BYTES = 64 * 1024;
 
     static final int CROWDED_MESSAGES = 256;
@@ -63,7 +58,7 @@ final class ChannelProducer extends Producer {
         connection.parkedPublishes().changed(this, bytes, messages);
     }
 
-    /** Has the client told, if it obeys, whether it is to stop; {@code tight}: others of its connection use up what it has. */
+    /** @param tight whether the connection as a whole is close to its limit on parked bytes */
     void signal(boolean tight) {
         boolean much = tight || parkedBytes() >= CROWDED_BYTES || parkedMessages() >= CROWDED_MESSAGES;
         crowded = parkedMessages() > 0 && (crowded || much);
@@ -78,13 +73,13 @@ final class ChannelProducer extends Producer {
             channel.fail(BrokerFaults.of(error, MethodId.BASIC_PUBLISH));
         } else {
             connection.log().debug(
-                    "a publish of channel {}, which is closed, was refused: {}",
+                    "Publish rejected after channel {} was closed: {}",
                     channel.number(),
                     BrokerFaults.of(error, MethodId.BASIC_PUBLISH).text());
         }
     }
 
-    // ---- pacing
+    // ---- throttling
 
     @Override
     protected void paced(boolean hold) {
@@ -100,7 +95,6 @@ final class ChannelProducer extends Producer {
         }
     }
 
-    /** The channel closes: its client is told nothing more. */
     void channelCloses() {
         flow.channelCloses();
     }

@@ -11,9 +11,8 @@ import java.util.Comparator;
 import java.util.List;
 
 /**
- * What a channel in transaction mode (class tx) has done since its last commit or rollback. Owned by the connection's
- * loop. The broker holds the publishes and settlements; here is what the client gets back at a rollback, and what it is
- * told at the commit.
+ * A transactional channel's state since its last commit or rollback (class tx). The broker buffers the work; this class
+ * tracks the deliveries to restore on rollback and the messages to return on commit.
  */
 @LoopOwned
 final class ChannelTransaction {
@@ -32,23 +31,23 @@ final class ChannelTransaction {
         this.transaction = client.begin();
     }
 
-    /** As {@link Client#publish}. */
+    /** Returns the same values as {@link Client#publish}. */
     int publish(Message message) {
         return transaction.publish(message);
     }
 
-    /** A mandatory message that no queue will get: it is returned at the commit. */
+    /** Records an unroutable mandatory message. */
     void returnAtCommit(Message message) {
         unroutable.add(message);
     }
 
-    /** One settlement by the client, of a group that {@link #settle} ends. */
+    /** Adds a delivery to the group that the next {@link #settle} call applies to. */
     void take(long tag, Delivery delivery, ChannelConsumer consumer) {
         taken.add(new Taken(tag, delivery, consumer));
         group.add(delivery);
     }
 
-    /** How the group ends if the transaction is committed. */
+    /** Sets the outcome that the current group receives on commit. */
     void settle(Outcome outcome) {
         if (!group.isEmpty()) {
             transaction.settle(group, outcome);
@@ -57,8 +56,8 @@ final class ChannelTransaction {
     }
 
     /**
-     * Does it all; {@code reply} comes when it is done or refused, and {@link #settlementsDone} or {@link
-     * #settlementsRefused} is to follow. What comes next goes into a new transaction.
+     * Commits and starts a new transaction. On completion, the caller must call {@link #settlementsDone} or
+     * {@link #settlementsRefused}.
      */
     void commit(Reply<Void> reply) {
         Client.Transaction committed = transaction;
@@ -68,14 +67,14 @@ final class ChannelTransaction {
         committed.commit(reply);
     }
 
-    /** The messages to return to the client, after a commit. */
+    /** Removes and returns the messages that need a basic.return after the commit. */
     List<Message> takeUnroutable() {
         List<Message> messages = unroutable;
         unroutable = new ArrayList<>(0);
         return messages;
     }
 
-    /** After a commit: the settlements are done. Calls {@code gate} for each that counted in a consumer's allowance. */
+    /** Releases the prefetch capacity of the committed acknowledgements. */
     void settlementsDone(DeliveryGate gate) {
         for (Taken each : committing) {
             if (each.consumer != null) {
@@ -85,13 +84,12 @@ final class ChannelTransaction {
         committing = new ArrayList<>(0);
     }
 
-    /** After a refused commit: nothing is settled. */
     void settlementsRefused() {
         taken.addAll(committing);
         committing = new ArrayList<>(0);
     }
 
-    /** Forgets the publishes; returns what was settled. */
+    /** Discards the transaction like {@link #takeBack}, and starts a new one. */
     UnackedDeliveries rollback() {
         unroutable = new ArrayList<>(0);
         UnackedDeliveries settled = takeBack();
@@ -99,7 +97,7 @@ final class ChannelTransaction {
         return settled;
     }
 
-    /** Ends the transaction; returns what was settled since the last commit, which is now as it was before. */
+    /** Discards the transaction; returns the deliveries it had settled, which are unacknowledged again. */
     UnackedDeliveries takeBack() {
         transaction.discard();
         taken.sort(Comparator.comparingLong(Taken::tag));

@@ -7,13 +7,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
-/**
- * Reads the dead-letter history that a client has put into a message itself, by sending on the headers of one it received.
- * Entries that are none are left out, for a client may write anything there. Stateless.
- */
+/** Parses the x-death header of a republished message. The header is untrusted, so invalid entries are skipped. */
 final class ClaimedDeaths {
 
-    /** More queues than any message passes; keeps a made-up history from costing much. */
+    /** Bounds the cost of a forged history; far above any realistic number of queues. */
     private static final int MOST = 64;
 
     private ClaimedDeaths() {}

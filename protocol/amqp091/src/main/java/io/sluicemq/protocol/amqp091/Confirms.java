@@ -4,20 +4,17 @@ import io.sluicemq.base.LoopOwned;
 import java.util.Arrays;
 
 /**
- * The publisher confirms of one channel (RabbitMQ's extension, class confirm): every publish after confirm.select has
- * the next sequence number, from 1, and gets exactly one basic.ack or basic.nack. Owned by the connection's loop.
+ * Tracks one channel's publisher confirms (RabbitMQ extension, class confirm). After confirm.select, publishes are
+ * numbered from 1 and each receives exactly one basic.ack or basic.nack.
  *
- * <p>What is resolved during a turn is written at its end: the run of resolved numbers that starts at the oldest one
- * open goes out as one frame with {@code multiple} for each stretch of equal outcome, the others one by one, so that a
- * slow queue holds back nobody's confirm but its own.
+ * <p>Confirms are written at the end of the loop iteration. The resolved prefix is sent as one {@code multiple} frame
+ * per run of equal outcomes. The rest are sent singly, so a slow queue delays only its own confirms.
  *
- * <p>Invariant: {@code states} covers the numbers from {@code oldest} to {@code next − 1}; the state of {@code oldest}
- * is open unless something waits to be written.
+ * <p>Invariant: {@code states} covers {@code oldest} to {@code next − 1}; after a flush {@code oldest} is pending.
  */
 @LoopOwned
 final class Confirms {
 
-    /** Where the frames go. */
     interface Output {
         void confirm(long sequence, boolean multiple, boolean accepted);
     }
@@ -38,7 +35,7 @@ final class Confirms {
         this.output = output;
     }
 
-    /** The number of the publish at hand. */
+    /** Registers a publish and returns its sequence number. */
     long publish() {
         if (next - oldest == states.length) {
             grow();
@@ -47,7 +44,7 @@ final class Confirms {
         return next++;
     }
 
-    /** How many publishes have not been answered. */
+    /** Returns the number of publishes from the oldest unconfirmed one onwards. */
     long open() {
         return next - oldest;
     }
@@ -64,7 +61,7 @@ final class Confirms {
         return (int) (sequence & states.length - 1);
     }
 
-    /** The publish is dealt with. Returns whether this is the first since the last {@link #flush}. */
+    /** Records the outcome of a publish; returns true if it is the first since the last {@link #flush}. */
     boolean resolve(long sequence, boolean accepted) {
         assert sequence >= oldest && sequence < next && states[index(sequence)] == OPEN : "confirmed twice";
         states[index(sequence)] = accepted ? ACCEPTED : REFUSED;
@@ -75,7 +72,7 @@ final class Confirms {
         return resolvedCount == 1;
     }
 
-    /** Writes all that was resolved. */
+    /** Writes all resolved confirms. */
     void flush() {
         writeRuns();
         for (int i = 0; i < resolvedCount; i++) {

@@ -42,11 +42,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One AMQP 0-9-1 connection: leads its frames to its channels, keeps the limits that these share, and ends in order. Owned
- * by the wire's loop.
+ * One AMQP 0-9-1 connection. Dispatches frames to channels, enforces connection-wide limits and handles closing.
  *
- * <p>Invariant: nothing is written after {@link Phase#CLOSED}; the broker's client is closed once, after every channel has
- * given back what it held.
+ * <p>Invariant: nothing is written after {@link Phase#CLOSED}. The broker session is closed once, after all channels
+ * have been released.
  */
 @LoopOwned
 final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHandler {
@@ -54,15 +53,14 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
     private enum Phase {
         HANDSHAKE,
         RUNNING,
-        /** The client has asked to close; what it sent before is still being dealt with. */
+        /** The client sent connection.close; its earlier frames are still being processed. */
         CLOSING_BY_PEER,
-        /** We have sent a close and wait for the close-ok. */
+        /** The broker sent connection.close and is waiting for close-ok. */
         CLOSING_BY_US,
-        /** Nothing more is read or written. */
         CLOSED
     }
 
-    /** Bytes of incomplete messages that a connection may have at least, whatever the limit of a single one. */
+    /** Lower bound of the per-connection limit on incomplete messages, regardless of the maximum message size. */
     private static final long LEAST_PARTIAL_BYTES = 16L << 20;
 
     private static final Logger LOG = LoggerFactory.getLogger(ConnectionSession.class);
@@ -82,7 +80,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
     private final ConnectionLog log;
 
     private Phase phase = Phase.HANDSHAKE;
-    /** Whether the client's close waits for what waited for room, and for its confirms. */
+    /** Whether close-ok waits until parked publishes are stored and confirmed. */
     private boolean closesWhenStored;
     private Loop.Timer limit;
     private Heartbeats heartbeats;
@@ -116,7 +114,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
         decoder.frameMax(options.handshakeFrameMax());
     }
 
-    // ---- for its parts
+    // ---- accessors
 
     Loop loop() {
         return loop;
@@ -134,7 +132,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
         return options;
     }
 
-    /** The largest frame that was agreed on, in bytes. */
+    /** Returns the negotiated maximum frame size in bytes. */
     int frameMax() {
         return frameMax;
     }
@@ -147,7 +145,6 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
         return log;
     }
 
-    /** What the client has said about itself. */
     PeerTraits peer() {
         return handshake.peer();
     }
@@ -157,7 +154,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
         return phase == Phase.RUNNING;
     }
 
-    /** The buffer to write frames to, now and completely. */
+    /** Returns the output buffer. Callers write complete frames immediately and do not retain it. */
     ByteBuf out() {
         heartbeatsWrote();
         return wire.out();
@@ -169,18 +166,17 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
         }
     }
 
-    /** Writes large output behind what is in the buffer. */
+    /** Queues large output after the bytes already buffered. */
     void write(LateBytes bytes) {
         heartbeatsWrote();
         wire.write(new CountedBytes(bytes));
     }
 
-    /** Grows while large output leaves for the socket. */
+    /** Returns the total bytes of chunked output passed to the socket. */
     long sentBytes() {
         return sentBytes;
     }
 
-    /** Large output that tells how much of it the socket has taken. */
     private final class CountedBytes implements LateBytes {
 
         private final LateBytes bytes;
@@ -214,7 +210,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
         return facts;
     }
 
-    // ---- bytes in
+    // ---- input
 
     @Override
     public void input(ByteBuf in) {
@@ -285,7 +281,6 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
         }
     }
 
-    /** A method that may not come now. */
     void outOfOrder(ConnectionMethod method) {
         fail(ProtocolFault.at(
                 method.id(),
@@ -299,16 +294,13 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
                 : phase.name().toLowerCase(Locale.ROOT);
     }
 
-    // ---- moves of the handshake
+    // ---- handshake events
 
-    /**
-     * The client is not who it says in {@code method}; it is told if it has the capability (RabbitMQ,
-     * authentication_failure_close).
-     */
+    /** Closes the connection, with a reason if the client supports RabbitMQ's authentication_failure_close. */
     void loginRefused(String mechanism, int method, BrokerError error) {
-        // The one who refused it logs it, at a bounded rate.
-        log.debug("login refused using mechanism {}: {}", mechanism, BrokerFaults.of(error, 0).text());
-        // Qpid JMS does not declare it, but understands it, and would wait for long if the stream just ended.
+        // The authenticator already logs the failure, with rate limiting.
+        log.debug("Login refused for mechanism {}: {}", mechanism, BrokerFaults.of(error, 0).text());
+        // Qpid JMS supports this without declaring it, and stalls if the socket is simply closed.
         if (peer().can("authentication_failure_close") || peer().qpidJms()) {
             closeWith(ProtocolFault.at(
                     method,
@@ -320,7 +312,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
         }
     }
 
-    // ---- for operators
+    // ---- management
 
     @Override
     public ClientDetails details() {
@@ -352,7 +344,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
                 channelMax, frameMax, heartbeats == null ? 0 : heartbeats.seconds(), all);
     }
 
-    /** Limits are agreed on; {@code heartbeat} in seconds, 0 for none. */
+    /** Applies the negotiated limits; {@code heartbeat} is in seconds, 0 to disable. */
     void tuned(int agreedChannelMax, int agreedFrameMax, int heartbeat) {
         channelMax = agreedChannelMax;
         frameMax = agreedFrameMax;
@@ -362,7 +354,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
         }
     }
 
-    /** The client is in its virtual host. */
+    /** Completes the handshake once the virtual host is open. */
     void opened(Client connected) {
         client = connected;
         limit.cancel();
@@ -385,7 +377,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
         } else if (channel != null) {
             channel.onMethod(method);
         } else if (phase == Phase.RUNNING && method instanceof ChannelMethod.ChannelCloseOk) {
-            log.debug("a close-ok on channel {}, which is not open", number);
+            log.debug("Ignoring channel.close-ok on closed channel {}", number);
         } else {
             notOpen(number, method.id());
         }
@@ -418,7 +410,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
         FrameEncoder.channelOpenOk(out(), number);
     }
 
-    /** A frame on a channel that is not open: a connection error (spec §4.2.3), or too late to matter. */
+    /** A frame on an unopened channel is a connection error (spec §4.2.3), unless the connection is closing. */
     private void notOpen(int number, int method) {
         switch (phase) {
             case RUNNING -> fail(ProtocolFault.at(method, ReplyCode.CHANNEL_ERROR, "expected 'channel.open'"));
@@ -426,7 +418,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
                 fail(ProtocolFault.at(
                         method,
                         ReplyCode.UNEXPECTED_FRAME,
-                        "a frame on channel " + number + " in connection state " + stateName()));
+                        "unexpected frame on channel " + number + " in connection state " + stateName()));
             case CLOSING_BY_PEER, CLOSING_BY_US, CLOSED -> {}
         }
     }
@@ -489,12 +481,11 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
 
     @Override
     public void onHeartbeat() {
-        // Any bytes count as life; they have been noted where they came in.
+        // All input counts as activity and has already been recorded.
     }
 
-    // ---- what channels hold of the connection's limits
+    // ---- memory limits shared by the channels
 
-    /** A frame was parked. */
     void parked(int bytes) {
         parkedBytes += bytes;
         if (parkedBytes > parkedLimit()) {
@@ -502,7 +493,6 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
         }
     }
 
-    /** A parked frame has been processed or dropped. */
     void unparked(int bytes) {
         parkedBytes -= bytes;
         if (parkedBytes <= parkedLimit() / 2) {
@@ -514,12 +504,12 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
         return Math.min(options.maxParkedBytes(), client.fairShareBytes());
     }
 
-    /** The payload's length of the frame at hand, in bytes. */
+    /** Returns the payload size of the frame being decoded. */
     int payloadBytes() {
         return decoder.payloadBytes();
     }
 
-    /** Tells the broker, once for many frames, what is held here for the client. */
+    /** Reports this connection's buffered bytes to the broker, once per batch of frames. */
     private void reportHeld() {
         long held = parkedBytes + partialBytes;
         if (held != reportedHeldBytes && !clientClosing) {
@@ -528,12 +518,11 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
         }
     }
 
-    /** Whether the client is kept from sending, so that it is no fault of its own if nothing comes. */
+    /** Whether the broker is restricting reads, in which case the client must not be timed out. */
     boolean readingPaused() {
         return !wire.isReading() || parkedPublishes.slowsReading();
     }
 
-    /** A channel has processed what it had parked, as far as it goes. */
     void drained() {
         reportHeld();
         checkPublishers();
@@ -542,18 +531,14 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
         }
     }
 
-    /**
-     * Takes memory for a message whose body has not arrived completely.
-     *
-     * @return false, with the connection closed, if all its channels together hold too much
-     */
+    /** Reserves memory for an incomplete message; closes the connection and returns false if over the limit. */
     boolean reservePartial(int bytes) {
         long allowed = Math.max(options.maxMessageBytes() * 2, LEAST_PARTIAL_BYTES);
         if (partialBytes + bytes > allowed) {
             fail(ProtocolFault.at(
                     MethodId.BASIC_PUBLISH,
                     ReplyCode.RESOURCE_ERROR,
-                    "incomplete messages of this connection exceed " + allowed + " bytes"));
+                    "partially received messages on this connection exceed the limit of " + allowed + " bytes"));
             return false;
         }
         partialBytes += bytes;
@@ -564,29 +549,25 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
         partialBytes -= bytes;
     }
 
-    // ---- publishers held back
+    // ---- publisher flow control
 
-    /** A message was handed to the broker. */
     void published() {
         publisherHold.published();
     }
 
-    /** Whether a publish that has come must wait. */
     boolean holdsPublisher() {
         return publisherHold.holds();
     }
 
-    /** Whether this connection does nothing but publish on {@code channel}. */
     boolean onlyPublishes(Channel channel) {
         return unreleasedChannels == 1 && channel.onlyPublishes();
     }
 
-    /** What waits for room in its address. */
     ParkedPublishes parkedPublishes() {
         return parkedPublishes;
     }
 
-    /** Whether the client has consumers, or something to settle. */
+    /** Whether any channel has consumers or unacknowledged deliveries. */
     boolean consumes() {
         for (Channel channel : channels) {
             if (channel != null && channel.consumes()) {
@@ -596,7 +577,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
         return false;
     }
 
-    /** Nothing waits for room in its address any more: a close that waits for that goes on, behind the confirms. */
+    /** Continues a deferred close in a later task, so that the confirms are written first. */
     void noneParked() {
         if (phase == Phase.CLOSING_BY_PEER) {
             loop.execute(() -> {
@@ -607,7 +588,6 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
         }
     }
 
-    /** A channel has written confirms: a close that waits for them goes on. */
     void confirmed() {
         if (closesWhenStored) {
             noneParked();
@@ -643,32 +623,28 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
 
     // ---- deliveries
 
-    /** Bytes of a consumer are in the buffer; they are given back when they have left. */
+    /** Releases a consumer's buffered bytes to its window once they have been flushed. */
     void owes(WindowOwner owner) {
         windows.owe(owner);
     }
 
-    /** Whether the client takes what is written: if not, deliveries wait here rather than in the buffer. */
+    /** While this is false, deliveries are queued instead of being encoded into the output buffer. */
     boolean hasRoom() {
         return wire.isWritable();
     }
 
-    /** Runs {@code resume}, once, when there is room again. */
+    /** Runs {@code resume} once, when the connection becomes writable. */
     void whenRoom(Runnable resume) {
         waitingForRoom.add(resume);
     }
 
-    /**
-     * An answer that may be far larger than its request was written. If the client does not take it, no more requests are
-     * processed until it does.
-     */
+    /** A response can be much larger than its request, so request processing stops until the client reads it. */
     void answeredAtLength() {
         if (!wire.isWritable()) {
             pauses.add(Reason.OUTPUT);
         }
     }
 
-    /** Whether requests wait for the client to take answers. */
     boolean answersWait() {
         return pauses.has(Reason.OUTPUT);
     }
@@ -684,7 +660,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
     }
 
     private void useRoom() {
-        // First: behind a large message there is no room for as long as it takes, and others have sent their part.
+        // Release windows first: a large message can keep the socket unwritable long after earlier deliveries left.
         windows.giveBack();
         if (!waitingForRoom.isEmpty() && wire.isWritable()) {
             List<Runnable> due = waitingForRoom;
@@ -698,12 +674,12 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
         windows.giveBack();
     }
 
-    /** Settles a delivery that the client never saw. */
+    /** Settles a delivery that was never sent to the client. */
     void settleLater(Delivery delivery, Outcome outcome) {
         lateSettlements.add(delivery, outcome);
     }
 
-    // ---- heartbeats, time limits
+    // ---- heartbeats and timeouts
 
     private final class HeartbeatPeer implements Heartbeats.Peer {
         @Override
@@ -715,7 +691,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
 
         @Override
         public void silent(int seconds) {
-            log.line(LogEvent.PEER_SILENT, "missed heartbeats from client, timeout: {}s", seconds);
+            log.line(LogEvent.PEER_SILENT, "Closing connection: missed heartbeats from client, timeout: {}s", seconds);
             abort();
         }
 
@@ -727,22 +703,23 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
 
     private void handshakeTooSlow() {
         log.line(LogEvent.HANDSHAKE_LATE,
-                "handshake not finished within {} s, in state {}", options.handshakeLimit().toSeconds(), stateName());
+                "Handshake timeout after {} s in state {}; closing connection",
+                options.handshakeLimit().toSeconds(), stateName());
         abort();
     }
 
     private void closeTooSlow() {
-        log.debug("no close-ok within {} s", options.closeLimit().toSeconds());
+        log.debug("Timeout waiting for connection.close-ok after {} s", options.closeLimit().toSeconds());
         abort();
     }
 
-    // ---- ends
+    // ---- closing
 
-    /** Closes the connection for an error of the client's. */
+    /** Closes the connection because of a client error. */
     void fail(ProtocolFault fault) {
         switch (phase) {
             case HANDSHAKE, RUNNING, CLOSING_BY_PEER -> {
-                log.line(LogEvent.CONNECTION_ERROR, "connection error in state {}, {}: {}",
+                log.line(LogEvent.CONNECTION_ERROR, "Connection error in state {}, {}: {}",
                         stateName(),
                         MethodId.name(fault.classId() << 16 | fault.methodId()),
                         BrokerFaults.replyText(fault));
@@ -757,7 +734,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
         }
     }
 
-    /** A peer that has not logged in, or whose frames cannot be told apart any more, is not waited for. */
+    /** Sends connection.close, and waits for close-ok only if the client is authenticated and framing is intact. */
     private void closeWith(ProtocolFault fault) {
         limit.cancel();
         FrameEncoder.connectionClose(
@@ -774,7 +751,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
         release();
     }
 
-    /** The client asks to close (spec, connection.close); it is answered when its exclusive queues are gone. */
+    /** Handles connection.close. The close-ok is sent after the client's exclusive queues have been deleted. */
     private void closeAsked() {
         limit.cancel();
         phase = Phase.CLOSING_BY_PEER;
@@ -782,7 +759,6 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
         closeIfQuiet();
     }
 
-    /** Whether all channels have dealt with what the client sent. */
     private boolean isQuiet() {
         for (Channel channel : channels) {
             if (channel != null && (!channel.quiet() || closesWhenStored && channel.owesConfirms())) {
@@ -792,7 +768,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
         return true;
     }
 
-    /** Goes on with the client's close once all that it sent before has been dealt with. */
+    /** Continues a client-initiated close once all earlier frames have been processed. */
     private void closeIfQuiet() {
         if (!parkedPublishes.isEmpty()) {
             closesWhenStored = true;
@@ -804,7 +780,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
         release();
     }
 
-    /** Writes nothing more, and closes the socket once it has taken what was written. */
+    /** Closes the socket after flushing pending output. */
     void close() {
         ended();
         wire.close();
@@ -839,7 +815,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
             return;
         }
         releasing = true;
-        // First all stop, then they give back: what one gives back must not be delivered on another.
+        // Stop all channels first, so that a message requeued by one is not delivered on another.
         List<Channel> stopped = new ArrayList<>();
         for (Channel channel : channels) {
             if (channel != null && channel.stop()) {
@@ -853,7 +829,6 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
         closeClientWhenReleased();
     }
 
-    /** A channel has given back all it held. */
     void channelReleased() {
         unreleasedChannels--;
         client.channelsChanged(-1);
@@ -880,7 +855,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
         }
     }
 
-    /** The client has closed a channel, which is now released. */
+    /** Completes a client-initiated channel close. */
     void channelClosed(Channel channel) {
         forget(channel);
         if (phase == Phase.RUNNING) {
@@ -888,7 +863,6 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
         }
     }
 
-    /** A channel's number is free again. */
     void forget(Channel channel) {
         if (channels[channel.number()] == channel) {
             channels[channel.number()] = null;
@@ -896,7 +870,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
     }
 
     void logChannelFault(Channel channel, ProtocolFault fault) {
-        log.line(LogEvent.CHANNEL_ERROR, "channel {} error, {}: {}",
+        log.line(LogEvent.CHANNEL_ERROR, "Channel {} error, {}: {}",
                 channel.number(),
                 MethodId.name(fault.classId() << 16 | fault.methodId()),
                 BrokerFaults.replyText(fault));
@@ -912,14 +886,14 @@ final class ConnectionSession implements ProtocolSession, ClientEvents, FrameHan
         forceClose(reason);
     }
 
-    /** Closes for a reason of the broker's own (320, connection-forced). */
+    /** Closes the connection with 320 (connection-forced). */
     private void forceClose(String reason) {
         switch (phase) {
             case RUNNING -> closeWith(ProtocolFault.at(0, ReplyCode.CONNECTION_FORCED, reason));
             case HANDSHAKE -> close();
             case CLOSING_BY_PEER -> {
                 if (!parkedPublishes.isEmpty() || !isQuiet()) {
-                    // There may be no room for long, and a close-ok would say that all it sent has been dealt with.
+                    // The address may stay full indefinitely, and close-ok would imply that everything was processed.
                     closeWith(ProtocolFault.at(0, ReplyCode.CONNECTION_FORCED, reason));
                 }
             }

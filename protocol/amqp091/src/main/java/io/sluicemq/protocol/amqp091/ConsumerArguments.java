@@ -6,11 +6,11 @@ import java.util.Map;
 import java.util.OptionalLong;
 
 /**
- * What the arguments of basic.consume mean: {@code x-priority} (RabbitMQ), and those that Qpid JMS sends with every
- * subscription. Others are passed on to the broker as they came. Immutable.
+ * The basic.consume arguments interpreted here: RabbitMQ's {@code x-priority} and those sent by Qpid JMS. Other
+ * arguments are passed to the broker unchanged.
  *
- * @param priority the consumer's priority; 0 if not given
- * @param noLocal whether {@code x-qpid-no-local} asks for what the no-local bit asks for
+ * @param priority the consumer priority; 0 by default
+ * @param noLocal whether {@code x-qpid-no-local}, the equivalent of the no-local bit, is set
  */
 record ConsumerArguments(int priority, boolean noLocal) {
 
@@ -19,16 +19,17 @@ record ConsumerArguments(int priority, boolean noLocal) {
     private static final String BROWSE = "x-filter-no-consume";
     private static final String NO_LOCAL = "x-qpid-no-local";
 
-    /** @throws Refused if a value cannot be taken, or asks for what is not offered */
+    /** @throws Refused if a value is invalid or requests an unsupported feature */
     static ConsumerArguments of(Map<String, Object> arguments) {
         if (arguments.isEmpty()) {
             return new ConsumerArguments(0, false);
         }
         if (arguments.get(SELECTOR) instanceof String selector && !selector.isBlank()) {
-            throw new Refused(ReplyCode.NOT_IMPLEMENTED, SELECTOR + " '" + selector + "': selectors");
+            throw new Refused(
+            ReplyCode.NOT_IMPLEMENTED, SELECTOR + " '" + selector + "': selectors require AMQP 1.0");
         }
         if (isSet(arguments, BROWSE)) {
-            throw new Refused(ReplyCode.NOT_IMPLEMENTED, BROWSE + ": browsing a queue");
+            throw new Refused(ReplyCode.NOT_IMPLEMENTED, BROWSE + ": browsing a queue requires AMQP 1.0");
         }
         return new ConsumerArguments(priority(arguments), isSet(arguments, NO_LOCAL));
     }
@@ -46,7 +47,7 @@ record ConsumerArguments(int priority, boolean noLocal) {
         return (int) priority.getAsLong();
     }
 
-    /** Qpid's arguments of this kind count by being there, as true, as a non-zero number, or as void. */
+    /** A Qpid flag is set if it is present with any value, including void, other than false or zero. */
     private static boolean isSet(Map<String, Object> arguments, String name) {
         if (!arguments.containsKey(name)) {
             return false;
@@ -58,7 +59,7 @@ record ConsumerArguments(int priority, boolean noLocal) {
         return !off;
     }
 
-    /** An argument was refused; the message is for the client. */
+    /** The exception message is sent to the client. */
     static final class Refused extends RuntimeException {
         private static final long serialVersionUID = 1L;
 

@@ -18,11 +18,10 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 
 /**
- * The consuming side of a channel: its consumers, what they have been sent and not settled, basic.get, qos and the
- * client's flow. Owned by the connection's loop.
+ * The consuming side of a channel: consumers, deliveries, acknowledgements, basic.get, basic.qos and channel.flow.
  *
- * <p>Invariant: every delivery that came and was not settled when it came is unacked, in the gate, taken by the
- * transaction, or on its way back to its queue.
+ * <p>Invariant: every unsettled delivery is unacknowledged, pending in the limiter, part of the transaction, or being
+ * returned to its queue.
  */
 @LoopOwned
 final class Consuming {
@@ -44,7 +43,7 @@ final class Consuming {
     private int prefetch;
     private long lastDeliveryTag;
     private long lastConsumerNumber;
-    /** Of deliveries up to this tag some were taken back from a consumer that was cut, whose client may not know that yet. */
+    /** Tags up to this one may have been revoked from a slow consumer; the client can still acknowledge them. */
     private long takenBackUpTo;
 
     Consuming(Channel channel, ConnectionSession connection) {
@@ -52,27 +51,25 @@ final class Consuming {
         this.connection = connection;
     }
 
-    /** Whether there is no consumer and nothing to settle. */
+    /** Whether there are no consumers and no unacknowledged deliveries. */
     boolean idle() {
         return consumers.isEmpty() && replies == null && unacked.size() == 0;
     }
 
-    /** How many consumers it has. */
     int consumers() {
         return consumers.size();
     }
 
-    /** How many deliveries the client has not settled. */
     int unsettled() {
         return unacked.size();
     }
 
-    /** How many a new consumer may hold unsettled; 0 for no limit. */
+    /** Returns the prefetch limit for each new consumer; 0 means unlimited. */
     int prefetch() {
         return prefetch;
     }
 
-    /** How many all of its consumers may hold together; 0 for no limit. */
+    /** Returns the prefetch limit shared by all consumers; 0 means unlimited. */
     int sharedPrefetch() {
         return gate.limit();
     }
@@ -190,7 +187,7 @@ final class Consuming {
         }
     }
 
-    /** The broker has ended a consumer (RabbitMQ's consumer cancel notification). */
+    /** Handles cancellation by the broker (RabbitMQ's consumer cancel notification). */
     void cancelled(ChannelConsumer consumer, String reason) {
         if (consumer.ended()) {
             return;
@@ -202,8 +199,8 @@ final class Consuming {
     }
 
     /**
-     * The broker wants a consumer ended that is too slow: alone, if that is to be and the client can be told so, else with its channel.
-     * What it holds returns to the queue, so the client may still settle what is not there any more.
+     * Cancels a slow consumer and requeues its deliveries. Closes the channel instead if the scope requires it or the
+     * client does not support cancel notifications.
      */
     void tooSlow(ChannelConsumer consumer, ConsumerSink.Cut cut) {
         if (consumer.ended() || !channel.open()) {
@@ -214,7 +211,7 @@ final class Consuming {
             return;
         }
         connection.log().line(LogEvent.CONSUMER_CANCELLED,
-                "consumer '{}' of channel {} is cancelled: {}", consumer.tag(), channel.number(),
+                "Cancelled slow consumer '{}' on channel {}: {}", consumer.tag(), channel.number(),
                 ConsumerSink.TOO_SLOW);
         end(consumer);
         notifyCancelled(consumer.tag());
@@ -224,7 +221,6 @@ final class Consuming {
         gate.regulate();
     }
 
-    /** Grows while bytes of large messages leave for the socket. */
     long sentBytes() {
         return connection.sentBytes();
     }
@@ -243,7 +239,7 @@ final class Consuming {
 
     // ---- direct replies
 
-    /** Where replies to this channel go; null if it has no consumer of replies. */
+    /** Returns the direct reply-to address, or null if the channel has no reply consumer. */
     String replyAddress() {
         return replies == null ? null : replies.address();
     }
@@ -263,7 +259,7 @@ final class Consuming {
         }
     }
 
-    /** @param newlyOwing whom to give its window back to; null if that is already to come */
+    /** @param newlyOwing the window to release after the flush, or null if that is already scheduled */
     void deliverReply(ShortString tag, Delivery delivery, WindowOwner newlyOwing) {
         if (channel.open()) {
             if (newlyOwing != null) {
@@ -356,7 +352,7 @@ final class Consuming {
         ForeignContent converted = converted(delivery);
         byte[] header = converted == null ? DeliveryHeaders.of(delivery) : converted.header();
         if (undeliverable(header, delivery)) {
-            // Nothing was written, but what the queue has set aside for it is given back after this turn all the same.
+            // Nothing was written, but a flush must still be scheduled to release the consumer's window.
             connection.out();
             return;
         }
@@ -378,7 +374,7 @@ final class Consuming {
         writeContent(header, message, converted);
     }
 
-    /** The message in our form if it is one of another protocol; else null. */
+    /** Converts a message from another protocol; returns null if no conversion is needed. */
     private ForeignContent converted(Delivery delivery) {
         return delivery.message().format() == Amqp091Format.INSTANCE
                 ? null
@@ -397,14 +393,14 @@ final class Consuming {
         }
     }
 
-    /** A header frame cannot be split, so a message whose header is too large for this client is set aside. */
+    /** A header frame cannot be split, so a message whose header exceeds frame-max is undeliverable. */
     private boolean undeliverable(byte[] header, Delivery delivery) {
         int length = ContentWriter.headerFrameLength(header);
         if (length <= connection.frameMax()) {
             return false;
         }
         connection.log().line(LogEvent.MESSAGE_UNDELIVERABLE,
-                "a message of queue '{}' cannot be delivered: its header frame of {} bytes exceeds the frame-max of {}",
+                "Cannot deliver message from queue '{}': header frame of {} bytes exceeds the frame-max of {}",
                 delivery.queue(),
                 length,
                 connection.frameMax());
@@ -494,7 +490,7 @@ final class Consuming {
         }
     }
 
-    /** Qpid JMS refuses what it has got ahead before it rolls back, and wants that to be done at once and to stay done. */
+    /** Qpid JMS rejects prefetched messages before a rollback and expects that to bypass the transaction. */
     private ChannelTransaction transactionFor(Outcome outcome) {
         return outcome != Outcome.ACCEPTED && connection.peer().qpidJms() ? null : channel.transaction();
     }
@@ -505,7 +501,7 @@ final class Consuming {
             case REJECTED -> reject;
             case REQUEUED -> requeue;
             case RELEASED, RETURNED, UNDELIVERABLE, REQUEUED_ELSEWHERE, RELEASED_ELSEWHERE, RETURNED_ELSEWHERE ->
-                throw new IllegalArgumentException("no client settles so");
+                throw new IllegalArgumentException("outcome is not available in AMQP 0-9-1: " + outcome);
         };
     }
 
@@ -520,15 +516,14 @@ final class Consuming {
         channel.transaction().take(tag, delivery, consumer);
     }
 
-    /** A commit is done: its settlements no longer count. */
     void committed(ChannelTransaction transaction) {
         transaction.settlementsDone(gate);
         gate.regulate();
     }
 
     /**
-     * A rollback: what was settled in the transaction waits for the client again (RabbitMQ). Qpid JMS, which settles only to
-     * commit, expects it to be delivered again.
+     * After a rollback, acknowledged deliveries become unacknowledged again, as in RabbitMQ. Qpid JMS acknowledges only
+     * just before a commit and expects redelivery instead.
      */
     void rolledBack(ChannelTransaction transaction) {
         UnackedDeliveries taken = transaction.rollback();
@@ -540,10 +535,7 @@ final class Consuming {
         }
     }
 
-    /**
-     * basic.recover: all unsettled deliveries return to their queues, to be delivered to whomever, or are sent once more to
-     * the consumer that had them.
-     */
+    /** Handles basic.recover: requeues unacknowledged deliveries, or resends them to their original consumers. */
     void recover(int method, boolean requeues) {
         if (method == MethodId.BASIC_RECOVER) {
             FrameEncoder.basicRecoverOk(connection.out(), channel.number());
@@ -561,12 +553,9 @@ final class Consuming {
         }
     }
 
-    // ---- ends
+    // ---- closing
 
-    /**
-     * The channel closes: consumers end, and what they hold returns to its place in its queue, the oldest first, since others
-     * may get it at once.
-     */
+    /** Cancels all consumers and requeues their deliveries, oldest first because redelivery can be immediate. */
     void release(ChannelTransaction transaction) {
         for (ChannelConsumer consumer : consumers.values()) {
             consumer.end();
@@ -582,7 +571,7 @@ final class Consuming {
         gate.release(connection);
     }
 
-    /** Returns all unsettled deliveries to their queues, those that the transaction had settled with them. */
+    /** Requeues all unacknowledged deliveries, including those acknowledged in the uncommitted transaction. */
     void requeueAll(ChannelTransaction transaction) {
         if (transaction != null) {
             unacked.putBack(transaction.takeBack());

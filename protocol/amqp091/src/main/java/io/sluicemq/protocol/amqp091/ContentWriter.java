@@ -5,7 +5,7 @@ import io.sluicemq.protocol.amqp091.codec.FrameEncoder;
 import io.sluicemq.protocol.amqp091.codec.FrameFormat;
 import io.sluicemq.protocol.amqp091.codec.MethodId;
 
-/** Writes the content header and body frames that follow a deliver, get-ok or return, from a message's own bytes. */
+/** Writes the content header and body frames that follow basic.deliver, basic.get-ok or basic.return. */
 final class ContentWriter {
 
     /** Class, weight and body size, in bytes. */
@@ -13,22 +13,20 @@ final class ContentWriter {
 
     private static final int BASIC_CLASS = MethodId.classOf(MethodId.BASIC_DELIVER);
 
-    /** From this length on, in bytes, a body is not copied into the output before the socket takes it. */
+    /** Bodies of at least this size are copied only as the socket becomes writable. */
     private static final int LARGE = 256 * 1024;
 
     private ContentWriter() {}
 
-    /** Bytes of the content header frame with these properties, which cannot be split. */
     static int headerFrameLength(byte[] properties) {
         return FrameFormat.OVERHEAD + HEADER_FIXED + properties.length;
     }
 
-    /** Writes all frames of a content; each begins in whatever buffer the connection then offers. */
     static void write(ConnectionSession connection, int channel, byte[] properties, byte[] body) {
         write(connection, channel, properties, body, 0, body.length);
     }
 
-    /** Writes all frames of a content whose body is {@code bodyLength} bytes of {@code body} from {@code from} on. */
+    /** Writes a header frame and the frames for {@code body[from, from + bodyLength)}. */
     static void write(
             ConnectionSession connection, int channel, byte[] properties, byte[] body, int from, int bodyLength) {
         int chunk = Math.min(FrameEncoder.bodyChunk(connection.frameMax()), Math.max(1, bodyLength));

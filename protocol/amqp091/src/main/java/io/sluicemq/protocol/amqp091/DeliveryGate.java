@@ -9,30 +9,27 @@ import java.util.Collection;
 import java.util.Iterator;
 
 /**
- * What lets deliveries of one channel through to the client: the limit of unsettled ones that its consumers share
- * (basic.qos with the global bit, as RabbitMQ reads it) and the client's channel.flow. Owned by the connection's loop.
+ * Limits a channel's deliveries by the shared prefetch limit (global basic.qos, with RabbitMQ's semantics) and by the
+ * client's channel.flow.
  *
- * <p>Consumers that subscribed while there was a limit ask for credit, and share it in turn. What arrives nevertheless
- * without being let through (from consumers of before the limit, or granted before it was lowered, or under way when the
- * flow stopped, or faster than the client reads) is held here, unsent, in its order.
+ * <p>Consumers that subscribed under a limit request credit and are served round-robin. A delivery that cannot be sent
+ * is queued in order. This happens if its consumer predates the limit, the limit was lowered, the flow was stopped
+ * while it was in flight, or the connection is unwritable.
  *
- * <p>Invariant: with a limit, {@code unacked} only grows while it is below the limit; nothing is held that may pass, unless
- * the client takes no more bytes.
+ * <p>Invariant: {@code unacked} grows only below the limit; a permitted delivery waits only for writability.
  */
 @LoopOwned
 final class DeliveryGate {
 
-    /** How many deliveries are granted at a time while there is no limit. */
+    /** The credit granted at a time when there is no limit, in messages. */
     private static final int UNLIMITED_GRANT = 1000;
 
-    /** Where deliveries go that are let through. */
     interface Output {
         void write(ChannelConsumer consumer, Delivery delivery);
 
-        /** Whether the client takes what is written. */
         boolean hasRoom();
 
-        /** Runs {@code resume}, once, when the client takes more. */
+        /** Runs {@code resume} once, when the connection becomes writable. */
         void whenRoom(Runnable resume);
     }
 
@@ -50,29 +47,27 @@ final class DeliveryGate {
     private int unacked;
     private int granted;
 
-    /** @param consumers the channel's consumers, seen as they come and go */
+    /** @param consumers a live view of the channel's consumers */
     DeliveryGate(Collection<ChannelConsumer> consumers, Output output) {
         this.consumers = consumers;
         this.output = output;
     }
 
-    /** Whether there is a shared limit. */
     boolean limited() {
         return limit > 0;
     }
 
-    /** The shared limit; 0 for none. */
     int limit() {
         return limit;
     }
 
-    /** Sets the shared limit; 0 for none. */
+    /** Sets the shared limit; 0 means unlimited. */
     void limit(int messages) {
         limit = messages;
         regulate();
     }
 
-    /** The client wants deliveries, or none for now. */
+    /** Applies the client's channel.flow. */
     void flow(boolean active) {
         flowing = active;
         regulate();
@@ -80,7 +75,6 @@ final class DeliveryGate {
 
     // ---- deliveries
 
-    /** A delivery has come from the broker. */
     void offer(ChannelConsumer consumer, Delivery delivery) {
         if (consumer.sharedCredit()) {
             granted -= consumer.takeGranted(1);
@@ -88,7 +82,7 @@ final class DeliveryGate {
         offerAgain(consumer, delivery);
     }
 
-    /** A delivery that was here before is to be sent once more. */
+    /** Sends or queues a delivery without consuming credit. */
     void offerAgain(ChannelConsumer consumer, Delivery delivery) {
         boolean settled = delivery.settled();
         boolean passes = flowing
@@ -107,7 +101,6 @@ final class DeliveryGate {
         }
     }
 
-    /** What may pass but for the client, which does not take it, passes when it does. */
     private void askForRoom() {
         if (!roomAsked && !output.hasRoom()) {
             roomAsked = true;
@@ -128,17 +121,16 @@ final class DeliveryGate {
         output.write(consumer, delivery);
     }
 
-    /** One more delivery of a consumer waits for the client to settle it. */
     void sent() {
         unacked++;
     }
 
-    /** The client has settled one; {@link #regulate} is due after the last of them. */
+    /** The caller must call {@link #regulate} after the last acknowledgement of a batch. */
     void settled() {
         unacked--;
     }
 
-    /** Lets through, grants and pauses as things stand. */
+    /** Sends pending deliveries, grants credit, and pauses or resumes consumers. */
     void regulate() {
         while (flowing && !heldSettled.isEmpty() && output.hasRoom()) {
             Held next = heldSettled.poll();
@@ -155,7 +147,7 @@ final class DeliveryGate {
         pauseConsumers();
     }
 
-    /** {@link #regulate}, for the hot path: nothing to do if nothing is limited, held or waiting. */
+    /** Hot-path variant of {@link #regulate} that skips the work when nothing can have changed. */
     void regulateAfterSettling() {
         if (limit > 0 || !held.isEmpty() || !wanting.isEmpty()) {
             regulate();
@@ -198,9 +190,9 @@ final class DeliveryGate {
         }
     }
 
-    // ---- ends
+    // ---- closing
 
-    /** Nothing goes to this consumer any more: what is held for it returns, and its credit goes to the others. */
+    /** Returns the consumer's pending deliveries to their queue and redistributes its credit. */
     void ended(ChannelConsumer consumer, ConnectionSession connection) {
         granted -= consumer.takeGranted(Integer.MAX_VALUE);
         wanting.remove(consumer);
@@ -215,7 +207,7 @@ final class DeliveryGate {
         regulate();
     }
 
-    /** The channel closes: all that is held returns. */
+    /** Returns all pending deliveries to their queues when the channel closes. */
     void release(ConnectionSession connection) {
         wanting.clear();
         heldSettled.clear();

@@ -13,13 +13,11 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The property bytes of a delivery: the sender's own, unless the broker has something to tell beside them, which is
- * then rendered in RabbitMQ's form: the dead-letter history ({@code x-death}, {@code x-first-death-*}, {@code
- * x-last-death-*}; the expiration is gone with the time-to-live it set) and {@code x-delivery-count}. Stateless.
+ * Produces a delivery's property bytes. The publisher's bytes are reused unless the broker adds RabbitMQ's
+ * {@code x-delivery-count} or dead-letter headers. Dead-lettering also removes the expiration, which no longer applies.
  */
 final class DeliveryHeaders {
 
-    /** The header that holds the dead-letter history. */
     static final String X_DEATH = "x-death";
 
     private DeliveryHeaders() {}
@@ -31,7 +29,7 @@ final class DeliveryHeaders {
                 : rendered(BasicProperties.of(message.header()), message.deaths(), delivery);
     }
 
-    /** The property bytes of a delivery whose message is converted to these properties, and has this history. */
+    /** Encodes the properties of a message converted from another protocol. */
     static byte[] of(BasicProperties converted, List<Death> deaths, Delivery delivery) {
         return deaths.isEmpty() && !failedBefore(delivery) ? converted.bytes() : rendered(converted, deaths, delivery);
     }

@@ -8,21 +8,18 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp091.codec.ShortString;
 import java.util.ArrayDeque;
 
-/**
- * A channel's direct reply-to (RabbitMQ's extension): a consumer of the pseudo-queue that gets replies without a queue
- * between. Owned by the connection's loop.
- */
+/** A channel's direct reply-to consumer (RabbitMQ extension), which receives replies without a queue. */
 @LoopOwned
 final class DirectReplies implements ConsumerSink, WindowOwner {
 
-    /** The name to consume from and to put into reply-to; real reply addresses start with it. */
+    /** The name that clients consume from and set as reply-to; also the prefix of generated reply addresses. */
     static final String PSEUDO_QUEUE = "amq.rabbitmq.reply-to";
 
     private final Consuming consuming;
     private final ShortString tag;
     private final Client.ReplyAddress address;
     private boolean closed;
-    /** What came while the client took no bytes; bounded by the broker. */
+    /** Replies received while the connection was unwritable; bounded by the broker. */
     private final ArrayDeque<Delivery> waiting = new ArrayDeque<>(0);
 
     private boolean roomAsked;
@@ -34,7 +31,6 @@ final class DirectReplies implements ConsumerSink, WindowOwner {
         this.address = client.openReplyAddress(this);
     }
 
-    /** Whether declaring a queue of this name asks for a reply address. */
     static boolean isReplyName(String queue) {
         return queue.startsWith(PSEUDO_QUEUE);
     }
@@ -43,7 +39,6 @@ final class DirectReplies implements ConsumerSink, WindowOwner {
         return tag;
     }
 
-    /** What replies are sent to. */
     String address() {
         return address.name();
     }
@@ -96,7 +91,7 @@ final class DirectReplies implements ConsumerSink, WindowOwner {
 
     @Override
     public void tooSlow(Cut cut) {
-        throw new IllegalStateException("what comes too fast for it is dropped");
+        throw new IllegalStateException("slow-consumer policies do not apply to direct reply-to consumers");
     }
 
     @Override
@@ -106,11 +101,11 @@ final class DirectReplies implements ConsumerSink, WindowOwner {
 
     @Override
     public void creditWanted() {
-        throw new IllegalStateException("replies need no credit");
+        throw new IllegalStateException("direct reply-to consumers do not use credit");
     }
 
     @Override
     public void creditReturned(int messages) {
-        throw new IllegalStateException("replies need no credit");
+        throw new IllegalStateException("direct reply-to consumers do not use credit");
     }
 }

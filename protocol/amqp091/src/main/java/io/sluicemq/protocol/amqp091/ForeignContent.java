@@ -7,14 +7,10 @@ import io.sluicemq.protocol.amqp091.codec.ShortString;
 import io.sluicemq.protocol.amqp091.conversion.FromPortable;
 import java.nio.charset.StandardCharsets;
 
-/**
- * A message of another protocol as a content of this one, made anew for each delivery. Immutable.
- *
- * @param header the property bytes
- */
+/** The AMQP 0-9-1 property bytes and body of a message from another protocol, converted for each delivery. */
 record ForeignContent(byte[] header, PortableMessage.Body.Data body) {
 
-    /** @param sendsDates whether the client is one whose expiration is a date (Qpid JMS) */
+    /** @param sendsDates whether the client treats the expiration as an absolute time (Qpid JMS) */
     static ForeignContent of(Delivery delivery, boolean sendsDates) {
         Message message = delivery.message();
         PortableMessage portable = message.format().portable(message);
@@ -34,7 +30,7 @@ record ForeignContent(byte[] header, PortableMessage.Body.Data body) {
         return delivery.expiresAtMillis() == Delivery.NEVER ? null : Long.toString(delivery.expiresAtMillis());
     }
 
-    /** A name as far as a short string can hold it; other protocols have longer ones. */
+    /** Truncates a name to fit a short string; other protocols allow longer names. */
     static String shortened(String name) {
         if (name.getBytes(StandardCharsets.UTF_8).length <= ShortString.MAX_BYTES) {
             return name;

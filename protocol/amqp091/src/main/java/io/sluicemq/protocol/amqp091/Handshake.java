@@ -24,10 +24,8 @@ import java.util.Map;
 import java.util.function.Consumer;
 
 /**
- * The way from a connection's first byte to connection.open-ok (spec §2.2.4): protocol header, authentication, tuning,
- * virtual host; and what was found out about the peer on it. Owned by the connection's loop.
- *
- * <p>While the broker is asked, nothing is read. After {@link #stop} no answer changes anything.
+ * The connection handshake (spec §2.2.4): protocol header, authentication, tuning and opening the virtual host. Reading
+ * is paused while a broker request is pending.
  */
 @LoopOwned
 final class Handshake {
@@ -55,7 +53,7 @@ final class Handshake {
     private Principal user;
     private String mechanism;
     private SaslExchange exchange;
-    /** Who the client is, once that is settled but for its answer to the last challenge; else null. */
+    /** The authenticated user while the response to the final SASL challenge is outstanding; otherwise null. */
     private Principal proved;
 
     Handshake(
@@ -73,22 +71,19 @@ final class Handshake {
         this.pauses = pauses;
     }
 
-    /** What the client has said about itself. */
     PeerTraits peer() {
         return peer;
     }
 
-    /** All that the client has said about itself, by name. */
     Map<String, Object> clientProperties() {
         return clientProperties;
     }
 
-    /** Who the client is; null until it has proved it. */
+    /** Returns the authenticated user, or null before authentication. */
     Principal user() {
         return user;
     }
 
-    /** How far it is, for people. */
     String stepName() {
         return step.name().toLowerCase(Locale.ROOT);
     }
@@ -97,14 +92,14 @@ final class Handshake {
         return step == Step.HEADER;
     }
 
-    /** The connection ends: answers that are still to come are of no interest. */
+    /** Ignores the results of pending requests, because the connection is closing. */
     void stop() {
         step = Step.DONE;
     }
 
-    // ---- the peer's moves
+    // ---- client frames
 
-    /** Takes the protocol header (spec §4.2.2) if it has arrived; answers another's with its own. */
+    /** Consumes the protocol header (spec §4.2.2), or responds to an unsupported one with ours and closes. */
     void header(ByteBuf in) {
         switch (ProtocolHeader.examine(in)) {
             case NEED_MORE -> {}
@@ -125,7 +120,6 @@ final class Handshake {
         }
     }
 
-    /** Takes a method, which has to be the one that is due. */
     void process(ConnectionMethod method) {
         switch (method) {
             case ConnectionMethod.StartOk m when step == Step.STARTING -> startOk(m);
@@ -146,14 +140,13 @@ final class Handshake {
 
     private void secureOk(ConnectionMethod.SecureOk method) {
         if (proved != null) {
-            // It has nothing to say to the last challenge (RFC 4422 §3.6): the outcome does not depend on it.
+            // The outcome does not depend on the response to the final challenge (RFC 4422 §3.6).
             authenticated(proved);
         } else {
             judge(method.response(), method.id());
         }
     }
 
-    /** Has a response judged that came with {@code method}. */
     private void judge(byte[] response, int method) {
         step = Step.AUTHENTICATING;
         pauses.add(Reason.ANSWER);
@@ -227,7 +220,7 @@ final class Handshake {
                         error -> connection.fail(openRefusal(error))));
     }
 
-    /** Whatever keeps a client out of a virtual host is a 530 to it. */
+    /** Reports channel-level errors from connection.open as 530 (not-allowed). */
     private static ProtocolFault openRefusal(BrokerError error) {
         ProtocolFault fault = BrokerFaults.of(error, MethodId.CONNECTION_OPEN);
         return fault.hard()
@@ -235,7 +228,7 @@ final class Handshake {
                 : ProtocolFault.at(MethodId.CONNECTION_OPEN, ReplyCode.NOT_ALLOWED, fault.text());
     }
 
-    /** An answer that reading waits for, of interest while the handshake stands where it stood, else {@code late}. */
+    /** Creates a callback that resumes reading. If the step has changed meanwhile, {@code late} gets the result. */
     private <T> Reply<T> answer(Step standing, Consumer<T> done, Consumer<T> late, Consumer<BrokerError> failed) {
         return new Reply<>() {
             @Override
@@ -254,9 +247,9 @@ final class Handshake {
         };
     }
 
-    // ---- later
+    // ---- after the handshake
 
-    /** A new secret for the same user (RabbitMQ, connection.update-secret). */
+    /** Handles connection.update-secret (RabbitMQ extension); the user must stay the same. */
     void renew(ConnectionMethod.UpdateSecret method) {
         authenticator.renew(
                 user,

@@ -5,22 +5,21 @@ import io.sluicemq.base.LoopOwned;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The heartbeats of one connection (spec §4.2.7), driven by a timer and never by reads, so that a connection whose
- * reading is paused still shows life. Owned by the connection's loop.
+ * Sends and monitors heartbeats (spec §4.2.7). Driven by a timer, so heartbeats continue while reading is paused.
  *
- * <p>Twice in the agreed interval it looks: if nothing was written since it last did, a heartbeat is sent; if nothing
- * arrived during two intervals while reading was possible, the peer is dead.
+ * <p>A check runs twice per interval and sends a heartbeat if nothing was written since the previous check. The peer
+ * times out after two intervals without input while reading was enabled.
  */
 @LoopOwned
 final class Heartbeats {
 
-    /** The connection, as heartbeats need it. */
+    /** The monitored connection. */
     interface Peer {
         void sendHeartbeat();
 
         void silent(int heartbeatSeconds);
 
-        /** Whether the connection itself does not read, so that silence says nothing. */
+        /** The peer is not timed out while reading is paused. */
         boolean readingPaused();
     }
 
@@ -33,7 +32,7 @@ final class Heartbeats {
     private boolean read;
     private int silentHalves;
 
-    /** @param seconds the agreed interval, above 0 */
+    /** @param seconds the negotiated interval, greater than 0 */
     Heartbeats(Loop loop, int seconds, Peer peer) {
         this.loop = loop;
         this.peer = peer;
@@ -42,17 +41,14 @@ final class Heartbeats {
         this.timer = loop.schedule(halfNanos, this::look);
     }
 
-    /** The agreed interval. */
     int seconds() {
         return seconds;
     }
 
-    /** Bytes of any kind are on their way to the peer. */
     void wrote() {
         wrote = true;
     }
 
-    /** Bytes of any kind have arrived. */
     void read() {
         read = true;
     }

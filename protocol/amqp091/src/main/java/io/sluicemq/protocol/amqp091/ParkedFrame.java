@@ -4,20 +4,16 @@ import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.ChannelMethod;
 import io.sluicemq.protocol.amqp091.codec.ShortString;
 
-/** A decoded frame that waits for its turn on its channel. Immutable. */
+/** A decoded frame that is queued until its channel can process it. */
 sealed interface ParkedFrame {
 
-    /** What an object of this kind takes beside the bytes it came with. */
+    /** Estimated object overhead per frame. */
     int OVERHEAD_BYTES = 64;
 
-    /** Bytes of memory it takes, about. */
+    /** Returns the estimated heap usage. */
     int sizeBytes();
 
-    /**
-     * Any method that is not one of the following.
-     *
-     * @param wireBytes the length of its frame; a table of many small fields takes far more memory than that
-     */
+    /** Any other method. A decoded table of small fields needs much more memory than {@code wireBytes}. */
     record Method(ChannelMethod method, int wireBytes) implements ParkedFrame {
 
         private static final int TABLE_GROWTH = 16;
@@ -28,7 +24,6 @@ sealed interface ParkedFrame {
         }
     }
 
-    /** basic.publish. */
     record Publish(ShortString exchange, ShortString routingKey, boolean mandatory, boolean immediate)
             implements ParkedFrame {
         @Override
@@ -37,7 +32,6 @@ sealed interface ParkedFrame {
         }
     }
 
-    /** A content header. */
     record Header(long bodySize, BasicProperties properties) implements ParkedFrame {
         @Override
         public int sizeBytes() {
@@ -45,7 +39,6 @@ sealed interface ParkedFrame {
         }
     }
 
-    /** A piece of content body. */
     record Body(byte[] bytes) implements ParkedFrame {
         @Override
         public int sizeBytes() {
@@ -61,7 +54,6 @@ sealed interface ParkedFrame {
         }
     }
 
-    /** Which method settles. */
     enum SettleKind {
         ACK,
         NACK,

@@ -14,40 +14,37 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The publishes of one connection that wait for room in their addresses, and what is done about a client that goes on
- * publishing. Owned by the connection's loop.
+ * Limits the memory used by one connection's parked publishes, which wait for capacity in a full address so that the
+ * connection's other traffic can continue.
  *
- * <p>The broker keeps such publishes, so that one full address delays nothing else of the connection. There is an allowance
- * for that: what a client that obeys channel.flow may still have under way when it is told, and less for others. Beyond it,
- * which a client that cooperates never gets to, the last resort: the channel is closed that has most, or the connection is
- * not read, whichever the address is configured for. Since what a closed channel leaves still waits, a connection that has
- * four times its allowance is not read in either case.
+ * <p>The soft limit covers the data in flight when channel.flow is sent, and is lower for clients that do not support
+ * channel.flow. Above it, the address's settings select the last resort: close the channel with the most parked bytes,
+ * or pause reading. A closed channel's publishes stay parked, so reading always pauses at four times the soft limit.
  *
- * <p>A connection that is not read is still read in slices, so that its acknowledgements, heartbeats and other channels stay
- * alive: a slice goes on until some more is parked, so one that no longer publishes to a full address is not stopped again.
- * Slices end at a roof. It reads on for good by the event that half of the allowance is free again.
+ * <p>A paused connection is still read in periodic slices, up to a hard limit, to keep acknowledgements, heartbeats and
+ * other channels working. A slice ends only when more publishes are parked. Normal reading resumes at half the soft
+ * limit.
  *
- * <p>Invariant: no more is parked than four allowances and two messages; reading is paused for {@link Reason#FULL_ADDRESS}
- * exactly in {@link Reading#STOPPED}.
+ * <p>Invariant: at most four times the soft limit plus two messages is parked. Reading is paused for
+ * {@link Reason#FULL_ADDRESS} if and only if the state is {@link Reading#STOPPED}.
  */
 @LoopOwned
 final class ParkedPublishes {
 
-    /** For a client that obeys channel.flow: more than sockets hold of what it sent before it heard, usually. In bytes. */
+    /** The soft limit for clients that support channel.flow; normally larger than the socket buffers. */
     static final long OBEYING_ALLOWANCE = 8L << 20;
 
-    /** How much more a slice may park, in bytes. */
+    /** The bytes that may be parked during one slice. */
     static final long SLICE_BYTES = 32 * 1024;
 
-    /** What may be parked, as a multiple of the allowance. */
     static final int ROOF = 4;
 
     private static final long SLICE_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
-    /** For a connection that consumes as well: its acknowledgements may be what makes room. */
+    /** Shorter for a connection that also consumes, because its acknowledgements may free the capacity. */
     private static final long CONSUMERS_SLICE_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
-    /** A slice in which nothing was parked for so long is as good as no limit. */
+    /** A slice that lasts this long no longer counts as restricted reading. */
     private static final long LONG_SLICE_NANOS = TimeUnit.SECONDS.toNanos(30);
 
     private enum Reading {
@@ -60,13 +57,12 @@ final class ParkedPublishes {
     private final ReadingPauses pauses;
     private final BlockedNotice blocked;
     private final LogLimit logLimit;
-    /** Those who have something parked. */
+    /** The producers with parked publishes. */
     private final Set<ChannelProducer> producers = new LinkedHashSet<>(0);
 
     private long bytes;
-    /** More than half of the allowance is used. */
+    /** Whether more than half of the soft limit is used. */
     private boolean tight;
-    /** All of it is. */
     private boolean full;
     private Reading reading = Reading.FREE;
     private long roof;
@@ -75,7 +71,7 @@ final class ParkedPublishes {
     private Loop.Timer nextSlice;
     private boolean ended;
 
-    /** @param logLimit of all connections together */
+    /** @param logLimit shared by all connections */
     ParkedPublishes(ConnectionSession connection, ReadingPauses pauses, BlockedNotice blocked, LogLimit logLimit) {
         this.connection = connection;
         this.pauses = pauses;
@@ -83,17 +79,15 @@ final class ParkedPublishes {
         this.logLimit = logLimit;
     }
 
-    /** Whether nothing is parked. */
     boolean isEmpty() {
         return producers.isEmpty();
     }
 
-    /** Whether there is an allowance for more. */
     boolean mayGrow() {
         return bytes < allowance();
     }
 
-    /** Whether the client is read at most in slices, so that it is no fault of its own if something comes late. */
+    /** Whether reads are restricted, in which case the client must not be timed out. */
     boolean slowsReading() {
         return switch (reading) {
             case FREE -> false;
@@ -108,7 +102,6 @@ final class ParkedPublishes {
                 connection.client().fairShareBytes());
     }
 
-    /** A producer has more parked, or less. */
     void changed(ChannelProducer producer, long differenceBytes, int differenceMessages) {
         if (ended) {
             return;
@@ -142,8 +135,7 @@ final class ParkedPublishes {
             roof = hold.closesChannel() ? bytes : bytes + (ROOF - 1) * allowed;
             stopReading();
             blocked.add(Cause.FULL_ADDRESS, words(hold));
-            report(LogEvent.PRODUCER_NOT_READ, producer.description() + ": the connection is not read for a while",
-                    hold);
+            report(LogEvent.PRODUCER_NOT_READ, "Paused reading because of blocked " + producer.description(), hold);
         }
         if (reading == Reading.SLICE) {
             sliceLeft -= more;
@@ -168,7 +160,7 @@ final class ParkedPublishes {
         producer.signal(tight);
         if (full && mayGrow()) {
             full = false;
-            // One that has been stopped for long may have waited for this.
+            // A channel whose stop has timed out may now be allowed one more publish.
             producers.forEach(each -> each.signal(tight));
         }
         if (producer.parkedMessages() == 0) {
@@ -181,7 +173,7 @@ final class ParkedPublishes {
 
     // ---- the last resort
 
-    /** What channels have left that were closed waits as well, but is no reason to close another one. */
+    /** Publishes left by closed channels stay parked, but must not cause another channel to be closed. */
     private long bytesOfOpenChannels() {
         long sum = 0;
         for (ChannelProducer each : producers) {
@@ -202,12 +194,12 @@ final class ParkedPublishes {
         }
         if (heaviest != null) {
             Hold hold = heaviest.latestHold();
-            report(LogEvent.PRODUCER_CLOSED, heaviest.description() + " is closed", hold);
+            report(LogEvent.PRODUCER_CLOSED, "Closed blocked " + heaviest.description(), hold);
             heaviest.channel().fail(BrokerFaults.of(
                     new BrokerError.AddressFull(
                             hold.address(),
                             hold.virtualHost(),
-                            hold.limit() + ", and more was published than may wait for room"),
+                            hold.limit() + ", and the limit on blocked publishes is exceeded"),
                     MethodId.BASIC_PUBLISH));
         }
     }
@@ -252,11 +244,11 @@ final class ParkedPublishes {
         long times = logLimit.take(connection.loop().nanoTime());
         if (times > 0) {
             connection.log().line(event,
-                    "{}, since {}, and its client goes on publishing; {} bytes of the connection wait for room{}",
+                    "{}: {}, and the client keeps publishing; {} bytes on this connection are waiting for capacity{}",
                     what,
                     words(hold),
                     bytes,
-                    times == 1 ? "" : " (" + (times - 1) + " more such since the last line)");
+                    times == 1 ? "" : " (" + (times - 1) + " similar messages suppressed)");
         }
     }
 
@@ -265,7 +257,7 @@ final class ParkedPublishes {
                 .text();
     }
 
-    /** The connection ends, for the broker to drop what is parked. */
+    /** Stops tracking when the connection closes; the broker drops the parked publishes. */
     void end() {
         ended = true;
         cancelSlice();

@@ -4,19 +4,18 @@ import java.util.Locale;
 import java.util.Map;
 
 /**
- * What a client says about itself in connection.start-ok, as far as it changes how it is treated. Immutable.
+ * The client properties from connection.start-ok that affect how the broker treats the client.
  *
- * @param product its product and version, for people; empty if unknown
- * @param connectionName the name its user gave the connection; empty if none
- * @param capabilities RabbitMQ's table of capabilities
- * @param qpidJms whether it is the Qpid JMS client for AMQP 0-x, whose expiration is a date and whose qos is the
- *     session's
- * @param obeysFlow whether it is known to stop publishing on a channel that channel.flow says so of
+ * @param product the product name and version; empty if unknown
+ * @param connectionName the application's name for the connection; empty if none
+ * @param capabilities RabbitMQ's capabilities table
+ * @param qpidJms whether the client is Qpid JMS for AMQP 0-x, which uses absolute expirations and channel-wide qos
+ * @param obeysFlow whether the client is known to stop publishing on channel.flow
  */
 record PeerTraits(
         String product, String connectionName, Map<?, ?> capabilities, boolean qpidJms, boolean obeysFlow) {
 
-    /** A peer that has said nothing yet. */
+    /** Used until connection.start-ok has been received. */
     static final PeerTraits UNKNOWN = new PeerTraits("", "", Map.of(), false, false);
 
     static PeerTraits of(Map<String, Object> properties) {
@@ -40,7 +39,6 @@ record PeerTraits(
         return properties.get(name) instanceof String text ? text : "";
     }
 
-    /** Whether it declares a capability. */
     boolean can(String capability) {
         return Boolean.TRUE.equals(capabilities.get(capability));
     }

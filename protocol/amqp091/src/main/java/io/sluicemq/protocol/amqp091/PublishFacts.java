@@ -8,16 +8,14 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * What the broker has to know of a message's properties, read once for a run of messages with the same ones. Immutable.
+ * The values the broker needs from message properties, parsed once for consecutive messages with equal properties.
  *
- * @param properties those of the wire
- * @param header the property bytes to pass on, without the BCC header
- * @param ttlMillis the time-to-live, or {@link Message#NO_TTL}; unless {@code expiresAtMillis} is set
- * @param expiresAtMillis when it expires, in milliseconds since 1970, for clients that send a date; else 0
- * @param extraKeys the routing keys of the CC header
- * @param hiddenKeys the routing keys of the BCC header
- * @param wantsReplies whether its reply-to is the pseudo-queue of direct reply-to
- * @param refusal why a message with these properties is not taken; null if it is
+ * @param properties the properties as received
+ * @param header the property bytes to forward, without the BCC header
+ * @param ttlMillis the time-to-live or {@link Message#NO_TTL}; unused if {@code expiresAtMillis} is set
+ * @param expiresAtMillis the absolute expiry time in epoch milliseconds, or 0
+ * @param wantsReplies whether reply-to names the direct reply-to pseudo-queue
+ * @param refusal the reason to reject the message, or null if the properties are valid
  */
 record PublishFacts(
         BasicProperties properties,
@@ -29,17 +27,15 @@ record PublishFacts(
         boolean wantsReplies,
         String refusal) {
 
-    /** From here on a number is a date of our time and not a time-to-live: 2001-09-09 in milliseconds, or 31 years. */
+    /** Values from here on are timestamps (2001-09-09) rather than a time-to-live (31 years). */
     private static final long FIRST_DATE_MILLIS = 1_000_000_000_000L;
 
     private static final int LONGEST_EXPIRATION = 18;
     private static final String HIDDEN = "BCC";
 
     /**
-     * Reads the facts.
-     *
-     * @param user who publishes; a user-id has to be theirs
-     * @param sendsDates whether the client is one whose expiration is a date (Qpid JMS)
+     * @param user the publisher, which the user-id property must match
+     * @param sendsDates whether the client sends the expiration as an absolute time (Qpid JMS)
      */
     static PublishFacts of(BasicProperties properties, Principal user, boolean sendsDates) {
         try {
@@ -123,17 +119,16 @@ record PublishFacts(
         return new Refused("invalid message: the header " + name + " is not a list of strings");
     }
 
-    /** How long a message published on this connection now may live, in milliseconds. */
+    /** Returns the time-to-live of a message published now. */
     long ttlMillis(ConnectionSession connection) {
         return expiresAtMillis == 0 ? ttlMillis : Math.max(0, expiresAtMillis - connection.loop().currentTimeMillis());
     }
 
-    /** The property bytes with the reply-to set to {@code address}. */
     byte[] headerWithReplyTo(String address) {
         return BasicProperties.of(header).edit().set(BasicProperty.REPLY_TO, address).build().bytes();
     }
 
-    /** Ends the reading; its message is for the client. */
+    /** The exception message is sent to the client. */
     private static final class Refused extends RuntimeException {
         private static final long serialVersionUID = 1L;
 

@@ -6,23 +6,19 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Where a channel has published to of late, for operators: exchanges, and the queues that it reaches by the default exchange. Owned by
- * the connection's loop.
- *
- * <p>It costs each publish a look at the place of the one before, and no memory. Invariant: at most {@link #MOST} places are known; a new one
- * takes that of the one that was noted longest ago, whose count is forgotten.
+ * Counts a channel's publishes per exchange, or per queue for the default exchange, for the management API. Repeated
+ * publishes to one target do not allocate. At {@link #MOST} targets, a new one evicts the oldest.
  */
 @LoopOwned
 final class PublishTargets {
 
-    /** More would tell an operator no more. */
     static final int MOST = 8;
 
     private final List<Place> places = new ArrayList<>(1);
     private Place latest;
     private int next;
 
-    /** A place; the key is empty for any but the default exchange. */
+    /** The key is empty except for the default exchange. */
     private static final class Place {
 
         private final String exchange;
@@ -39,7 +35,6 @@ final class PublishTargets {
         }
     }
 
-    /** A message is published. */
     void count(String exchange, String routingKey) {
         if (latest == null || !latest.is(exchange, routingKey)) {
             latest = find(exchange, routingKey);

@@ -6,9 +6,8 @@ import io.sluicemq.protocol.amqp091.BlockedNotice.Cause;
 import io.sluicemq.protocol.amqp091.ReadingPauses.Reason;
 
 /**
- * What holds back a connection's publishers as a whole: the broker is short of a resource, so that publishes are parked and
- * the client is told (RabbitMQ's connection.blocked), or the loops that they go to are behind, so that nothing is read for
- * a moment. Owned by the connection's loop.
+ * Connection-wide backpressure. During a resource alarm, publishes are parked and connection.blocked is sent. While the
+ * target event loops are congested, reading is paused.
  */
 @LoopOwned
 final class PublisherHold {
@@ -26,13 +25,12 @@ final class PublisherHold {
         this.blocked = blocked;
     }
 
-    /** A message was handed to the broker. */
     void published() {
         publishedSinceCheck = true;
         hasPublished = true;
     }
 
-    /** After a batch of input: stops reading if the publishes in it have put other loops behind. */
+    /** Called after each batch of input; pauses reading if its publishes have congested other event loops. */
     void check(Client client) {
         if (publishedSinceCheck && !behind) {
             publishedSinceCheck = false;
@@ -48,7 +46,7 @@ final class PublisherHold {
         pauses.remove(Reason.BROKER);
     }
 
-    /** Whether a publish that has come must wait; the client is told so if that is new. */
+    /** Whether an incoming publish must be parked. Notifies the client the first time. */
     boolean holds() {
         if (shortage == null) {
             return false;
@@ -58,7 +56,7 @@ final class PublisherHold {
         return true;
     }
 
-    /** What publishes wait for, in words; empty if the client publishes and needs not wait, or doesn't publish. */
+    /** Returns the alarm that blocks this connection; empty if there is none or the client has not published. */
     String reason() {
         return shortage == null || !hasPublished ? "" : shortage;
     }

@@ -21,11 +21,10 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The publishing side of a channel: puts method, header and body frames together to a message, hands it to the broker,
- * returns what cannot be routed, and confirms. Owned by the connection's loop.
+ * The publishing side of a channel: assembles frames into messages, publishes them, and sends returns and confirms.
  *
- * <p>A body's memory grows with the bytes that have arrived, never by the size that was announced; a large one's
- * begins to grow when the broker has reserved all of it.
+ * <p>The declared body size is untrusted, so beyond one frame the buffer grows only as bytes arrive. A large body is
+ * not read until the broker has reserved memory for all of it.
  */
 @LoopOwned
 final class Publishing {
@@ -36,16 +35,16 @@ final class Publishing {
         BODY
     }
 
-    /** The largest body that gets its memory before it has arrived, in bytes: no more than a frame holds anyway. */
+    /** Bodies up to about one frame in size are allocated before they arrive. */
     private static final int AT_ONCE = 128 * 1024;
 
-    /** A larger body's memory is asked for before it arrives, in bytes. */
+    /** Larger bodies need a memory reservation. */
     private static final int LARGE = 1 << 20;
 
-    /** A large body is given all its memory, to spare copies, when more than one part in so many has arrived. */
+    /** To avoid repeated copying, a large body is fully allocated once this fraction of it has arrived. */
     private static final int MEANT = 4;
 
-    /** How long a large body may take to arrive, beside the time for its length. */
+    /** The base timeout for receiving a large body, extended in proportion to its size. */
     private static final long LEAST_TIME_NANOS = TimeUnit.SECONDS.toNanos(30);
 
     private static final int SLOWEST_BYTES_A_SECOND = 256 * 1024;
@@ -76,22 +75,19 @@ final class Publishing {
         this.producer = new ChannelProducer(channel, connection);
     }
 
-    /** The channel as the broker sees it. */
     Producer producer() {
         return producer;
     }
 
-    /** Where it has published to of late, for operators. */
     List<ClientDetails.Target> targets() {
         return targets.list(producer.description());
     }
 
-    /** Whether publishes are confirmed. */
     boolean confirms() {
         return confirms != null;
     }
 
-    /** Whether no content is in progress, so that a method may come; if not, the connection is closed. */
+    /** Checks that a method frame is allowed now; closes the connection if a content frame was expected. */
     boolean betweenMessages() {
         switch (expecting) {
             case METHOD -> {
@@ -169,7 +165,7 @@ final class Publishing {
         return LEAST_TIME_NANOS + TimeUnit.SECONDS.toNanos(bytes / SLOWEST_BYTES_A_SECOND);
     }
 
-    /** Others wait for the memory that this message was given. */
+    /** A stalled publisher must not keep a reservation that other publishers may be waiting for. */
     private void arrivesTooSlowly() {
         if (connection.readingPaused()) {
             lateTimer = connection.loop().schedule(LEAST_TIME_NANOS, this::arrivesTooSlowly);
@@ -178,7 +174,7 @@ final class Publishing {
         channel.failConnection(
                 ReplyCode.RESOURCE_ERROR,
                 MethodId.BASIC_PUBLISH,
-                "only " + arrived + " of the " + bodyLength + " bytes of a message have come in time");
+                "timeout receiving message body: received " + arrived + " of " + bodyLength + " bytes");
     }
 
     private void endReservation() {
@@ -215,7 +211,7 @@ final class Publishing {
             return false;
         }
         if (length > bodyLength - arrived) {
-            unexpected("a content body of more than the " + bodyLength + " bytes that were announced");
+            unexpected("content body exceeds the declared size of " + bodyLength + " bytes");
             return false;
         }
         int needed = arrived + length;
@@ -291,7 +287,7 @@ final class Publishing {
 
     private void publish(Message message) {
         if (mandatory && channel.transaction() == null && isReply(message)) {
-            // Whether the one who asked is still there is known where he is.
+            // Only the requester's event loop knows whether the reply consumer still exists.
             connection.client().findReplyAddress(
                     message.routingKey(), channel.<Boolean>request(MethodId.BASIC_PUBLISH, open -> {
                         if (open) {
@@ -310,7 +306,7 @@ final class Publishing {
         return message.exchange().isEmpty() && message.routingKey().startsWith(Client.ReplyAddress.PREFIX);
     }
 
-    /** Answers a publish in confirm mode that reaches no queue. */
+    /** Confirms a publish that was not routed to any queue. */
     private void confirmAtOnce() {
         if (confirms != null) {
             new PublishCompletion(this, confirms.publish()).handedOut();
@@ -346,7 +342,7 @@ final class Publishing {
         }
     }
 
-    /** Why a message may not be published: for the first of its keys that is not allowed. */
+    /** Returns the access error for the first routing key that is not permitted. */
     private BrokerError refusal(Message message) {
         Client client = connection.client();
         BrokerError refusal = client.publishRefusal(message.exchange(), message.routingKey());
@@ -355,8 +351,8 @@ final class Publishing {
         for (int i = 0; refusal == null && i < others.size(); i++) {
             refusal = client.publishRefusal(message.exchange(), others.get(i));
         }
-        return refusal == null // it was allowed at this very moment
-                ? new BrokerError.Unavailable("permissions have changed while a message was published")
+        return refusal == null // permission was granted after the publish was checked
+                ? new BrokerError.Unavailable("permissions changed while the message was being published")
                 : refusal;
     }
 
@@ -371,7 +367,7 @@ final class Publishing {
         }
     }
 
-    /** Gives a mandatory message back to the client (spec, basic.return). */
+    /** Returns an unroutable mandatory message to the client (spec, basic.return). */
     void writeReturn(Message message) {
         FrameEncoder.basicReturn(
                 connection.out(),
@@ -389,7 +385,7 @@ final class Publishing {
         return confirms != null;
     }
 
-    /** From the next publish on, each gets a number and an answer. */
+    /** Enables confirm mode, starting with the next publish. */
     void startConfirms() {
         if (confirms == null) {
             confirms = new Confirms(this::writeConfirm);
@@ -400,7 +396,7 @@ final class Publishing {
     private void resolved(long sequence, boolean accepted) {
         if (channel.confirms() && confirms.resolve(sequence, accepted)) {
             connection.loop().atTurnEnd(flushConfirms);
-            // Asked for now, the buffer is flushed after that and in the same turn.
+            // Requesting the buffer now schedules its flush after the confirms, in the same iteration.
             connection.out();
         }
     }
@@ -420,17 +416,15 @@ final class Publishing {
         }
     }
 
-    /** Whether publishes wait for room in their addresses. */
     boolean hasParked() {
         return producer.parkedMessages() > 0;
     }
 
-    /** Whether publishes are not confirmed yet. */
     boolean owesConfirms() {
         return confirms != null && confirms.open() > 0;
     }
 
-    /** The channel closes: content in progress is dropped. */
+    /** Discards any incomplete message when the channel closes. */
     void release() {
         producer.channelCloses();
         if (awaitsMemory) {
@@ -445,7 +439,7 @@ final class Publishing {
         expecting = Expecting.METHOD;
     }
 
-    /** What is owed for one publish in confirm mode. */
+    /** Resolves the confirm for one publish. */
     private static final class PublishCompletion extends Completion {
 
         private final Publishing publishing;

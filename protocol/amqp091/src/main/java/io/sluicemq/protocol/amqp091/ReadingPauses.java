@@ -4,28 +4,17 @@ import io.sluicemq.api.Wire;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp091.codec.FrameDecoder;
 
-/**
- * Why a connection does not read. Owned by its loop.
- *
- * <p>Invariant: the wire is paused exactly while there is a reason.
- */
+/** Tracks why reading from a connection is paused. The transport is paused while at least one reason is set. */
 @LoopOwned
 final class ReadingPauses {
 
-    /** A reason not to read. */
     enum Reason {
-        /** The handshake waits for the broker. */
-        ANSWER("an answer of the broker"),
-        /** Too many frames are parked. */
-        PARKED("requests of it that are not done yet"),
-        /** The loops that publishes go to are behind. */
-        BROKER("loops or a disk that are behind"),
-        /** A queue's consumers are a little behind this publisher. */
-        PACE("consumers that are a little behind"),
-        /** The client goes on publishing to a full address. */
-        FULL_ADDRESS("room in a full address"),
-        /** The client does not take the answers to its requests. */
-        OUTPUT("the client to read what it is sent");
+        ANSWER("the broker to complete the handshake"),
+        PARKED("its pending requests to complete"),
+        BROKER("congested event loops or the disk to catch up"),
+        PACE("consumers to catch up"),
+        FULL_ADDRESS("capacity in a full address"),
+        OUTPUT("the client to read pending output");
 
         private final String words;
 
@@ -51,7 +40,7 @@ final class ReadingPauses {
         return (reasons & 1 << reason.ordinal()) != 0;
     }
 
-    /** What is waited for, in words; empty if the connection is read from. */
+    /** Describes what the connection is waiting for; empty if reading is not paused. */
     String inWords() {
         for (Reason reason : Reason.values()) {
             if (has(reason)) {
@@ -79,7 +68,7 @@ final class ReadingPauses {
         }
     }
 
-    /** Reads on whatever there was against it, for the close-ok. */
+    /** Resumes reading unconditionally, so that close-ok can be received. */
     void removeAll() {
         if (reasons != 0) {
             reasons = 0;
@@ -87,7 +76,7 @@ final class ReadingPauses {
         }
     }
 
-    /** The wire is closed: reasons come and go without it. */
+    /** Clears all reasons without touching the transport, which is closed. */
     void forget() {
         reasons = 0;
     }

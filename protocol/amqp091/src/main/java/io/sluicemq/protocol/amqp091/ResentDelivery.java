@@ -4,13 +4,9 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
 
-/**
- * A delivery that its client has asked for once more (basic.recover without requeue). It has taken its place in the
- * consumer's window before.
- */
+/** A delivery resent by basic.recover without requeue. It is not charged to the consumer's window again. */
 record ResentDelivery(Delivery original) implements Delivery {
 
-    /** {@code delivery}, to be sent again. */
     static ResentDelivery of(Delivery delivery) {
         return delivery instanceof ResentDelivery resent ? resent : new ResentDelivery(delivery);
     }

@@ -3,13 +3,10 @@ package io.sluicemq.protocol.amqp091;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
-/** What the broker tells clients about itself in connection.start. Stateless. */
+/** The server properties sent in connection.start. */
 final class ServerProperties {
 
-    /**
-     * Qpid JMS asks a broker for exchange.bound, which this one answers, only if its product has "qpid" in it; other
-     * clients do not look.
-     */
+    /** Qpid JMS uses exchange.bound only if the product name contains "qpid". Other clients ignore the name. */
     private static final String PRODUCT = "SluiceMQ (with Qpid extensions)";
 
     private ServerProperties() {}

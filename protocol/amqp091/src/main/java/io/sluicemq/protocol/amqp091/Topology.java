@@ -12,10 +12,8 @@ import io.sluicemq.protocol.amqp091.codec.MethodId;
 import io.sluicemq.protocol.amqp091.codec.ReplyCode;
 
 /**
- * The methods of classes exchange and queue on one channel. Owned by the connection's loop.
- *
- * <p>Beside what the broker checks, these are AMQP 0-9-1's own rules: names that begin with {@code amq.} are for what
- * exists already, the default exchange is not touched, deleting what is not there is done.
+ * Handles a channel's exchange and queue methods. Adds the AMQP 0-9-1 rules to the broker's checks: {@code amq.} names
+ * cannot be created, the default exchange cannot be changed, and deleting a missing resource succeeds.
  */
 @LoopOwned
 final class Topology {
@@ -36,11 +34,7 @@ final class Topology {
         return connection.client();
     }
 
-    /**
-     * The queue that a method means: an empty name means the one declared last on this channel.
-     *
-     * @return null, with the channel closed, if there was none
-     */
+    /** Resolves an empty name to the last queue declared here; if none, closes the channel and returns null. */
     String queueNamed(String name, int method) {
         if (!name.isEmpty()) {
             return name;
@@ -187,7 +181,7 @@ final class Topology {
     }
 
     private void createQueue(ChannelMethod.QueueDeclare method) {
-        // What Qpid JMS declares durable and exclusive is a durable subscription, which outlives the connection.
+        // Qpid JMS declares durable subscriptions as durable and exclusive, but they must outlive the connection.
         boolean subscription = method.durable() && method.exclusive() && connection.peer().qpidJms();
         Client.QueueSpec spec = new Client.QueueSpec(
                 method.queue(),
@@ -206,7 +200,7 @@ final class Topology {
         }
     }
 
-    /** To declare a reply address is to ask whether somebody still waits there (RabbitMQ, direct reply-to). */
+    /** Declaring a reply address checks whether its consumer still exists (RabbitMQ, direct reply-to). */
     private void findReplyAddress(ChannelMethod.QueueDeclare method) {
         String name = method.queue();
         if (name.equals(DirectReplies.PSEUDO_QUEUE)) {
@@ -247,7 +241,7 @@ final class Topology {
                 () -> FrameEncoder.queueUnbindOk(connection.out(), channel.number()));
     }
 
-    /** Without a queue's name and a key, the key is the name of the queue meant (spec, queue.bind). */
+    /** If both the queue name and the key are empty, the key is the resolved queue name (spec, queue.bind). */
     private static String keyNamed(String queueAsSent, String queue, String key) {
         return queueAsSent.isEmpty() && key.isEmpty() ? queue : key;
     }

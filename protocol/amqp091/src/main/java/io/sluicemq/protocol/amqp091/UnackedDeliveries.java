@@ -5,23 +5,22 @@ import io.sluicemq.base.LoopOwned;
 import java.util.Arrays;
 
 /**
- * The deliveries of one channel that the client has not settled, by delivery tag; owned by the connection's loop.
+ * One channel's unacknowledged deliveries, indexed by delivery tag.
  *
- * <p>A ring of parallel arrays in the order of the tags, which only grow. An entry settled out of order leaves a hole;
- * holes at the head are dropped at once, and when the ring is full and at least half of it is holes it is compacted
- * instead of grown. So its size follows the number of unsettled deliveries, and taking the next tag, the last tags or all
- * of them costs nothing but the entries themselves.
+ * <p>A ring buffer of parallel arrays. An out-of-order acknowledgement leaves a hole; holes at either end are dropped
+ * immediately. A full ring that is at least half holes is compacted instead of grown, so memory is proportional to the
+ * number of entries. In-order removal takes constant time per entry.
  *
- * <p>Invariant: the tags of the slots from head to tail ascend strictly; the slot at the head is not a hole.
+ * <p>Invariant: tags increase strictly from head to tail, and the head is never a hole.
  */
 @LoopOwned
 final class UnackedDeliveries {
 
     private static final int FIRST_CAPACITY = 16;
 
-    /** What is done with an entry that has left the ring. It may add new entries. */
+    /** Receives removed entries. May add new entries. */
     interface Visitor {
-        /** @param consumer whom it was delivered to; null for a basic.get */
+        /** @param consumer the recipient, or null for basic.get */
         void visit(long tag, Delivery delivery, ChannelConsumer consumer);
     }
 
@@ -36,12 +35,11 @@ final class UnackedDeliveries {
         return live;
     }
 
-    /** How many entries there is room for before it grows or is compacted. */
     int capacity() {
         return tags.length;
     }
 
-    /** Adds an entry; {@code tag} is above all before it. */
+    /** Adds an entry; {@code tag} must be greater than all previous tags. */
     void add(long tag, Delivery delivery, ChannelConsumer consumer) {
         if (slots == tags.length) {
             makeRoom();
@@ -81,7 +79,7 @@ final class UnackedDeliveries {
         return slotOf(tag) >= 0;
     }
 
-    /** Where the live entry of {@code tag} is, counted from the head, or −1. */
+    /** Returns the entry's offset from the head, or −1 if it is absent. */
     private int slotOf(long tag) {
         if (slots == 0) {
             return -1;
@@ -118,7 +116,7 @@ final class UnackedDeliveries {
         return -1;
     }
 
-    /** Takes out the entry of {@code tag} and hands it to {@code visitor}; false if there is none. */
+    /** Removes and visits one entry; returns false if it is absent. */
     boolean take(long tag, Visitor visitor) {
         int slot = slotOf(tag);
         if (slot < 0) {
@@ -136,8 +134,8 @@ final class UnackedDeliveries {
     }
 
     /**
-     * Takes out all entries up to {@code tag}, included, and hands them on, the oldest first. With each handed on, new ones
-     * may be added: {@code tag} has to be one that was given before.
+     * Removes and visits entries up to and including {@code tag}, oldest first. The tag must already have been issued,
+     * because the visitor may add entries.
      */
     void takeUpTo(long tag, Visitor visitor) {
         while (slots > 0 && tags[head] <= tag) {
@@ -152,7 +150,7 @@ final class UnackedDeliveries {
         }
     }
 
-    /** Takes out all entries of a consumer and hands them on, the oldest first. */
+    /** Removes and visits a consumer's entries, oldest first. */
     void takeOf(ChannelConsumer consumer, Visitor visitor) {
         UnackedDeliveries taken = new UnackedDeliveries();
         int mask = tags.length - 1;
@@ -171,7 +169,7 @@ final class UnackedDeliveries {
         }
     }
 
-    /** Puts entries that had been taken out back to their places. */
+    /** Merges removed entries back in tag order. */
     void putBack(UnackedDeliveries taken) {
         UnackedDeliveries merged = new UnackedDeliveries();
         while (slots > 0 || taken.slots > 0) {

@@ -10,7 +10,7 @@ import java.math.BigDecimal;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** What selectors find in a message of AMQP 0-9-1 (Jakarta Messaging §3.8.1.1). */
+/** Selector identifiers on AMQP 0-9-1 messages (Jakarta Messaging §3.8.1.1). */
 class Amqp091FormatTest {
 
     private static final BasicProperties PROPERTIES = BasicProperties.EMPTY.edit()
@@ -53,7 +53,7 @@ class Amqp091FormatTest {
     }
 
     @Test
-    void shouldFindTheFieldsOfJms() {
+    void shouldResolveJmsHeaderFields() {
         assertThat(selectable("JMSPriority")).isEqualTo(7);
         assertThat(selectable("JMSDeliveryMode")).isEqualTo("PERSISTENT");
         assertThat(selectable("JMSTimestamp")).isEqualTo(1_700_000_000_000L);
@@ -63,7 +63,7 @@ class Amqp091FormatTest {
     }
 
     @Test
-    void shouldKnowWhatIsNotThere() {
+    void shouldHandleMissingFields() {
         assertThat(selectable(BasicProperties.EMPTY, false, "JMSPriority")).isEqualTo(4);
         assertThat(selectable(BasicProperties.EMPTY, false, "JMSDeliveryMode")).isEqualTo("NON_PERSISTENT");
         assertThat(List.of("JMSTimestamp", "JMSMessageID", "JMSCorrelationID", "JMSType"))

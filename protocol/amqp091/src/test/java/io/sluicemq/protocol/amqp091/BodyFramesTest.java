@@ -17,7 +17,7 @@ import net.jqwik.api.constraints.IntRange;
 class BodyFramesTest {
 
     @Property
-    void shouldBeTheSameInWhateverPiecesTheyAreTaken(
+    void shouldEncodeTheSameBytesForAnyChunkSize(
             @ForAll @IntRange(min = 1, max = 2_000) int length,
             @ForAll @IntRange(min = 1, max = 300) int chunk,
             @ForAll @IntRange(min = 1, max = 700) int piece,
@@ -34,7 +34,7 @@ class BodyFramesTest {
             ByteBuffer target = ByteBuffer.allocate(piece);
             frames.copy(taken.size(), target);
             assertThat(target.position()).isPositive();
-            // A socket may take less than it is offered; the rest is made again.
+            // After a partial socket write, the remainder is encoded again.
             taken.write(target.array(), 0, Math.max(1, target.position() - piece / 3));
         }
         assertThat(taken.toByteArray()).isEqualTo(RawFrames.join(expected.toArray(byte[][]::new)));

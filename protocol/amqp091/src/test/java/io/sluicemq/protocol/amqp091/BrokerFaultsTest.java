@@ -12,7 +12,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Every refusal of the broker's in the code and words that RabbitMQ's users know. */
+/** Every broker error maps to a RabbitMQ-compatible reply code and text. */
 class BrokerFaultsTest {
 
     static Stream<Arguments> refusals() {
@@ -66,7 +66,7 @@ class BrokerFaultsTest {
 
     @ParameterizedTest
     @MethodSource("refusals")
-    void shouldSayItAsUsersKnowIt(BrokerError error, String expected) {
+    void shouldUseRabbitMqCodesAndTexts(BrokerError error, String expected) {
         ProtocolFault fault = BrokerFaults.of(error, MethodId.QUEUE_DECLARE);
         assertThat(fault.code().code() + " " + BrokerFaults.replyText(fault)).isEqualTo(expected);
         assertThat(fault.classId()).isEqualTo(50);
@@ -74,7 +74,7 @@ class BrokerFaultsTest {
     }
 
     @Test
-    void shouldSayWhyAQueueIsLocked() {
+    void shouldExplainALockedQueue() {
         ProtocolFault fault = BrokerFaults.of(new BrokerError.Locked("q", "/"), MethodId.BASIC_CONSUME);
         assertThat(BrokerFaults.replyText(fault))
                 .isEqualTo("RESOURCE_LOCKED - cannot obtain exclusive access to locked queue 'q' in vhost '/'. It could"

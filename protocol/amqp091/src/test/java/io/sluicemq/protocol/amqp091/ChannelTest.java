@@ -86,7 +86,7 @@ class ChannelTest {
     }
 
     @Test
-    void shouldAnswerACloseThatCrossesItsOwn() {
+    void shouldHandleSimultaneousClose() {
         peer.send(RawFrames.ack(1, 9, false), RawFrames.channelClose(1, 200, "bye"));
         peer.expect(1, MethodId.CHANNEL_CLOSE);
         peer.expect(1, MethodId.CHANNEL_CLOSE_OK);
@@ -94,9 +94,9 @@ class ChannelTest {
         peer.openChannel(1);
     }
 
-    /** A client whose own close was answered may open again without having answered ours. */
+    /** A client that received close-ok may reopen the channel without sending its own close-ok. */
     @Test
-    void shouldReopenAfterCrossingClosesWithoutACloseOk() {
+    void shouldReopenAfterSimultaneousCloseWithoutCloseOk() {
         peer.send(RawFrames.ack(1, 9, false), RawFrames.channelClose(1, 200, "bye"), RawFrames.channelOpen(1));
         peer.expect(1, MethodId.CHANNEL_CLOSE);
         peer.expect(1, MethodId.CHANNEL_CLOSE_OK);
@@ -107,7 +107,7 @@ class ChannelTest {
     }
 
     @Test
-    void shouldTolerateACloseOkForNoChannel() {
+    void shouldIgnoreCloseOkOnAClosedChannel() {
         peer.send(RawFrames.channelCloseOk(7));
         peer.expectNothing();
     }
@@ -115,13 +115,13 @@ class ChannelTest {
     @Test
     void shouldRefuseACloseOkOnAnOpenChannel() {
         peer.send(RawFrames.channelCloseOk(1));
-        peer.expectConnectionClose(503, "a close-ok without a close");
+        peer.expectConnectionClose(503, "received channel.close-ok on an open channel");
     }
 
     // ---- the order of frames
 
     @Test
-    void shouldProcessFramesInTheirOrderBehindARequest() {
+    void shouldPreserveFrameOrderDuringARequest() {
         peer.send(
                 RawFrames.queueDeclare(1, "q", out -> {}, false, false, false, false, true),
                 Peer.message(1, "", "q", "one"),
@@ -142,7 +142,7 @@ class ChannelTest {
     }
 
     @Test
-    void shouldNotHoldUpOtherChannels() {
+    void shouldNotBlockOtherChannels() {
         peer.openChannel(2);
         peer.send(RawFrames.queueDeclare(1, "q", out -> {}), Peer.message(1, "", "q", "one"));
         peer.send(Peer.message(2, "", "q", "two"));
@@ -165,7 +165,7 @@ class ChannelTest {
     }
 
     @Test
-    void shouldProcessWhatWasParkedBeforeTheConnectionCloses() {
+    void shouldProcessParkedFramesBeforeClosing() {
         peer.send(
                 RawFrames.queueDeclare(1, "q", out -> {}, false, false, false, false, true),
                 Peer.message(1, "", "q", "one"),
@@ -180,7 +180,7 @@ class ChannelTest {
     }
 
     @Test
-    void shouldDropWhatIsParkedWhenAChannelFails() {
+    void shouldDropParkedFramesWhenAChannelFails() {
         peer.send(
                 RawFrames.queueDeclare(1, "q", out -> {}, true, false, false, false, true),
                 Peer.message(1, "", "q", "x".repeat(100_000)),
@@ -195,7 +195,7 @@ class ChannelTest {
         assertThat(peer.wire.paused).isFalse();
     }
 
-    // ---- releasing what a channel holds
+    // ---- releasing resources
 
     @Test
     void shouldWaitForTheBrokerBeforeItIsClosed() {
@@ -222,7 +222,7 @@ class ChannelTest {
     }
 
     @Test
-    void shouldGiveBackWhatArrivesAfterTheChannelWasClosed() {
+    void shouldReleaseDeliveriesThatArriveAfterClose() {
         peer.send(RawFrames.get(1, "q", false), RawFrames.channelClose(1, 200, "parked"));
         peer.cutSocket();
         FakeDelivery delivery = broker.delivery("x");
@@ -232,7 +232,7 @@ class ChannelTest {
     }
 
     @Test
-    void shouldCancelASubscriptionThatIsAnsweredTooLate() {
+    void shouldCancelASubscriptionCompletedAfterClose() {
         peer.send(RawFrames.consume(1, "q", "c", out -> {}));
         peer.cutSocket();
         FakeClient.FakeConsumer consumer = broker.accept();
@@ -243,7 +243,7 @@ class ChannelTest {
     }
 
     @Test
-    void shouldCloseTheClientAfterAllItsChannels() {
+    void shouldCloseTheSessionAfterAllChannels() {
         peer.openChannel(2);
         peer.send(RawFrames.consume(1, "q", "c", out -> {}));
         broker.accept();
@@ -258,15 +258,15 @@ class ChannelTest {
         assertThat(broker.channels).isZero();
     }
 
-    /** Spec, access.request of old clients. */
+    /** Older clients still send access.request. */
     @Test
-    void shouldAnswerAnAccessRequest() {
+    void shouldRespondToAccessRequest() {
         peer.send(RawFrames.accessRequest(1, "/data"));
         peer.expect(1, MethodId.ACCESS_REQUEST_OK);
     }
 
     @Test
-    void shouldIgnoreAnswersToNothing() {
+    void shouldIgnoreUnsolicitedResponses() {
         peer.send(RawFrames.channelFlowOk(1, true), RawFrames.cancelOk(1, "c"));
         peer.expectNothing();
     }

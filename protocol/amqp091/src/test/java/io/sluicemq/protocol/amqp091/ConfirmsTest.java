@@ -38,7 +38,7 @@ class ConfirmsTest {
         peer.send(messages);
     }
 
-    /** Acks and nacks since the last look, as {@code ack 3*} (the star: multiple). */
+    /** Returns the new acks and nacks, such as {@code ack 3*}; the star means multiple. */
     private List<String> confirms() {
         List<String> confirms = new ArrayList<>();
         for (RawFrame frame : peer.frames()) {
@@ -51,7 +51,7 @@ class ConfirmsTest {
     }
 
     @Test
-    void shouldConfirmABurstAtOnce() {
+    void shouldConfirmABurstInOneFrame() {
         select();
         publish(100);
         assertThat(confirms()).containsExactly("ack 100*");
@@ -59,7 +59,7 @@ class ConfirmsTest {
         assertThat(confirms()).containsExactly("ack 101");
     }
 
-    /** C001: numbers start with the first publish after confirm.select. */
+    /** Sequence numbers start with the first publish after confirm.select. */
     @Test
     void shouldCountFromTheSelect() {
         publish(3);
@@ -72,7 +72,7 @@ class ConfirmsTest {
     }
 
     @Test
-    void shouldSelectWithoutAnAnswer() {
+    void shouldSupportNoWaitSelect() {
         peer.send(RawFrames.confirmSelect(1, true));
         publish(1);
         assertThat(confirms()).containsExactly("ack 1");
@@ -92,9 +92,9 @@ class ConfirmsTest {
         assertThat(confirms()).containsExactly("ack 3");
     }
 
-    /** What became durable during a turn is one frame for each run, in order; each number is answered once. */
+    /** Publishes completed in one iteration are confirmed with one frame per run, in order and exactly once. */
     @Test
-    void shouldConfirmInRunsWhateverTheOrderOfTheDisk() {
+    void shouldBatchConfirmsForAnyCompletionOrder() {
         SplittableRandom random = new SplittableRandom(1);
         broker.holdCompletions = true;
         select();
@@ -103,7 +103,7 @@ class ConfirmsTest {
         List<Integer> open = new ArrayList<>(IntStream.range(0, count).boxed().toList());
         TreeSet<Long> unanswered = new TreeSet<>(LongStream.rangeClosed(1, count).boxed().toList());
         while (!open.isEmpty()) {
-            // As a rule the first ones, as of one log; now and then others, which wait for a queue on a loop that is behind.
+            // Usually the oldest complete first, as with one journal; a congested loop occasionally reorders them.
             List<Integer> now = new ArrayList<>();
             for (int n = 1 + random.nextInt(15); n > 0 && !open.isEmpty(); n--) {
                 now.add(open.remove(random.nextInt(4) == 0 ? random.nextInt(open.size()) : 0));
@@ -138,7 +138,7 @@ class ConfirmsTest {
     }
 
     @Test
-    void shouldNackWhatAQueueRefuses() {
+    void shouldNackRejectedPublishes() {
         broker.holdCompletions = true;
         select();
         publish(4);
@@ -152,12 +152,12 @@ class ConfirmsTest {
     }
 
     @Test
-    void shouldBeSilentAboutRefusalsWithoutConfirms() {
+    void shouldNotReportRejectionsWithoutConfirms() {
         publish(1);
         peer.expectNothing();
     }
 
-    /** C033: unroutable messages are returned before they are confirmed. */
+    /** Unroutable messages are returned before they are confirmed. */
     @Test
     void shouldReturnBeforeTheAck() {
         broker.queues = 0;
@@ -196,9 +196,9 @@ class ConfirmsTest {
         peer.expectChannelClose(1, 406, "PRECONDITION_FAILED - cannot switch from tx to confirm mode");
     }
 
-    /** Whatever the order and the moments, every number gets its own outcome and only one. */
+    /** Holds for any completion order and flush timing. */
     @Property(tries = 500)
-    void shouldAnswerEveryPublishOnce(
+    void shouldConfirmEveryPublishExactlyOnce(
             @ForAll @Size(max = 300) List<@IntRange(min = 0, max = 9) Integer> steps) {
         TreeSet<Long> waiting = new TreeSet<>();
         TreeSet<Long> open = new TreeSet<>();

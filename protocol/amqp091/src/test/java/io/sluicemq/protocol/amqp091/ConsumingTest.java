@@ -42,7 +42,7 @@ class ConsumingTest {
     // ---- consumers
 
     @Test
-    void shouldSubscribeAsAsked() {
+    void shouldSubscribeWithTheRequestedOptions() {
         peer.send(RawFrames.qos(1, 0, 7, false));
         peer.expect(1, MethodId.BASIC_QOS_OK);
         Consumer<RawArguments> arguments = out -> out.shortString("x-priority").octet('I').longInt(5);
@@ -66,7 +66,7 @@ class ConsumingTest {
     }
 
     @Test
-    void shouldMakeTagsThatAreNotInUse() {
+    void shouldGenerateUniqueConsumerTags() {
         consume("amq.ctag-1.2");
         List<String> tags = new ArrayList<>();
         for (int i = 0; i < 3; i++) {
@@ -79,7 +79,7 @@ class ConsumingTest {
     }
 
     @Test
-    void shouldSubscribeWithoutAnAnswer() {
+    void shouldSupportNoWaitConsume() {
         peer.send(RawFrames.consume(1, "q", "c", NONE, false, false, false, true));
         broker.accept().deliver("x");
         assertThat(peer.delivery(1)).isEqualTo("c:1:x");
@@ -96,7 +96,7 @@ class ConsumingTest {
     }
 
     @Test
-    void shouldForgetATagThatWasRefused() {
+    void shouldFreeTheTagOfAFailedSubscription() {
         peer.send(RawFrames.consume(1, "q", "c", NONE));
         broker.refuse(new BrokerError.ExclusiveUse("q", "/"));
         peer.expectChannelClose(1, 403, "ACCESS_REFUSED - queue 'q' in vhost '/' in exclusive use");
@@ -129,24 +129,24 @@ class ConsumingTest {
     }
 
     @Test
-    void shouldRefuseAPriorityThatIsNoInteger() {
+    void shouldRejectANonIntegerPriority() {
         peer.send(RawFrames.consume(1, "q", "c",
                 out -> out.shortString("x-priority").octet('S').longString("high".getBytes())));
         peer.expectChannelClose(
                 1, 406, "PRECONDITION_FAILED - invalid arg 'x-priority': 'high' is not a 32-bit integer");
     }
 
-    /** WIRE: Qpid JMS sends a selector with every subscription, mostly an empty one. */
+    /** Qpid JMS sends a selector with every subscription, usually an empty one. */
     @Test
-    void shouldTakeAnEmptySelectorOnly() {
+    void shouldAcceptOnlyAnEmptySelector() {
         peer.send(RawFrames.consume(1, "q", "c", selector(" ")));
         broker.accept();
         peer.expect(1, MethodId.BASIC_CONSUME_OK);
         peer.send(RawFrames.consume(1, "q", "d", selector("a = 1")));
-        peer.expectChannelClose(1, 540, "NOT_IMPLEMENTED - x-filter-jms-selector 'a = 1': selectors");
+        peer.expectChannelClose(1, 540, "NOT_IMPLEMENTED - x-filter-jms-selector 'a = 1': selectors require AMQP 1.0");
         peer.openChannel(1);
         peer.send(RawFrames.consume(1, "q", "d", out -> out.shortString("x-filter-no-consume").octet('V')));
-        peer.expectChannelClose(1, 540, "NOT_IMPLEMENTED - x-filter-no-consume: browsing a queue");
+        peer.expectChannelClose(1, 540, "NOT_IMPLEMENTED - x-filter-no-consume: browsing a queue requires AMQP 1.0");
     }
 
     private static Consumer<RawArguments> selector(String selector) {
@@ -177,17 +177,17 @@ class ConsumingTest {
         consume("c");
     }
 
-    /** Spec, basic.cancel: of no use is no error. */
+    /** Spec, basic.cancel: an unknown consumer tag is not an error. */
     @Test
-    void shouldAnswerACancelOfNothing() {
+    void shouldAcceptCancelOfAnUnknownConsumer() {
         peer.send(RawFrames.cancel(1, "none", false), RawFrames.cancel(1, "none", true));
         peer.expect(1, MethodId.BASIC_CANCEL_OK);
         peer.expectNothing();
     }
 
-    /** RabbitMQ, consumer cancel notification; C027. */
+    /** RabbitMQ, consumer cancel notification. */
     @Test
-    void shouldTellWhenTheBrokerCancels() {
+    void shouldNotifyOfBrokerCancellation() {
         FakeClient.FakeConsumer consumer = consume("c");
         FakeDelivery held = consumer.deliver("x");
         peer.frames();
@@ -204,7 +204,7 @@ class ConsumingTest {
     }
 
     @Test
-    void shouldNotTellThoseWithoutTheCapability() {
+    void shouldNotNotifyClientsWithoutTheCapability() {
         peer = Peer.connected(loop, broker, Peer.OPTIONS, NONE);
         FakeClient.FakeConsumer consumer = consume("c");
         loop.run(() -> consumer.sink.cancelled("queue deleted"));
@@ -212,13 +212,13 @@ class ConsumingTest {
         consume("c");
     }
 
-    // ---- too slow
+    // ---- slow consumers
 
     private void tooSlow(FakeClient.FakeConsumer consumer, ConsumerSink.Cut cut) {
         loop.run(() -> consumer.sink.tooSlow(cut));
     }
 
-    /** Spec, channel.close; the code and the text are those that clients look for. */
+    /** Spec, channel.close. Clients match on this code and text. */
     @Test
     void shouldCloseTheChannelOfAConsumerThatIsTooSlow() {
         FakeClient.FakeConsumer consumer = consume("c");
@@ -234,7 +234,7 @@ class ConsumingTest {
     }
 
     @Test
-    void shouldCancelTheConsumerAloneAndTakeBackWhatItHolds() {
+    void shouldCancelOnlyTheSlowConsumerAndRequeueItsDeliveries() {
         FakeClient.FakeConsumer slow = consume("slow");
         FakeClient.FakeConsumer other = consume("other");
         FakeDelivery first = slow.deliver("1");
@@ -260,7 +260,7 @@ class ConsumingTest {
     }
 
     @Test
-    void shouldCloseTheChannelOfOneThatCanNotBeToldOfACancel() {
+    void shouldCloseTheChannelIfCancelNotificationIsUnsupported() {
         peer = Peer.connected(loop, broker, Peer.OPTIONS, NONE);
         FakeClient.FakeConsumer consumer = consume("c");
         tooSlow(consumer, ConsumerSink.Cut.CONSUMER);
@@ -268,7 +268,7 @@ class ConsumingTest {
     }
 
     @Test
-    void shouldNotCutOneThatHasEnded() {
+    void shouldNotDisconnectACancelledConsumer() {
         FakeClient.FakeConsumer consumer = consume("c");
         peer.send(RawFrames.cancel(1, "c", false));
         broker.answer(null);
@@ -282,7 +282,7 @@ class ConsumingTest {
     // ---- deliveries
 
     @Test
-    void shouldDeliverTheMessageAsItCame() {
+    void shouldDeliverTheMessageUnchanged() {
         FakeClient.FakeConsumer consumer = consume("c");
         byte[] properties = BasicProperties.EMPTY.edit().setHeader("k", List.of("v", 1)).build().bytes();
         consumer.deliver(FakeClient.message("body", properties));
@@ -339,9 +339,9 @@ class ConsumingTest {
         assertThat(joined).hasToString(body);
     }
 
-    /** C037: a header that is too large for this client fails alone. */
+    /** An oversized header affects only its own message. */
     @Test
-    void shouldSetAsideAMessageWhoseHeaderIsTooLarge() {
+    void shouldTreatAnOversizedHeaderAsUndeliverable() {
         peer = new Peer(loop, broker, new Peer.PlainAuthenticator(), Peer.OPTIONS);
         peer.handshake(NONE, 0, 4096, 0);
         peer.openChannel(1);
@@ -367,7 +367,7 @@ class ConsumingTest {
     }
 
     @Test
-    void shouldGiveBackTheWindowOnceBytesHaveLeft() {
+    void shouldReleaseTheWindowAfterFlush() {
         FakeClient.FakeConsumer first = consume("c");
         FakeClient.FakeConsumer second = consume("d");
         int size = FakeClient.message("xx").sizeBytes();
@@ -391,7 +391,7 @@ class ConsumingTest {
     }
 
     @Test
-    void shouldNotGiveBackTheWindowOfACancelledConsumer() {
+    void shouldNotReleaseTheWindowOfACancelledConsumer() {
         FakeClient.FakeConsumer consumer = consume("c");
         consumer.deliver("x");
         peer.send(RawFrames.cancel(1, "c", false));
@@ -439,7 +439,7 @@ class ConsumingTest {
                         + " 8=ACCEPTED, 9=ACCEPTED]");
     }
 
-    /** RabbitMQ: 406 for a tag that is unknown, or known no more. */
+    /** RabbitMQ: 406 for an unknown or already acknowledged tag. */
     @Test
     void shouldRefuseAnUnknownTag() {
         consume("c").deliver("x");
@@ -460,9 +460,9 @@ class ConsumingTest {
         peer.expectChannelClose(1, 406, "PRECONDITION_FAILED - unknown delivery tag 1");
     }
 
-    /** C039: settling out of order, then closing: what is left returns, each once, the oldest first. */
+    /** After out-of-order acknowledgements, each remaining delivery is requeued once, oldest first. */
     @Test
-    void shouldReturnWhatIsLeft() {
+    void shouldRequeueUnackedDeliveriesOnClose() {
         FakeClient.FakeConsumer consumer = consume("c");
         for (int i = 1; i <= 100; i++) {
             consumer.deliver("" + i);
@@ -506,7 +506,7 @@ class ConsumingTest {
 
     /** Spec, basic.recover without requeue: to the original recipient. */
     @Test
-    void shouldSendAgain() {
+    void shouldResendOnRecoverWithoutRequeue() {
         FakeClient.FakeConsumer consumer = consume("c");
         FakeClient.FakeConsumer gone = consume("d");
         FakeDelivery first = consumer.deliver("1");
@@ -564,14 +564,14 @@ class ConsumingTest {
     }
 
     @Test
-    void shouldGetNothing() {
+    void shouldSendGetEmpty() {
         peer.send(RawFrames.get(1, "q", true));
         broker.answer(null);
         peer.expect(1, MethodId.BASIC_GET_EMPTY);
     }
 
     @Test
-    void shouldGetSettled() {
+    void shouldGetWithNoAck() {
         peer.send(RawFrames.get(1, "q", true));
         Message message = FakeClient.message("x");
         broker.answer(new FakeDelivery(message, true, broker.settled));

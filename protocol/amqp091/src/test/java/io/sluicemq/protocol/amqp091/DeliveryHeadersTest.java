@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** What a delivery's properties say beyond the sender's (RabbitMQ: dead lettering, delivery count). */
+/** Headers that the broker adds to deliveries (RabbitMQ: dead lettering, delivery count). */
 class DeliveryHeadersTest {
 
     private static final byte[] SENT = BasicProperties.EMPTY.edit()
@@ -27,7 +27,7 @@ class DeliveryHeadersTest {
     }
 
     @Test
-    void shouldPassTheSendersBytesOn() {
+    void shouldForwardThePublishersBytes() {
         FakeDelivery delivery = delivery(FakeClient.message("x", SENT));
         assertThat(DeliveryHeaders.of(delivery)).isSameAs(SENT);
         delivery.deliveryCount = 3;
@@ -37,7 +37,6 @@ class DeliveryHeadersTest {
         assertThat(DeliveryHeaders.of(delivery)).as("a first delivery").isSameAs(SENT);
     }
 
-    /** C025. */
     @Test
     void shouldCountFailedDeliveries() {
         FakeDelivery delivery = delivery(FakeClient.message("x", SENT));
@@ -50,7 +49,7 @@ class DeliveryHeadersTest {
     }
 
     @Test
-    void shouldTellTheDeaths() {
+    void shouldAddDeadLetterHeaders() {
         List<Death> deaths = List.of(
                 new Death("retry", Death.Reason.EXPIRED, 2, 5_000, "dlx", List.of("work"), null),
                 new Death("work", Death.Reason.REJECTED, 3, 1_999, "ex", List.of("key", "cc"), "100"));
@@ -77,7 +76,7 @@ class DeliveryHeadersTest {
                 .hasSize(8);
     }
 
-    /** The broker's history takes the place of one that a sender has copied. */
+    /** The broker's history replaces one copied by the publisher. */
     @Test
     void shouldReplaceAHistoryThatCameWithTheMessage() {
         byte[] copied = BasicProperties.EMPTY.edit()

@@ -25,12 +25,11 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A broker of one client that does nothing by itself: requests wait until a test answers them, publishes are noted,
- * deliveries come when a test sends them.
+ * A broker with one session, driven by the test. Records publishes; the test completes requests and sends deliveries.
  */
 final class FakeClient implements Broker, Client {
 
-    /** A request and where its answer goes. */
+    /** A request and its callback. */
     record Asked(Object request, Reply<Object> reply) {}
 
     private final ManualLoop loop;
@@ -46,12 +45,12 @@ final class FakeClient implements Broker, Client {
     final List<FakeReplyAddress> replyAddresses = new ArrayList<>();
     /** How many queues a publish reaches. */
     int queues = 1;
-    /** Whether a publish's completion is met by a test, and not at once. */
+    /** Whether the test completes publishes explicitly. */
     boolean holdCompletions;
-    /** Routing keys of addresses that have no room: publishes to them are parked until a test says what becomes of them. */
+    /** Routing keys of full addresses. Publishes to them stay parked until the test stores or rejects them. */
     final Map<String, Hold> full = new HashMap<>();
     final ArrayDeque<Parked> parked = new ArrayDeque<>();
-    /** Where the latest message was published from. */
+    /** The producer of the most recent publish. */
     Producer producer;
     long fairShareBytes = Long.MAX_VALUE;
     boolean congested;
@@ -82,7 +81,7 @@ final class FakeClient implements Broker, Client {
         asked.add(new Asked(request, (Reply<Object>) reply));
     }
 
-    /** The oldest request not yet answered. */
+    /** Returns the oldest pending request. */
     Object request() {
         return asked.getFirst().request();
     }
@@ -238,7 +237,6 @@ final class FakeClient implements Broker, Client {
         return queues;
     }
 
-    /** A publish that waits for room. */
     record Parked(Message message, Completion completion, Producer producer) {
         int bytes() {
             return message.body().length;
@@ -257,7 +255,7 @@ final class FakeClient implements Broker, Client {
         return parked.stream().mapToLong(Parked::bytes).sum();
     }
 
-    /** There is room for the next so many publishes that wait, in one turn. */
+    /** Stores the next {@code count} parked publishes in one iteration. */
     void store(int count) {
         loop.run(() -> {
             for (int i = 0; i < count; i++) {
@@ -276,7 +274,7 @@ final class FakeClient implements Broker, Client {
         store(parked.size());
     }
 
-    /** There is room for all that waits, and it is on its way to its queues: it waits no more, and is not stored yet. */
+    /** Admits all parked publishes without completing them. */
     List<Completion> admitAll() {
         List<Completion> underWay = new ArrayList<>();
         loop.run(() -> {
@@ -293,13 +291,13 @@ final class FakeClient implements Broker, Client {
         return underWay;
     }
 
-    /** What was on its way is stored. */
+    /** Completes admitted publishes. */
     void stored(List<Completion> completions) {
         loop.run(() -> completions.forEach(each -> each.met(loop)));
         loop.runAll();
     }
 
-    /** The next publish that waits has waited for too long. */
+    /** Times out the oldest parked publish. */
     void refuseParked() {
         loop.run(() -> {
             Parked next = parked.remove();
@@ -382,7 +380,7 @@ final class FakeClient implements Broker, Client {
             ask(new Commit(this), reply);
         }
 
-        /** Does at a commit what a broker does before it answers. */
+        /** Applies the transaction, as the broker does before completing a commit. */
         void carryOut() {
             published.addAll(messages);
             loop.run(() -> ends.forEach(Delivery::settle));
@@ -396,7 +394,7 @@ final class FakeClient implements Broker, Client {
         ask(new FakeConsumer(wanted, sink), reply);
     }
 
-    /** Accepts the subscription at hand. */
+    /** Accepts the pending subscription. */
     FakeConsumer accept() {
         FakeConsumer consumer = (FakeConsumer) request();
         consumers.put(consumer.spec.tag(), consumer);
@@ -537,10 +535,10 @@ final class FakeClient implements Broker, Client {
         ask(new FindReply(name), reply);
     }
 
-    /** Whether commits that are not answered wait for room, rather than being carried out. */
+    /** Whether pending commits are blocked on capacity rather than executing. */
     boolean commitsWait;
 
-    /** As the engine does: commits that wait for room fail, as an event of their own. */
+    /** Fails blocked commits asynchronously, as the real broker does. */
     @Override
     public void abandon() {
         for (Asked each : List.copyOf(asked)) {

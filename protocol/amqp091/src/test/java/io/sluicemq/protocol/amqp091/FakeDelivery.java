@@ -5,7 +5,7 @@ import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
 import java.util.List;
 
-/** A delivery that notes how it was settled, in a list shared by those of one queue. */
+/** A delivery that records its outcome and appends itself to a shared list when settled. */
 final class FakeDelivery implements Delivery {
 
     private final Message message;

@@ -19,14 +19,14 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** Messages of other protocols at consumers of this one. */
+/** Delivery of messages from other protocols to AMQP 0-9-1 consumers. */
 class ForeignMessagesTest {
 
     private final ManualLoop loop = ManualLoop.single();
     private final FakeClient broker = new FakeClient(loop);
     private final Peer peer = Peer.connected(loop, broker);
 
-    /** A format that says the same of every message. */
+    /** A format that converts every message to the same portable message. */
     private record Foreign(PortableMessage says) implements MessageFormat {
 
         @Override
@@ -77,7 +77,7 @@ class ForeignMessagesTest {
     }
 
     @Test
-    void shouldBeDeliveredWithPropertiesAndBodyOfThisProtocol() {
+    void shouldConvertPropertiesAndBody() {
         byte[] bytes = "..body..".getBytes(StandardCharsets.UTF_8);
         Death death = new Death("dead", Death.Reason.REJECTED, 1, 5000, "e", List.of("k"), null);
 
@@ -95,7 +95,7 @@ class ForeignMessagesTest {
     }
 
     @Test
-    void shouldBeGotWithWhatTheyMayWait() {
+    void shouldIncludeTheExpirationOnGet() {
         peer.send(RawFrames.get(1, "q", true));
         broker.answer(new FakeDelivery(message("key", says(new Body.Empty(), List.of())), true, List.of()));
 
@@ -107,7 +107,7 @@ class ForeignMessagesTest {
 
     /** Other protocols have longer names than a shortstr holds (spec §4.2.5.3). */
     @Test
-    void shouldBeDeliveredWhateverTheirNamesAre() {
+    void shouldTruncateLongNames() {
         consume().deliver(message("é".repeat(200), says(new Body.Empty(), List.of())));
 
         var arguments = peer.expect(1, MethodId.BASIC_DELIVER).arguments();
@@ -118,9 +118,9 @@ class ForeignMessagesTest {
         assertThat(RawFrame.shortString(arguments)).isEqualTo("é".repeat(127));
     }
 
-    /** Large bodies are written when the socket takes them, from the place where they lie. */
+    /** Large bodies are written in chunks, directly from the original array. */
     @Test
-    void shouldBeDeliveredInFullWhenTheyAreLarge() {
+    void shouldDeliverLargeBodiesCompletely() {
         byte[] bytes = new byte[700_000];
         Arrays.fill(bytes, 100, 600_100, (byte) 'x');
 

@@ -19,11 +19,11 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.slf4j.LoggerFactory;
 
-/** What is done about clients that go on publishing to a full address. */
+/** Handling of clients that keep publishing to a full address. */
 class FullAddressLastResortTest {
 
     private static final String CLOSED_506 = "closed, 506 RESOURCE_ERROR - " + TEXT
-            + ", and more was published than may wait for room on ";
+            + ", and the limit on blocked publishes is exceeded on ";
 
     private PublisherPeer client = new PublisherPeer(Kind.PIKA);
 
@@ -42,11 +42,11 @@ class FullAddressLastResortTest {
         return consumer;
     }
 
-    // ---- not read
+    // ---- paused reading
 
     @ParameterizedTest
     @EnumSource(names = {"PIKA", "AMQPLIB"})
-    void shouldNotReadAndSaySo(Kind kind) {
+    void shouldPauseReadingAndSendConnectionBlocked(Kind kind) {
         client = new PublisherPeer(kind);
         client.publish(1, ALLOWED);
         assertThat(paused()).isFalse();
@@ -57,7 +57,7 @@ class FullAddressLastResortTest {
     }
 
     @Test
-    void shouldSayNothingToThoseWhoDoNotUnderstandIt() {
+    void shouldNotNotifyClientsWithoutTheCapability() {
         client = new PublisherPeer(Kind.UNKNOWN);
         client.publish(1, ALLOWED + 1);
         assertThat(paused()).isTrue();
@@ -67,7 +67,7 @@ class FullAddressLastResortTest {
     }
 
     @Test
-    void shouldReadOnWhenHalfOfTheAllowanceIsFree() {
+    void shouldResumeReadingAtHalfTheSoftLimit() {
         client.publish(1, ALLOWED + 1);
         assertThat(client.told()).containsExactly("blocked: " + TEXT);
         client.broker.store(ALLOWED / 2);
@@ -82,7 +82,7 @@ class FullAddressLastResortTest {
     }
 
     @Test
-    void shouldTellOfEachStopOnce() {
+    void shouldNotifyOncePerPause() {
         client.publish(1, ALLOWED * 3);
         client.seconds(3);
         assertThat(client.told()).containsExactly("blocked: " + TEXT);
@@ -97,7 +97,7 @@ class FullAddressLastResortTest {
     }
 
     @Test
-    void shouldTellOnceOfTwoCauses() {
+    void shouldNotifyOnceForOverlappingCauses() {
         client.publish(1, ALLOWED + 1);
         client.loop.run(() -> client.broker.events.resourcesLow("memory"));
         assertThat(client.told()).containsExactly("blocked: " + TEXT);
@@ -111,10 +111,10 @@ class FullAddressLastResortTest {
         assertThat(client.told()).containsExactly("blocked: memory", "unblocked");
     }
 
-    /** It has been told and has had its time; what is in the sockets fits in. */
+    /** The limit covers the data in flight when channel.flow is sent. */
     @ParameterizedTest
     @EnumSource(names = {"RABBITMQ_JAVA", "RABBITMQ_DOTNET"})
-    void shouldBePatientWithThoseWhoObey(Kind kind) {
+    void shouldUseAHigherLimitForClientsThatSupportFlow(Kind kind) {
         client = new PublisherPeer(kind);
         client.publish(1, 1024);
         assertThat(paused()).isFalse();
@@ -127,7 +127,7 @@ class FullAddressLastResortTest {
     }
 
     @Test
-    void shouldGiveNoConnectionMoreThanItsShare() {
+    void shouldLimitEachConnectionToItsFairShare() {
         client.broker.fairShareBytes = 16 * KIB;
         client.publish(1, 2);
         assertThat(paused()).isFalse();
@@ -138,7 +138,7 @@ class FullAddressLastResortTest {
     // ---- slices
 
     @Test
-    void shouldReadALittleTwiceASecond() {
+    void shouldReadASliceTwicePerSecond() {
         client.publish(1, ALLOWED + 100);
         client.millis(499);
         assertThat(parked()).isEqualTo(ALLOWED + 1);
@@ -169,7 +169,7 @@ class FullAddressLastResortTest {
         client.peer.expectNothing();
     }
 
-    /** Its acknowledgements may be what makes room. */
+    /** A consumer's acknowledgements may free the capacity. */
     @Test
     void shouldReadAConsumerMoreOften() {
         FakeClient.FakeConsumer consumer = consumer();
@@ -186,7 +186,7 @@ class FullAddressLastResortTest {
     }
 
     @Test
-    void shouldReadOneMoreOftenThatHasSomethingToSettle() {
+    void shouldReadMoreOftenWithUnackedDeliveries() {
         client.peer.send(RawFrames.get(2, "q", false));
         client.broker.answer(client.broker.delivery("x"));
         client.publish(1, ALLOWED + 1);
@@ -196,7 +196,7 @@ class FullAddressLastResortTest {
     }
 
     @Test
-    void shouldReadNothingBeyondTheRoofUntilThereIsRoom() {
+    void shouldStopReadingAtTheHardLimit() {
         client.publish(1, 10 * ALLOWED);
         client.seconds(3600);
         assertThat(parked()).isEqualTo(4 * ALLOWED + 1);
@@ -210,7 +210,7 @@ class FullAddressLastResortTest {
         assertThat(client.loop.pendingTimers()).isZero();
     }
 
-    /** One message alone may be larger than all that may be parked; the acknowledgements behind it are still read. */
+    /** A single message can exceed the limit; the acknowledgements after it must still be read. */
     @Test
     void shouldReadSlicesBehindALargeMessage() {
         FakeDelivery delivery = consumer().deliver("x");
@@ -221,9 +221,9 @@ class FullAddressLastResortTest {
         assertThat(client.broker.settled).containsExactly(delivery);
     }
 
-    /** A large message takes its time if it is read in slices: that is not its sender's fault. */
+    /** The delay is caused by the broker, not by the publisher. */
     @Test
-    void shouldNotCallAPeerSlowThatIsReadInSlices() {
+    void shouldNotTimeOutABodyReadInSlices() {
         client.publish(1, ALLOWED + 1);
         client.peer.frames();
         client.peer.send(RawFrames.publish(2, "", "other", false, false), RawFrames.header(2, 2_000_000, new byte[2]));
@@ -234,12 +234,12 @@ class FullAddressLastResortTest {
         client.peer.send(RawFrames.body(2, new byte[20_000]));
         client.peer.expectNothing();
         client.seconds(30);
-        client.peer.expectConnectionClose(506, "only 20000 of the 2000000 bytes of a message have come in time");
+        client.peer.expectConnectionClose(506, "timeout receiving message body: received 20000 of 2000000 bytes");
     }
 
     // ---- heartbeats
 
-    /** Spec §4.2.7: they are sent all the time, and a peer that is not read is never silent. */
+    /** Spec §4.2.7: heartbeats continue, and the peer is not timed out while reading is paused. */
     @Test
     void shouldKeepTheConnectionAliveWhileItIsNotRead() {
         client = new PublisherPeer(Kind.PIKA, 10);
@@ -272,11 +272,11 @@ class FullAddressLastResortTest {
         assertThat(client.peer.wire.aborted).isFalse();
     }
 
-    // ---- closed
+    // ---- close-channel policy
 
     @ParameterizedTest
     @EnumSource(names = {"PIKA", "AMQPLIB", "UNKNOWN"})
-    void shouldCloseTheChannelIfTheAddressIsConfiguredSo(Kind kind) {
+    void shouldCloseTheChannelIfConfigured(Kind kind) {
         client = new PublisherPeer(kind);
         client.broker.full.put("q", PublisherPeer.CLOSE);
         client.confirm(1);
@@ -297,7 +297,7 @@ class FullAddressLastResortTest {
     }
 
     @Test
-    void shouldCloseTheChannelThatHasMost() {
+    void shouldCloseTheChannelWithTheMostParkedBytes() {
         client.broker.full.put("q", PublisherPeer.CLOSE);
         client.publish(2, ALLOWED - 1);
         client.publish(1, 2);
@@ -308,9 +308,9 @@ class FullAddressLastResortTest {
         assertThat(client.told()).containsExactly(CLOSED_506 + "1");
     }
 
-    /** What a closed channel has left behind still waits, so a client could have more and more of that. */
+    /** A closed channel's publishes stay parked, so reopening could otherwise accumulate them without limit. */
     @Test
-    void shouldBoundWhatAClientParksByOpeningChannelsAgain() {
+    void shouldBoundParkedBytesAcrossReopenedChannels() {
         client.broker.full.put("q", PublisherPeer.CLOSE);
         for (int i = 1; i <= 3; i++) {
             client.publish(1, ALLOWED + 10);
@@ -333,10 +333,10 @@ class FullAddressLastResortTest {
         assertThat(client.broker.published).hasSize(4 * ALLOWED + 10);
     }
 
-    // ---- ends
+    // ---- closing
 
     @Test
-    void shouldCloseInOrderThoughItIsNotRead() {
+    void shouldCloseGracefullyWhileReadingIsPaused() {
         client.publish(1, ALLOWED + 1);
         client.peer.frames();
         client.peer.send(RawFrames.connectionClose(200, ""));
@@ -348,7 +348,7 @@ class FullAddressLastResortTest {
     }
 
     @Test
-    void shouldLeaveNothingBehindWhenTheSocketIsGone() {
+    void shouldCleanUpOnConnectionLoss() {
         client.publish(1, 10 * ALLOWED);
         client.seconds(3600);
         client.peer.cutSocket();
@@ -358,7 +358,7 @@ class FullAddressLastResortTest {
         client.broker.storeAll();
     }
 
-    /** A connection that is closed reads again, or its close-ok would never be seen. */
+    /** Reading must resume on close, or close-ok would never be received. */
     @Test
     void shouldReadTheCloseOkOfAConnectionThatWasNotRead() {
         client.publish(1, ALLOWED + 1);
@@ -373,7 +373,7 @@ class FullAddressLastResortTest {
         assertThat(client.told()).isEmpty();
     }
 
-    // ---- the log
+    // ---- logging
 
     @Test
     void shouldLogOneLineThatNamesConnectionAddressAndLimit() {
@@ -395,10 +395,10 @@ class FullAddressLastResortTest {
             logger.setAdditive(true);
             logger.detachAppender(lines);
         }
-        String line = "127.0.0.1:50123 -> 127.0.0.1:5672: channel 1: the connection is not read for a while, since "
-                + TEXT + ", and its client goes on publishing; 270336 bytes of the connection wait for room";
+        String line = "127.0.0.1:50123 -> 127.0.0.1:5672: Paused reading because of blocked channel 1: "
+                + TEXT + ", and the client keeps publishing; 270336 bytes on this connection are waiting for capacity";
         assertThat(lines.list)
                 .extracting(ILoggingEvent::getFormattedMessage)
-                .isEqualTo(List.of(line, line + " (3 more such since the last line)"));
+                .isEqualTo(List.of(line, line + " (3 similar messages suppressed)"));
     }
 }

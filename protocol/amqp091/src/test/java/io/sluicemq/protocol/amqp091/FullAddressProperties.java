@@ -17,12 +17,12 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
 
-/** Whatever clients publish, close and open, and whenever there is room: nothing is lost, told twice or left behind. */
+/** No sequence of publishes, closes, opens and freed capacity loses a message, repeats a notification or leaks. */
 class FullAddressProperties {
 
     private static final int LARGEST = 100 * KIB;
 
-    /** One thing that happens, on a channel if it is of one. */
+    /** One generated action; not all actions use the channel. */
     private record Move(String what, int channel, int count, int bytes) {}
 
     @Provide
@@ -47,7 +47,7 @@ class FullAddressProperties {
     }
 
     @Property(tries = 300)
-    void shouldLoseNothingAndTellEverythingOnce(
+    void shouldLoseNoMessageAndNotifyExactlyOnce(
             @ForAll Kind kind, @ForAll boolean closesChannel, @ForAll("moves") List<Move> moves) {
         PublisherPeer client = new PublisherPeer(kind);
         client.broker.fairShareBytes = 512 * KIB;
@@ -88,7 +88,7 @@ class FullAddressProperties {
         assertThat(heard.closes).isLessThanOrEqualTo(closesChannel ? Integer.MAX_VALUE : 0);
     }
 
-    /** What the client believes, which every frame must change. */
+    /** The client's view of the flow state. Every notification must change it. */
     private static final class Heard {
         final Set<Integer> stopped = new HashSet<>();
         final Set<Integer> closing = new HashSet<>();
@@ -96,7 +96,7 @@ class FullAddressProperties {
         int closes;
     }
 
-    /** Takes note of what the client was told, and opens channels again that are closed. */
+    /** Applies received notifications and reopens closed channels. */
     private static void hear(PublisherPeer client, Heard heard) {
         List<Integer> open = new ArrayList<>();
         for (String told : client.told()) {

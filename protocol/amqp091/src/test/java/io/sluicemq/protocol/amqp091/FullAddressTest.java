@@ -13,17 +13,17 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** What clients that cooperate see while their publishes wait for room in their address. */
+/** The behaviour that cooperative clients observe while their publishes are parked. */
 class FullAddressTest {
 
     private PublisherPeer client = new PublisherPeer(Kind.RABBITMQ_JAVA);
 
     // ---- channel.flow
 
-    /** Spec §1.4.2.3, channel.flow: one channel is stopped, and goes on when nothing of it waits any more. */
+    /** Spec §1.4.2.3, channel.flow: the channel is stopped until it has no parked publishes. */
     @ParameterizedTest
     @EnumSource(names = {"RABBITMQ_JAVA", "RABBITMQ_DOTNET", "QPID_JMS"})
-    void shouldStopOneChannelOfAClientThatObeys(Kind kind) {
+    void shouldStopOnlyTheBlockedChannel(Kind kind) {
         client = new PublisherPeer(kind);
         client.publish(1, 7);
         assertThat(client.told()).isEmpty();
@@ -53,10 +53,10 @@ class FullAddressTest {
         assertThat(client.told()).containsExactly("go on 1");
     }
 
-    /** pika ignores channel.flow, amqplib breaks by it. */
+    /** pika ignores channel.flow, and amqplib fails on it. */
     @ParameterizedTest
     @EnumSource(names = {"PIKA", "AMQPLIB", "UNKNOWN"})
-    void shouldTellOthersNothing(Kind kind) {
+    void shouldNotSendFlowToOtherClients(Kind kind) {
         client = new PublisherPeer(kind);
         client.publish(1, PublisherPeer.ALLOWED);
         assertThat(client.peer.wire.paused).isFalse();
@@ -67,7 +67,7 @@ class FullAddressTest {
     }
 
     @Test
-    void shouldStopEveryChannelThatHasSomethingParkedWhenItIsMuchAltogether() {
+    void shouldStopAllParkedChannelsNearTheConnectionLimit() {
         client.broker.fairShareBytes = 128 * KIB;
         client.peer.openChannel(3);
         client.publish(1, 4);
@@ -82,7 +82,7 @@ class FullAddressTest {
     }
 
     @Test
-    void shouldHaveOneStateWithPacing() {
+    void shouldCombineBlockingAndThrottlingInOneFlowState() {
         client.publish(1, 1);
         client.loop.run(() -> client.broker.producer.hold());
         assertThat(client.told()).containsExactly("stop on 1");
@@ -99,7 +99,7 @@ class FullAddressTest {
     // ---- Qpid JMS, whose publish fails after 60 s
 
     @Test
-    void shouldLetQpidJmsPublishOnceInAWhile() {
+    void shouldResumeQpidJmsPeriodically() {
         client = new PublisherPeer(Kind.QPID_JMS);
         client.publish(1, 8);
         assertThat(client.told()).containsExactly("stop on 1");
@@ -121,7 +121,7 @@ class FullAddressTest {
     }
 
     @Test
-    void shouldLetQpidJmsOnOnlyWithinItsAllowance() {
+    void shouldResumeQpidJmsOnlyBelowTheSoftLimit() {
         client = new PublisherPeer(Kind.QPID_JMS);
         client.broker.fairShareBytes = 128 * KIB;
         client.publish(1, 8);
@@ -134,7 +134,7 @@ class FullAddressTest {
     }
 
     @Test
-    void shouldNotLetQpidJmsOnAgainstItsPace() {
+    void shouldNotResumeQpidJmsWhileThrottled() {
         client = new PublisherPeer(Kind.QPID_JMS);
         client.publish(1, 8);
         client.loop.run(() -> client.broker.producer.hold());
@@ -145,17 +145,17 @@ class FullAddressTest {
     }
 
     @Test
-    void shouldKeepOthersStopped() {
+    void shouldKeepOtherClientsStopped() {
         client.publish(1, 8);
         assertThat(client.told()).containsExactly("stop on 1");
         client.seconds(3600);
         assertThat(client.told()).isEmpty();
     }
 
-    // ---- answers
+    // ---- confirms
 
     @Test
-    void shouldConfirmWhenThereIsRoom() {
+    void shouldConfirmWhenCapacityIsAvailable() {
         client.confirm(1);
         client.publish(1, 2);
         client.publish(1, "other", 1, 1);
@@ -188,7 +188,7 @@ class FullAddressTest {
 
     /** Only publishes to the full address wait. */
     @Test
-    void shouldHoldBackNoOtherMethods() {
+    void shouldNotBlockOtherMethods() {
         client.publish(1, 9);
         client.peer.frames();
         client.peer.send(RawFrames.qos(1, 0, 5, false), RawFrames.consume(1, "q", "c", out -> {}));
@@ -203,9 +203,9 @@ class FullAddressTest {
 
     // ---- the client closes a channel
 
-    /** Spec §1.4.2.5, channel.close: what came before it is dealt with first. */
+    /** Spec §1.4.2.5, channel.close: earlier frames are processed first. */
     @Test
-    void shouldWithholdTheCloseOkUntilNothingWaits() {
+    void shouldDeferCloseOkWhilePublishesAreParked() {
         client.confirm(1);
         client.publish(1, 3);
         client.publish(2, 1);
@@ -222,9 +222,9 @@ class FullAddressTest {
         assertThat(client.broker.publishedBodies()).hasSize(4);
     }
 
-    /** What a queue on another loop has parked is heard of later than what it has stored, perhaps. */
+    /** A queue on another loop may report a parked publish after it reports a stored one. */
     @Test
-    void shouldWithholdTheCloseOkForWhatIsParkedLate() {
+    void shouldDeferCloseOkForLateParkedPublishes() {
         client.publish(1, 1);
         client.peer.send(RawFrames.channelClose(1, 200, ""));
         client.loop.run(() -> {
@@ -238,9 +238,9 @@ class FullAddressTest {
         assertThat(client.told()).containsExactly("close-ok on 1");
     }
 
-    /** The order in which a broker tells of a refusal and of the end of the wait does not matter. */
+    /** The broker may report the rejection and the unparking in either order. */
     @Test
-    void shouldTellOfRefusalsBeforeTheCloseOk() {
+    void shouldSendNacksBeforeCloseOk() {
         client.confirm(1);
         client.publish(1, 1);
         client.peer.send(RawFrames.channelClose(1, 200, ""));
@@ -257,7 +257,7 @@ class FullAddressTest {
     }
 
     @Test
-    void shouldEndConsumersAtOnceThoughTheCloseOkIsWithheld() {
+    void shouldCancelConsumersWhileCloseOkIsDeferred() {
         client.peer.send(RawFrames.consume(1, "q", "c", out -> {}));
         client.broker.accept().deliver("x");
         client.publish(1, 1);
@@ -271,9 +271,9 @@ class FullAddressTest {
         assertThat(client.told()).containsExactly("close-ok on 1");
     }
 
-    /** RabbitMQ's Java client waits for 10 s, and then takes the number to be free. */
+    /** The RabbitMQ Java client reuses the number after waiting 10 s. */
     @Test
-    void shouldLetAClientThatNoLongerWaitsForTheCloseOkReuseTheNumber() {
+    void shouldAllowChannelReuseWhileCloseOkIsDeferred() {
         client.confirm(1);
         client.publish(1, 9);
         client.peer.frames();
@@ -290,10 +290,10 @@ class FullAddressTest {
         assertThat(client.told()).containsExactly("ack 1 on 1", "close-ok on 1");
     }
 
-    // ---- we close a channel
+    // ---- the broker closes a channel
 
     @Test
-    void shouldKeepWhatWaitsWhenItsChannelFails() {
+    void shouldKeepParkedPublishesWhenTheChannelFails() {
         client.confirm(1);
         client.publish(1, 9);
         assertThat(client.told()).containsExactly("stop on 1");
@@ -312,7 +312,7 @@ class FullAddressTest {
     }
 
     @Test
-    void shouldNotLetQpidJmsOnOnAChannelThatHasFailed() {
+    void shouldNotResumeQpidJmsOnAFailedChannel() {
         client = new PublisherPeer(Kind.QPID_JMS);
         client.publish(1, 9);
         client.peer.frames();
@@ -325,7 +325,7 @@ class FullAddressTest {
 
     /** Spec §1.4.1.7, connection.close. */
     @Test
-    void shouldWithholdTheConnectionsCloseOkUntilNothingWaits() {
+    void shouldDeferConnectionCloseOkWhilePublishesAreParked() {
         client.confirm(1);
         client.publish(1, 2);
         client.publish(2, 1);
@@ -344,7 +344,7 @@ class FullAddressTest {
     }
 
     @Test
-    void shouldWithholdTheConnectionsCloseOkForAChannelThatIsClosing() {
+    void shouldDeferConnectionCloseOkForAClosingChannel() {
         client.publish(1, 1);
         client.peer.send(RawFrames.channelClose(1, 200, ""), RawFrames.connectionClose(200, ""));
         assertThat(client.told()).isEmpty();
@@ -356,7 +356,7 @@ class FullAddressTest {
     }
 
     @Test
-    void shouldConfirmInTheTurnInWhichTheConnectionCanClose() {
+    void shouldConfirmInTheIterationThatAllowsTheClose() {
         client.confirm(1);
         client.publish(1, 1);
         client.peer.send(RawFrames.connectionClose(200, ""));
@@ -367,7 +367,7 @@ class FullAddressTest {
     }
 
     @Test
-    void shouldConfirmWhatWaitedBeforeTheCloseOk() {
+    void shouldConfirmParkedPublishesBeforeCloseOk() {
         client.confirm(1);
         client.publish(1, 2);
         client.peer.send(RawFrames.channelClose(1, 200, ""));
@@ -378,7 +378,7 @@ class FullAddressTest {
     }
 
     @Test
-    void shouldConfirmWhatWaitedBeforeTheConnectionsCloseOk() {
+    void shouldConfirmParkedPublishesBeforeConnectionCloseOk() {
         client.confirm(1);
         client.publish(1, 2);
         client.peer.send(RawFrames.connectionClose(200, ""));
@@ -389,10 +389,10 @@ class FullAddressTest {
         assertThat(client.told()).containsExactly("ack 2* on 1", "connection close-ok");
     }
 
-    /** The broker drops what waits when its client is closed. */
+    /** The broker drops parked publishes when the session closes. */
     @ParameterizedTest
     @EnumSource(names = {"RABBITMQ_JAVA", "QPID_JMS"})
-    void shouldEndAtOnceWhenTheSocketIsGone(Kind kind) {
+    void shouldCloseImmediatelyOnConnectionLoss(Kind kind) {
         client = new PublisherPeer(kind);
         client.publish(1, 9);
         client.publish(2, 9);
@@ -406,7 +406,7 @@ class FullAddressTest {
     }
 
     @Test
-    void shouldNotConfirmOnASocketThatIsGone() {
+    void shouldNotConfirmAfterConnectionLoss() {
         client.confirm(1);
         client.peer.send(RawFrames.consume(1, "q", "c", out -> {}));
         client.broker.accept();
@@ -420,9 +420,9 @@ class FullAddressTest {
         assertThat(client.told()).isEmpty();
     }
 
-    /** A close-ok would say that all is dealt with. */
+    /** A close-ok would imply that all publishes were processed. */
     @Test
-    void shouldCloseByForceWhenTheBrokerStopsWhileACloseOkIsWithheld() {
+    void shouldForceADeferredCloseOnShutdown() {
         client.publish(1, 1);
         client.peer.send(RawFrames.connectionClose(200, ""));
         client.loop.run(() -> client.peer.session.shutdown("the broker is stopping"));
@@ -434,7 +434,7 @@ class FullAddressTest {
         assertThat(client.told()).isEmpty();
     }
 
-    /** Whatever a client's channels do, the number of open ones comes out even. */
+    /** The open channel count stays balanced however channels are closed. */
     @Test
     void shouldCountChannelsOnce() {
         IntStream.rangeClosed(3, 10).forEach(client.peer::openChannel);

@@ -46,7 +46,7 @@ class HandshakeTest {
         return io.netty.buffer.Unpooled.wrappedBuffer(bytes);
     }
 
-    /** Spec, connection.start; WIRE: Qpid JMS looks for "qpid" in the product. */
+    /** Spec, connection.start. Qpid JMS checks for "qpid" in the product name. */
     @Test
     void shouldStartWithItsPropertiesMechanismsAndLocales() {
         peer.send(RawFrames.protocolHeader());
@@ -106,7 +106,7 @@ class HandshakeTest {
 
     /** RabbitMQ, authentication_failure_close. */
     @Test
-    void shouldTellARefusedLoginOnlyToThoseWhoAskForIt() {
+    void shouldReportLoginFailureOnlyToCapableClients() {
         start();
         peer.send(RawFrames.startOkPlain("guest", "wrong"));
         peer.expectNothing();
@@ -122,7 +122,7 @@ class HandshakeTest {
         assertThat(loop.pendingTimers()).isZero();
     }
 
-    /** Spec, connection.secure; RFC 4422 §3.6: what comes with the outcome is a challenge of its own. */
+    /** Spec, connection.secure; RFC 4422 §3.6: additional data with success is sent as a separate challenge. */
     @Test
     void shouldExchangeChallengesUntilTheOutcome() {
         start();
@@ -142,7 +142,7 @@ class HandshakeTest {
     }
 
     @Test
-    void shouldRefuseALoginInTheMidstOfItsExchange() {
+    void shouldRejectALoginDuringTheSaslExchange() {
         start();
         peer.send(RawFrames.startOk(Peer.capabilities(), "STEPS", Peer.bytes("1"), "en_US"));
         peer.expect(MethodId.CONNECTION_SECURE);
@@ -153,7 +153,7 @@ class HandshakeTest {
     }
 
     @Test
-    void shouldRefuseOtherMethodsInTheMidstOfAnExchange() {
+    void shouldRejectOtherMethodsDuringTheSaslExchange() {
         start();
         peer.send(RawFrames.startOk(Peer.product("test"), "STEPS", Peer.bytes("1"), "en_US"));
         peer.expect(MethodId.CONNECTION_SECURE);
@@ -164,13 +164,13 @@ class HandshakeTest {
 
     /** Spec, connection.secure-ok: only in answer to a challenge. */
     @Test
-    void shouldRefuseAnAnswerToNoChallenge() {
+    void shouldRejectUnsolicitedSecureOk() {
         login();
         peer.send(RawFrames.secureOk(Peer.bytes("2")));
         peer.expectConnectionClose(503, "unexpected connection.secure-ok in connection state tuning");
     }
 
-    /** Spec, connection.tune-ok: no more than was offered, and frames of 4096 bytes at least. C021. */
+    /** Spec, connection.tune-ok: limits must not exceed the offer, and frame-max is at least 4096. */
     @Test
     void shouldRefuseLimitsOutOfBounds() {
         assertTuneRefused(2048, 131072, "channel_max = 2048 is higher than the maximum allowed value (2047)");
@@ -188,9 +188,9 @@ class HandshakeTest {
         refused.expectConnectionClose(530, text);
     }
 
-    /** C021: channels above the agreed maximum; 0 means the broker's own. */
+    /** A channel-max of 0 selects the broker's limit. */
     @Test
-    void shouldKeepToTheAgreedChannelMax() {
+    void shouldEnforceTheNegotiatedChannelMax() {
         peer.handshake(out -> {}, 2, 131072, 0);
         peer.openChannel(1);
         peer.openChannel(2);
@@ -241,7 +241,7 @@ class HandshakeTest {
     }
 
     @Test
-    void shouldTakeOnlySmallFramesFromStrangers() {
+    void shouldLimitFrameSizeBeforeTuning() {
         start();
         peer.send(RawFrames.frame(1, 0, 20_000, new byte[10], 0));
         peer.expectConnectionClose(501, "exceeds the frame-max of 16384");
@@ -249,7 +249,7 @@ class HandshakeTest {
     }
 
     @Test
-    void shouldLimitTheTimeOfTheHandshake() {
+    void shouldTimeOutTheHandshake() {
         start();
         loop.advance(Duration.ofMillis(9_999).toNanos());
         assertThat(peer.wire.aborted).isFalse();
@@ -265,9 +265,9 @@ class HandshakeTest {
         assertThat(peer.wire.ended()).isFalse();
     }
 
-    /** Spec, connection.close: the answer comes when exclusive queues are gone. */
+    /** Spec, connection.close: close-ok follows the deletion of exclusive queues. */
     @Test
-    void shouldAnswerACloseWhenTheBrokerIsDone() {
+    void shouldSendCloseOkAfterTheSessionIsClosed() {
         peer.handshake(out -> {}, 0, 0, 0);
         peer.openChannel(1);
         peer.send(RawFrames.connectionClose(200, "bye"));
@@ -301,7 +301,7 @@ class HandshakeTest {
     }
 
     @Test
-    void shouldAnswerACloseThatCrossesItsOwn() {
+    void shouldHandleSimultaneousClose() {
         peer.handshake(out -> {}, 0, 0, 0);
         peer.send(RawFrames.ack(1, 1, false));
         peer.expectConnectionClose(504, "expected 'channel.open'");
@@ -312,7 +312,7 @@ class HandshakeTest {
     }
 
     @Test
-    void shouldNotWaitForEverForACloseOk() {
+    void shouldTimeOutWaitingForCloseOk() {
         peer.handshake(out -> {}, 0, 0, 0);
         peer.send(RawFrames.ack(1, 1, false));
         peer.expectConnectionClose(504, "");
@@ -320,9 +320,9 @@ class HandshakeTest {
         assertThat(peer.wire.aborted).isTrue();
     }
 
-    /** A stream without frame boundaries holds no close-ok, so none is waited for. */
+    /** Without frame boundaries, close-ok cannot be read. */
     @Test
-    void shouldCloseAtOnceWhenTheStreamIsLost() {
+    void shouldCloseImmediatelyOnAFramingError() {
         peer.handshake(out -> {}, 0, 0, 0);
         peer.send(RawFrames.frame(7, 0, new byte[0]));
         peer.expectConnectionClose(501, "unknown frame type 7");
@@ -331,7 +331,7 @@ class HandshakeTest {
     }
 
     @Test
-    void shouldCloseTheClientWhenTheSocketGoes() {
+    void shouldCloseTheSessionOnConnectionLoss() {
         peer.handshake(out -> {}, 0, 0, 0);
         peer.openChannel(1);
         peer.cutSocket();
@@ -341,7 +341,7 @@ class HandshakeTest {
     }
 
     @Test
-    void shouldCloseForTheBroker() {
+    void shouldCloseAtTheBrokersRequest() {
         peer.handshake(out -> {}, 0, 0, 0);
         loop.run(() -> broker.events.closeRequested("closed by an operator"));
         peer.expectConnectionClose(320, "CONNECTION_FORCED - closed by an operator");
@@ -354,7 +354,7 @@ class HandshakeTest {
         second.expectConnectionClose(320, "broker shut down");
     }
 
-    /** A connection that is closed reads again, or its close-ok would never be seen. */
+    /** Reading must resume on close, or close-ok would never be received. */
     @Test
     void shouldReadTheCloseOkThoughReadingWasPaused() {
         peer.handshake(out -> {}, 0, 0, 0);
@@ -380,7 +380,7 @@ class HandshakeTest {
         peer.expectConnectionClose(530, "New secret was refused");
     }
 
-    /** Spec §4.2.7; C019: RabbitMQ's test suite expects 505. */
+    /** Spec §4.2.7; RabbitMQ's test suite expects 505. */
     @Test
     void shouldRefuseAHeartbeatOnAChannel() {
         peer.handshake(out -> {}, 0, 0, 0);
@@ -388,7 +388,7 @@ class HandshakeTest {
         peer.send(RawFrames.heartbeat());
         peer.expectNothing();
         peer.send(RawFrames.frame(8, 1, new byte[0]));
-        peer.expectConnectionClose(505, "a heartbeat of 0 bytes on channel 1");
+        peer.expectConnectionClose(505, "invalid heartbeat frame: 0 bytes on channel 1");
     }
 
     @Test

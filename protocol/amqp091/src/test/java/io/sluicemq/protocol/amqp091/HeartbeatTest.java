@@ -42,7 +42,7 @@ class HeartbeatTest {
     }
 
     @Test
-    void shouldCountAnyOutputAsLife() {
+    void shouldCountAnyOutputAsActivity() {
         for (int i = 0; i < 5; i++) {
             peer.send(RawFrames.qos(1, 0, 1, false));
             seconds(5);
@@ -51,7 +51,7 @@ class HeartbeatTest {
     }
 
     @Test
-    void shouldTakeASilentPeerForDeadAfterTwoIntervals() {
+    void shouldTimeOutAfterTwoSilentIntervals() {
         peer.send(RawFrames.heartbeat());
         seconds(19);
         assertThat(peer.wire.aborted).isFalse();
@@ -62,7 +62,7 @@ class HeartbeatTest {
     }
 
     @Test
-    void shouldCountAnyInputAsLife() {
+    void shouldCountAnyInputAsActivity() {
         byte[] frame = RawFrames.qos(1, 0, 1, false);
         for (byte each : frame) {
             seconds(9);
@@ -72,7 +72,7 @@ class HeartbeatTest {
     }
 
     @Test
-    void shouldNotCountTheTimeInWhichItDoesNotRead() {
+    void shouldNotTimeOutWhileReadingIsPaused() {
         broker.congested = true;
         peer.send(Peer.message(1, "", "q", "x"));
         assertThat(peer.wire.paused).isTrue();
@@ -90,7 +90,7 @@ class HeartbeatTest {
     }
 
     @Test
-    void shouldNotPileUpHeartbeatsForAPeerThatDoesNotRead() {
+    void shouldNotQueueHeartbeatsWhileUnwritable() {
         peer.wire.writable = false;
         for (int i = 0; i < 10; i++) {
             peer.send(RawFrames.heartbeat());

@@ -19,7 +19,7 @@ import net.jqwik.api.Property;
 import org.junit.jupiter.api.Test;
 import org.slf4j.helpers.NOPLogger;
 
-/** A peer that keeps to no rule: the connection is closed with a code, nothing throws, nothing is left behind. */
+/** Protocol violations close the connection with a reply code, without exceptions or leaks. */
 class HostileSessionTest {
 
     private static final Consumer<RawArguments> NONE = out -> {};
@@ -67,7 +67,7 @@ class HostileSessionTest {
         };
     }
 
-    /** Frames that are right by themselves, in any order and on any channel, before and after the handshake. */
+    /** Well-formed frames in any order and on any channel, before and after the handshake. */
     @Property(tries = 300)
     void shouldSurviveFramesInAnyOrder(@ForAll long seed) {
         Random random = new Random(seed);
@@ -110,7 +110,7 @@ class HostileSessionTest {
         assertThat(loop.pendingTimers()).isZero();
     }
 
-    /** As many channels as there are numbers: refused above the maximum, and cheap below. */
+    /** Channels above the maximum are rejected; those below it are cheap. */
     @Test
     void shouldRefuseMoreChannelsThanAgreed() {
         Peer peer = Peer.connected(loop, broker);
@@ -124,7 +124,7 @@ class HostileSessionTest {
         assertNothingLeft();
     }
 
-    /** What a peer does wrong costs a few lines in the log, however often it does it. */
+    /** Repeated client errors produce a bounded number of log lines. */
     @Test
     void shouldLogAtABoundedRate() {
         List<String> lines = new ArrayList<>();
@@ -135,6 +135,6 @@ class HostileSessionTest {
         assertThat(lines).hasSize(5);
         loop.advance(java.time.Duration.ofSeconds(10).toNanos());
         log.line(LogEvent.CONNECTION_ERROR, "line {}", 1000);
-        assertThat(lines).hasSize(6).last().asString().contains("995 lines left out");
+        assertThat(lines).hasSize(6).last().asString().contains("995 lines suppressed");
     }
 }

@@ -27,11 +27,11 @@ import java.util.List;
 import java.util.function.Consumer;
 import org.slf4j.LoggerFactory;
 
-/** A client that sends frames to a session and reads its frames, on one hand-driven loop. */
+/** A frame-level client of a connection that runs on a manually driven loop. */
 final class Peer {
 
     static {
-        // What these peers do wrong would fill the log of the build.
+        // The deliberate protocol errors would flood the build log.
         ((Logger) LoggerFactory.getLogger(ConnectionSession.class)).setLevel(Level.OFF);
     }
 
@@ -121,7 +121,7 @@ final class Peer {
         loop.runAll();
     }
 
-    /** All frames since the last look. */
+    /** Returns the frames received since the previous call. */
     List<RawFrame> frames() {
         inbox.addAll(RawFrame.all(wire.writtenBytes()));
         List<RawFrame> all = new ArrayList<>(inbox);
@@ -151,7 +151,7 @@ final class Peer {
         assertThat(frames()).isEmpty();
     }
 
-    /** A channel.close with this text; answers it. */
+    /** Expects a channel.close with this text and sends close-ok. */
     void expectChannelClose(int channel, int code, String text) {
         RawFrame frame = expect(channel, MethodId.CHANNEL_CLOSE);
         assertThat(frame.closeCode() + " " + closeText(frame)).isEqualTo(code + " " + text);
@@ -169,7 +169,7 @@ final class Peer {
         return RawFrame.shortString(frame.arguments().position(2));
     }
 
-    /** A content after a deliver, get-ok or return: its body. */
+    /** Reads the content after a deliver, get-ok or return, and returns its body. */
     String content(int channel) {
         RawFrame header = next();
         assertThat(header.type()).as("%s", header).isEqualTo(2);
@@ -242,7 +242,7 @@ final class Peer {
         }
     }
 
-    /** A mechanism that wants to hear 1, 2 and 3, and has the last word. */
+    /** A mechanism that expects the responses 1, 2 and 3, and sends additional data with success. */
     private static final class Steps implements SaslExchange {
 
         private final Principal guest;

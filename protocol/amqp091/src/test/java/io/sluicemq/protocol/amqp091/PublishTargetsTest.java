@@ -25,7 +25,7 @@ class PublishTargetsTest {
     }
 
     @Test
-    void shouldKnowABoundedNumberOfPlaces() {
+    void shouldTrackABoundedNumberOfTargets() {
         for (int i = 0; i < 3 * PublishTargets.MOST + 1; i++) {
             targets.count("", "reply." + i);
         }

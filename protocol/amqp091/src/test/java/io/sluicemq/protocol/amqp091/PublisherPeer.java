@@ -12,10 +12,9 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
-/** A client of some kind that publishes to the address {@code q}, which is full, and hears what it is told about that. */
+/** A client that publishes to the full address {@code q} and records the broker's notifications. */
 final class PublisherPeer {
 
-    /** What a client says it is. */
     enum Kind {
         RABBITMQ_JAVA(Peer.product("RabbitMQ").andThen(Peer.platform("Java")).andThen(Peer.capabilities())),
         RABBITMQ_DOTNET(Peer.product("RabbitMQ").andThen(Peer.platform(".NET")).andThen(Peer.capabilities())),
@@ -36,7 +35,7 @@ final class PublisherPeer {
     static final Hold CLOSE = new Hold("q", "/", "max-size-bytes 1000", true);
     static final int KIB = 1024;
 
-    /** So many messages of 8 KiB are what a client that does not obey may have parked. */
+    /** The number of 8 KiB messages that a client without channel.flow support may have parked. */
     static final int ALLOWED = Peer.OPTIONS.maxParkedBytes() / (8 * KIB);
 
     final ManualLoop loop = ManualLoop.single();
@@ -55,7 +54,7 @@ final class PublisherPeer {
         this(kind, 0);
     }
 
-    /** Publishes messages of so many bytes, in one piece. */
+    /** Publishes {@code count} messages in a single write. */
     void publish(int channel, String key, int count, int bytes) {
         byte[] message = RawFrames.message(channel, "", key, new byte[bytes], 64 * KIB);
         byte[][] messages = new byte[count][];
@@ -80,7 +79,7 @@ final class PublisherPeer {
         loop.advance(TimeUnit.SECONDS.toNanos(seconds));
     }
 
-    /** What it was told since the last look, heartbeats apart. */
+    /** Describes the frames received since the previous call, except heartbeats. */
     List<String> told() {
         List<String> all = new ArrayList<>();
         for (RawFrame frame : peer.frames()) {

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** basic.publish and what comes of it (spec, class basic; RabbitMQ's extensions). */
+/** basic.publish (spec, class basic; RabbitMQ's extensions). */
 class PublishingTest {
 
     private final ManualLoop loop = ManualLoop.single();
@@ -48,7 +48,7 @@ class PublishingTest {
     // ---- content
 
     @Test
-    void shouldHandOnTheMessageAsItCame() {
+    void shouldPublishTheMessageUnchanged() {
         byte[] bytes = BasicProperties.EMPTY.edit()
                 .set(BasicProperty.DELIVERY_MODE, 2)
                 .set(BasicProperty.PRIORITY, 7)
@@ -72,7 +72,7 @@ class PublishingTest {
 
     /** Spec §4.2.6.2: a body of no bytes has no frame. */
     @Test
-    void shouldTakeAMessageWithoutABody() {
+    void shouldAcceptAnEmptyBody() {
         peer.send(RawFrames.publish(1, "", "q", false, false), RawFrames.header(1, 0, new byte[2]));
         assertThat(published().body()).isEmpty();
     }
@@ -86,7 +86,7 @@ class PublishingTest {
     }
 
     @Test
-    void shouldTakeEmptyBodyFramesInBetween() {
+    void shouldAcceptEmptyBodyFrames() {
         peer.send(
                 RawFrames.publish(1, "", "q", false, false),
                 RawFrames.header(1, 2, new byte[2]),
@@ -98,7 +98,7 @@ class PublishingTest {
     }
 
     @Test
-    void shouldKeepChannelsApart() {
+    void shouldAssembleInterleavedChannelsSeparately() {
         peer.openChannel(2);
         peer.send(
                 RawFrames.publish(1, "", "a", false, false),
@@ -111,7 +111,7 @@ class PublishingTest {
         assertThat(broker.publishedBodies()).containsExactly("1", "2");
     }
 
-    /** Spec §4.2.6: what may not come between the frames of a content. */
+    /** Spec §4.2.6: content frames must not be interrupted. */
     @Test
     void shouldRefuseFramesOutOfOrder() {
         byte[] method = RawFrames.publish(1, "", "q", false, false);
@@ -149,9 +149,9 @@ class PublishingTest {
         assertThat(broker.published).hasSize(1);
     }
 
-    /** An announced size costs nothing: 2,000 channels announce 128 MiB each. */
+    /** 2,000 channels each declare a 128 MiB body. */
     @Test
-    void shouldNotReserveWhatWasOnlyAnnounced() {
+    void shouldNotAllocateByDeclaredSize() {
         for (int channel = 2; channel <= 2000; channel++) {
             peer.send(
                     RawFrames.channelOpen(channel),
@@ -226,7 +226,6 @@ class PublishingTest {
         peer.expectNothing();
     }
 
-    /** C015: names of exactly 255 bytes. */
     @Test
     void shouldReturnNamesOf255Bytes() {
         broker.queues = 0;
@@ -249,16 +248,16 @@ class PublishingTest {
         assertThat(Amqp091Format.INSTANCE.originalExpiration(published())).isEqualTo("60000");
     }
 
-    /** RabbitMQ: a time-to-live may be above 2^31 ms. C041. */
+    /** RabbitMQ: a time-to-live may exceed 2^31 ms. */
     @Test
-    void shouldTakeALongTimeToLive() {
+    void shouldAcceptALongTimeToLive() {
         publish(properties(BasicProperty.EXPIRATION, "2592000000"));
         assertThat(published().ttlMillis()).isEqualTo(2_592_000_000L);
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"", "-1", "abc", "12x", "1.5", " 1", "9999999999999999999", "١٢"})
-    void shouldRefuseAnExpirationThatIsNoNumber(String expiration) {
+    void shouldRejectANonNumericExpiration(String expiration) {
         publish(properties(BasicProperty.EXPIRATION, expiration));
         peer.expectChannelClose(
                 1,
@@ -267,7 +266,7 @@ class PublishingTest {
         assertThat(broker.published).isEmpty();
     }
 
-    /** WIRE: the expiration of Qpid JMS is a date, or with an option of its own a time-to-live. */
+    /** Qpid JMS sends an absolute expiration by default, and optionally a time-to-live. */
     @Test
     void shouldReadTheExpirationOfQpidJmsAsADate() {
         peer = Peer.connected(loop, broker, Peer.OPTIONS, Peer.product("QpidJMS"));
@@ -292,7 +291,7 @@ class PublishingTest {
     }
 
     @Test
-    void shouldNotCheckTheUserIdOfTheAnonymous() {
+    void shouldNotCheckTheUserIdOfAnonymousUsers() {
         peer = new Peer(
                 loop, broker,
                 new Peer.PlainAuthenticator(new Principal("anonymous", true, new Published<>(Access.ALL))),
@@ -305,7 +304,7 @@ class PublishingTest {
 
     /** RabbitMQ, sender-selected distribution. */
     @Test
-    void shouldTakeFurtherKeysFromCcAndBcc() {
+    void shouldReadRoutingKeysFromCcAndBcc() {
         byte[] properties = BasicProperties.EMPTY.edit()
                 .setHeader("CC", List.of("a", "b"))
                 .setHeader("BCC", List.of("c"))
@@ -320,7 +319,7 @@ class PublishingTest {
     }
 
     @Test
-    void shouldRefuseCcThatIsNoListOfStrings() {
+    void shouldRejectCcThatIsNotAStringList() {
         publish(header("CC", "a"));
         peer.expectChannelClose(
                 1, 406, "PRECONDITION_FAILED - invalid message: the header CC is not a list of strings");
@@ -332,7 +331,7 @@ class PublishingTest {
     }
 
     @Test
-    void shouldRememberFactsOnlyForTheSameProperties() {
+    void shouldReuseMetadataOnlyForIdenticalProperties() {
         publish(properties(BasicProperty.EXPIRATION, "1"));
         publish(properties(BasicProperty.EXPIRATION, "1"));
         publish(properties(BasicProperty.EXPIRATION, "2"));
@@ -341,10 +340,10 @@ class PublishingTest {
         assertThat(broker.published.get(0).header()).isSameAs(broker.published.get(1).header());
     }
 
-    // ---- publishers held back
+    // ---- blocked publishers
 
     @Test
-    void shouldStopReadingWhileTheBrokerIsBehind() {
+    void shouldPauseReadingWhileTheBrokerIsCongested() {
         broker.congested = true;
         byte[] message = Peer.message(1, "", "q", "x");
         peer.send(message);
@@ -360,15 +359,15 @@ class PublishingTest {
     }
 
     @Test
-    void shouldNotAskAboutCongestionWithoutPublishes() {
+    void shouldNotCheckCongestionWithoutPublishes() {
         broker.congested = true;
         peer.send(RawFrames.qos(1, 0, 1, false));
         assertThat(peer.wire.paused).isFalse();
     }
 
-    /** RabbitMQ, connection.blocked: to those who publish and have the capability. */
+    /** RabbitMQ, connection.blocked: sent only to publishers that declare the capability. */
     @Test
-    void shouldTellPublishersThatTheyAreBlocked() {
+    void shouldSendConnectionBlockedToPublishers() {
         peer.send(Peer.message(1, "", "q", "before"));
         loop.run(() -> broker.events.resourcesLow("memory"));
         ByteBuffer blocked = peer.expect(MethodId.CONNECTION_BLOCKED).arguments();
@@ -379,7 +378,7 @@ class PublishingTest {
     }
 
     @Test
-    void shouldTellConsumersNothingUntilTheyPublish() {
+    void shouldNotNotifyConsumersUntilTheyPublish() {
         loop.run(() -> broker.events.resourcesLow("memory"));
         peer.expectNothing();
         peer.send(Peer.message(1, "", "q", "x"));
@@ -391,7 +390,7 @@ class PublishingTest {
     }
 
     @Test
-    void shouldNotTellThoseWithoutTheCapability() {
+    void shouldNotNotifyClientsWithoutTheCapability() {
         peer = Peer.connected(loop, broker, Peer.OPTIONS, out -> {});
         peer.send(Peer.message(1, "", "q", "x"));
         loop.run(() -> broker.events.resourcesLow("memory"));
@@ -403,7 +402,7 @@ class PublishingTest {
     }
 
     @Test
-    void shouldHoldPublishesButNotSettlementsWhileResourcesAreLow() {
+    void shouldBlockPublishesButNotAcksDuringAnAlarm() {
         peer.openChannel(2);
         peer.send(RawFrames.consume(1, "q", "c", out -> {}));
         FakeClient.FakeConsumer consumer = broker.accept();
@@ -427,7 +426,7 @@ class PublishingTest {
     }
 
     @Test
-    void shouldStopReadingWhenTooMuchIsHeld() {
+    void shouldPauseReadingWhenTooMuchIsParked() {
         loop.run(() -> broker.events.resourcesLow("memory"));
         for (int i = 0; i < 4; i++) {
             peer.send(Peer.message(1, "", "q", "x".repeat(100_000)));
@@ -440,7 +439,7 @@ class PublishingTest {
     }
 
     @Test
-    void shouldLetAMessageThatHasBegunEndWhenResourcesGetLow() {
+    void shouldCompleteAPartialMessageDuringAnAlarm() {
         peer.send(RawFrames.publish(1, "", "q", false, false), RawFrames.header(1, 1, new byte[2]));
         loop.run(() -> broker.events.resourcesLow("memory"));
         peer.send(RawFrames.body(1, new byte[1]));

@@ -10,7 +10,7 @@ import io.sluicemq.testkit.ManualLoop;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** basic.qos as RabbitMQ reads it, and channel.flow by the client. */
+/** basic.qos with RabbitMQ's semantics, and channel.flow sent by the client. */
 class QosTest {
 
     private final ManualLoop loop = ManualLoop.single();
@@ -52,7 +52,7 @@ class QosTest {
         loop.run(consumer.sink::creditWanted);
     }
 
-    /** How many deliveries there were since the last look. */
+    /** Returns the number of deliveries since the previous call. */
     private int deliveries() {
         int count = delivered;
         delivered = 0;
@@ -80,7 +80,7 @@ class QosTest {
     }
 
     @Test
-    void shouldShareALimitInTurn() {
+    void shouldShareTheLimitRoundRobin() {
         qos(4, true);
         FakeClient.FakeConsumer a = consume("a");
         FakeClient.FakeConsumer b = consume("b");
@@ -110,7 +110,7 @@ class QosTest {
         assertThat(b.granted).isEqualTo(4);
     }
 
-    /** C023: lowering the limit below what is unsettled. */
+    /** The new limit is below the number of unacknowledged deliveries. */
     @Test
     void shouldLowerTheLimit() {
         qos(10, true);
@@ -156,7 +156,7 @@ class QosTest {
         assertThat(a.granted).isGreaterThan(100);
     }
 
-    /** What was granted before the limit was lowered, and comes nevertheless, is not sent. */
+    /** Deliveries granted before the limit was lowered are queued, not sent. */
     @Test
     void shouldNeverSendMoreThanTheLimit() {
         qos(5, true);
@@ -175,9 +175,8 @@ class QosTest {
         }
     }
 
-    /** A limit holds for consumers that were there before it. */
     @Test
-    void shouldLimitConsumersOfBefore() {
+    void shouldApplyTheLimitToExistingConsumers() {
         FakeClient.FakeConsumer a = consume("a");
         FakeClient.FakeConsumer free = consume("free", false, true);
         a.deliver("1");
@@ -231,9 +230,9 @@ class QosTest {
         assertThat(a.granted).isEqualTo(2);
     }
 
-    /** WIRE: Qpid JMS changes the prefetch of a session with consumers by qos without the global bit. */
+    /** Qpid JMS changes a session's prefetch without setting the global bit. */
     @Test
-    void shouldTakeQosOfQpidJmsForTheSession() {
+    void shouldApplyQpidJmsQosToTheChannel() {
         peer = Peer.connected(loop, broker, Peer.OPTIONS, Peer.product("qpid"));
         qos(1, false);
         FakeClient.FakeConsumer a = consume("a");
@@ -249,7 +248,7 @@ class QosTest {
 
     // ---- flow
 
-    /** Spec, channel.flow: the client may stop deliveries; Qpid JMS does and needs the answer. */
+    /** Spec, channel.flow. Qpid JMS stops deliveries this way and waits for flow-ok. */
     @Test
     void shouldStopAndResumeDeliveries() {
         FakeClient.FakeConsumer a = consume("a");
@@ -270,7 +269,7 @@ class QosTest {
     }
 
     @Test
-    void shouldPauseConsumersThatComeWhileTheFlowIsStopped() {
+    void shouldPauseNewConsumersWhileFlowIsStopped() {
         flow(false);
         FakeClient.FakeConsumer a = consume("a");
         assertThat(a.paused).isTrue();
@@ -279,7 +278,7 @@ class QosTest {
     }
 
     @Test
-    void shouldReturnWhatItHoldsWhenTheChannelCloses() {
+    void shouldReleasePendingDeliveriesOnClose() {
         FakeClient.FakeConsumer a = consume("a");
         a.deliver("1");
         flow(false);
@@ -292,7 +291,7 @@ class QosTest {
     }
 
     @Test
-    void shouldReturnWhatItHoldsForACancelledConsumer() {
+    void shouldReleasePendingDeliveriesOnCancel() {
         FakeClient.FakeConsumer a = consume("a");
         FakeClient.FakeConsumer b = consume("b");
         flow(false);

@@ -27,7 +27,7 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import org.junit.jupiter.api.Test;
 
-/** Sessions on the real broker, on loops driven by hand. */
+/** Connections to the real broker engine, on manually driven loops. */
 class SessionOnEngineTest {
 
     private static final Consumer<RawArguments> NONE = out -> {};
@@ -53,7 +53,7 @@ class SessionOnEngineTest {
     }
 
     @Test
-    void shouldCarryAMessageBetweenConnections() {
+    void shouldDeliverBetweenConnections() {
         Peer producer = connect(0);
         Peer consumer = connect(1);
         declare(consumer, "q", NONE);
@@ -88,9 +88,9 @@ class SessionOnEngineTest {
         assertThat(counters().readyMessages()).isZero();
     }
 
-    /** On one loop a queue answers a settlement with the next delivery at once: that one is not meant by "all". */
+    /** On the same loop an ack triggers the next delivery immediately; "ack all" must not include it. */
     @Test
-    void shouldSettleOnlyWhatTheClientHasSeen() {
+    void shouldSettleOnlyDeliveriesAlreadySent() {
         Peer peer = connect(0);
         declare(peer, "q", NONE);
         for (int i = 1; i <= 10; i++) {
@@ -116,9 +116,9 @@ class SessionOnEngineTest {
         peer.expectNothing();
     }
 
-    /** C005: the history of a message that is rejected, waits and comes back. */
+    /** A message is rejected, expires in a delay queue and returns. */
     @Test
-    void shouldTellTheHistoryOfARetryCycle() {
+    void shouldRecordTheHistoryOfARetryCycle() {
         Peer peer = connect(0);
         declare(peer, "work", deadLettersTo("retry", 0));
         declare(peer, "retry", deadLettersTo("work", 200));
@@ -181,7 +181,7 @@ class SessionOnEngineTest {
     }
 
     @Test
-    void shouldHoldPublishersWhileMemoryIsShort() {
+    void shouldBlockPublishersDuringAMemoryAlarm() {
         Peer producer = connect(0);
         Peer consumer = connect(1);
         declare(producer, "q", NONE);
@@ -199,9 +199,9 @@ class SessionOnEngineTest {
 
     // ---- random operations
 
-    /** Whatever clients do, in whatever schedule, and however they go: nothing is left behind, and nothing throws. */
+    /** No client behaviour, schedule or disconnect causes a leak or an exception. */
     @Property(tries = 60)
-    void shouldLeaveNothingBehind(@ForAll long seed) {
+    void shouldLeakNothingUnderRandomOperations(@ForAll long seed) {
         Random random = new Random(seed);
         List<RandomClient> clients = new ArrayList<>();
         for (int step = 0; step < 400; step++) {
@@ -240,7 +240,7 @@ class SessionOnEngineTest {
         }
     }
 
-    /** A client that does what it likes on three channels, valid or not, and follows the errors it gets. */
+    /** Sends random valid and invalid methods on three channels and handles the resulting errors. */
     private static final class RandomClient {
 
         private final Peer peer;

@@ -47,7 +47,7 @@ class TopologyTest {
     }
 
     @Test
-    void shouldLookForAnExchange() {
+    void shouldDeclareAnExchangePassively() {
         peer.send(RawFrames.exchangeDeclare(1, "amq.direct", "", NONE, true));
         assertThat(broker.request()).isEqualTo(new FakeClient.Find("exchange", "amq.direct"));
         broker.answer(null);
@@ -57,7 +57,7 @@ class TopologyTest {
         peer.expectChannelClose(1, 404, "NOT_FOUND - no exchange 'none' in vhost '/'");
     }
 
-    /** Spec, exchange.declare, rule "reserved": amq. is for what exists. */
+    /** Spec, exchange.declare, rule "reserved". */
     @Test
     void shouldDeclareReservedExchangesOnlyIfTheyExist() {
         peer.send(RawFrames.exchangeDeclare(1, "amq.topic", "topic", NONE, false, true));
@@ -82,7 +82,7 @@ class TopologyTest {
     }
 
     @Test
-    void shouldTellWhatIsNotEquivalent() {
+    void shouldReportInequivalentArguments() {
         peer.send(RawFrames.exchangeDeclare(1, "e", "topic", NONE, false, false, false, false, true));
         broker.refuse(new BrokerError.Inequivalent(Kind.EXCHANGE, "e", "/", "type", "'topic'", "'direct'"));
         peer.expectChannelClose(
@@ -113,9 +113,8 @@ class TopologyTest {
                 1, 403, "ACCESS_REFUSED - deletion of system exchange 'amq.direct' in vhost '/' not allowed");
     }
 
-    /** Spec: the default exchange is not for clients to change. */
     @Test
-    void shouldNotTouchTheDefaultExchange() {
+    void shouldRejectChangesToTheDefaultExchange() {
         assertDefaultRefused(RawFrames.exchangeDeclare(1, "", "direct", NONE));
         assertDefaultRefused(RawFrames.exchangeDelete(1, "", false, false));
         assertDefaultRefused(RawFrames.exchangeBind(1, "e", "", "k", false, NONE));
@@ -146,10 +145,10 @@ class TopologyTest {
         peer.expect(1, MethodId.EXCHANGE_UNBIND_OK);
     }
 
-    /** WIRE: exchange.bound as Qpid JMS needs it. */
+    /** Qpid JMS requires exchange.bound. */
     @ParameterizedTest
     @EnumSource
-    void shouldAnswerWhatIsBound(Bound answer) {
+    void shouldRespondToExchangeBound(Bound answer) {
         peer.send(RawFrames.exchangeBound(1, "e", "", "q"));
         assertThat(broker.request()).isEqualTo(new FakeClient.IsBound("e", "q", null));
         broker.answer(answer);
@@ -171,9 +170,9 @@ class TopologyTest {
         assertThat(ok.getInt()).isEqualTo(2);
     }
 
-    /** WIRE: the durable subscriptions of Qpid JMS are durable, exclusive queues that outlive their connection. */
+    /** Qpid JMS durable subscriptions are durable, exclusive queues that must outlive their connection. */
     @Test
-    void shouldNotEndTheDurableSubscriptionsOfQpidJms() {
+    void shouldKeepQpidJmsDurableSubscriptions() {
         Peer qpid = Peer.connected(loop, broker, Peer.OPTIONS, Peer.product("qpid"));
         qpid.send(RawFrames.queueDeclare(1, "id:sub", NONE, false, true, true));
         assertThat(broker.request()).isEqualTo(new QueueSpec("id:sub", true, false, false, Map.of()));
@@ -183,7 +182,7 @@ class TopologyTest {
     }
 
     @Test
-    void shouldNameAQueue() {
+    void shouldGenerateAQueueName() {
         peer.send(RawFrames.queueDeclare(1, "", NONE));
         broker.answer(new QueueStatus("amq.gen-x", 0, 0));
         ByteBuffer ok = peer.expect(1, MethodId.QUEUE_DECLARE_OK).arguments();
@@ -205,7 +204,7 @@ class TopologyTest {
     }
 
     @Test
-    void shouldTellThatAQueueIsAnothers() {
+    void shouldReportALockedQueue() {
         peer.send(RawFrames.queueDeclare(1, "q", NONE, true));
         broker.refuse(new BrokerError.Locked("q", "/"));
         RawFrame close = peer.expect(1, MethodId.CHANNEL_CLOSE);
@@ -216,9 +215,9 @@ class TopologyTest {
                 .hasSizeLessThanOrEqualTo(255);
     }
 
-    /** Reply texts are short strings: a long name is cut. */
+    /** Reply texts are limited to 255 bytes. */
     @Test
-    void shouldCutLongReplyTexts() {
+    void shouldTruncateLongReplyTexts() {
         String name = "ü".repeat(127);
         peer.send(RawFrames.queueDeclare(1, name, NONE, true));
         broker.refuse(missing(Kind.QUEUE, name));
@@ -229,7 +228,7 @@ class TopologyTest {
 
     /** Spec, queue.bind: an empty name is the queue declared last, and then an empty key is its name. */
     @Test
-    void shouldMeanTheQueueDeclaredLast() {
+    void shouldDefaultToTheLastDeclaredQueue() {
         for (byte[] frame : new byte[][] {
             RawFrames.queueBind(1, "", "e", "", false, NONE),
             RawFrames.queueUnbind(1, "", "e", "", NONE),
@@ -258,7 +257,7 @@ class TopologyTest {
     }
 
     @Test
-    void shouldUnbindWhatIsNotThere() {
+    void shouldIgnoreUnbindOfAMissingBinding() {
         peer.send(RawFrames.queueUnbind(1, "q", "e", "k", NONE));
         broker.refuse(missing(Kind.QUEUE, "q"));
         peer.expect(1, MethodId.QUEUE_UNBIND_OK);
@@ -289,7 +288,7 @@ class TopologyTest {
     }
 
     @Test
-    void shouldAnswerNothingIfNoAnswerIsWanted() {
+    void shouldNotRespondWithNoWait() {
         peer.send(
                 RawFrames.exchangeDeclare(1, "e", "direct", NONE, false, false, false, false, true),
                 RawFrames.exchangeBind(1, "e", "f", "k", true, NONE),
@@ -348,7 +347,7 @@ class TopologyTest {
     }
 
     @Test
-    void shouldRefuseConsumersOfRepliesThatCannotBe() {
+    void shouldRejectInvalidReplyConsumers() {
         peer.send(RawFrames.consume(1, "amq.rabbitmq.reply-to", "r", NONE));
         peer.expectChannelClose(1, 406, "PRECONDITION_FAILED - reply consumer cannot acknowledge");
         peer.openChannel(1);
@@ -368,7 +367,7 @@ class TopologyTest {
     }
 
     @Test
-    void shouldTellWhetherSomebodyStillWaitsForAReply() {
+    void shouldReportWhetherAReplyConsumerExists() {
         peer.send(RawFrames.queueDeclare(1, "amq.rabbitmq.reply-to", NONE, true));
         peer.expect(1, MethodId.QUEUE_DECLARE_OK);
         String name = Client.ReplyAddress.PREFIX + "0.secret";

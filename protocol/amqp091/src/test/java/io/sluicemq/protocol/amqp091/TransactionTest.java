@@ -36,7 +36,7 @@ class TransactionTest {
     }
 
     @Test
-    void shouldHoldPublishesUntilTheCommit() {
+    void shouldBufferPublishesUntilCommit() {
         peer.send(Peer.message(1, "", "q", "one"), Peer.message(1, "", "q", "two"));
         assertThat(broker.published).isEmpty();
         peer.send(RawFrames.txCommit(1));
@@ -51,7 +51,7 @@ class TransactionTest {
     }
 
     @Test
-    void shouldForgetPublishesAtARollback() {
+    void shouldDiscardPublishesOnRollback() {
         peer.send(Peer.message(1, "", "q", "one"), RawFrames.txRollback(1), Peer.message(1, "", "q", "two"));
         peer.expect(1, MethodId.TX_ROLLBACK_OK);
         commit();
@@ -59,7 +59,7 @@ class TransactionTest {
     }
 
     @Test
-    void shouldHoldSettlementsUntilTheCommit() {
+    void shouldBufferAcksUntilCommit() {
         FakeDelivery first = consumer.deliver("1");
         FakeDelivery second = consumer.deliver("2");
         FakeDelivery third = consumer.deliver("3");
@@ -97,7 +97,7 @@ class TransactionTest {
         assertThat(broker.settled).asString().isEqualTo("[1=REQUEUED]");
     }
 
-    /** C003: a commit that cannot be carried out fails visibly, and nothing of it is done. */
+    /** A failed commit is reported and has no effect. */
     @Test
     void shouldFailTheChannelWhenACommitIsRefused() {
         consumer.deliver("1");
@@ -110,9 +110,9 @@ class TransactionTest {
         assertThat(broker.settled).asString().isEqualTo("[1=REQUEUED]");
     }
 
-    /** A commit may wait for room for ever: with its connection it ends, and nothing is given back twice. */
+    /** A commit can be blocked indefinitely, so it must end with its connection. */
     @Test
-    void shouldGiveAllBackOnceWhenTheConnectionIsLostDuringACommit() {
+    void shouldRequeueOnceOnConnectionLossDuringCommit() {
         broker.commitsWait = true;
         peer.openChannel(2);
         consumer.deliver("1");
@@ -152,9 +152,9 @@ class TransactionTest {
         assertThat(broker.settled).asString().isEqualTo("[1=REQUEUED, 2=REQUEUED, 3=REQUEUED]");
     }
 
-    /** A commit under way when the socket goes decides alone what becomes of its settlements. */
+    /** After connection loss, the result of the in-flight commit decides the outcome of its acks. */
     @Test
-    void shouldNotRequeueWhatACommitUnderWaySettles() {
+    void shouldNotRequeueAcksOfAnInFlightCommit() {
         FakeDelivery first = consumer.deliver("1");
         FakeDelivery second = consumer.deliver("2");
         peer.send(RawFrames.ack(1, 1, false), RawFrames.txCommit(1));
@@ -168,7 +168,7 @@ class TransactionTest {
     }
 
     @Test
-    void shouldRequeueWhatARefusedCommitWouldHaveSettled() {
+    void shouldRequeueAcksOfAFailedCommit() {
         FakeDelivery first = consumer.deliver("1");
         peer.send(RawFrames.ack(1, 1, false), RawFrames.txCommit(1));
         peer.cutSocket();
@@ -205,7 +205,7 @@ class TransactionTest {
         peer.expectChannelClose(2, 406, "PRECONDITION_FAILED - channel is not transactional");
     }
 
-    /** WIRE: Qpid JMS refuses what it has not consumed, rolls back, and wants all of it again. */
+    /** Qpid JMS rejects prefetched messages, rolls back, and expects all of them to be redelivered. */
     @Test
     void shouldRollBackAsQpidJmsExpects() {
         Peer qpid = Peer.connected(loop, broker, Peer.OPTIONS, Peer.product("qpid"));

@@ -21,7 +21,7 @@ class UnackedDeliveriesTest {
         return new FakeDelivery(FakeClient.message("x"), false, ignored);
     }
 
-    /** Behaves as a sorted map, with gaps between tags, whatever is taken in what order. */
+    /** Holds with gaps between tags and for any removal order. */
     @Property(tries = 500)
     void shouldBehaveAsASortedMap(@ForAll @Size(max = 400) List<@IntRange(min = 0, max = 99) Integer> steps) {
         UnackedDeliveries ring = new UnackedDeliveries();
@@ -60,9 +60,9 @@ class UnackedDeliveriesTest {
         assertThat(all).isEqualTo(new ArrayList<>(model.values()));
     }
 
-    /** One that is never acknowledged does not keep the place of a million others. */
+    /** One old unacknowledged entry must not retain the slots of a million later ones. */
     @Test
-    void shouldNotGrowByHoles() {
+    void shouldCompactHolesInsteadOfGrowing() {
         unacked.add(1, delivery(), null);
         for (long tag = 2; tag < 1_000_000; tag++) {
             unacked.add(tag, delivery(), null);
@@ -78,9 +78,9 @@ class UnackedDeliveriesTest {
         assertThat(unacked.capacity()).isLessThanOrEqualTo(32);
     }
 
-    /** A queue on the same loop answers a settlement with the next delivery, before the loop over the ring goes on. */
+    /** A queue on the same loop delivers the next message from within the visitor. */
     @Test
-    void shouldTakeNewEntriesWhileOthersAreTaken() {
+    void shouldAllowAddingDuringRemoval() {
         for (long tag = 1; tag <= 16; tag++) {
             unacked.add(tag, delivery(), null);
         }
@@ -96,7 +96,7 @@ class UnackedDeliveriesTest {
     }
 
     @Test
-    void shouldPutBackInOrder() {
+    void shouldRestoreInTagOrder() {
         for (long tag = 1; tag <= 10; tag++) {
             unacked.add(tag, delivery(), null);
         }

@@ -5,21 +5,19 @@ import java.time.Duration;
 import java.util.Set;
 
 /**
- * What a connection is told and held to.
+ * Settings and limits for AMQP 1.0 connections.
  *
- * @param version the product's version
- * @param containerId what the broker calls itself
- * @param virtualHosts the names of the virtual hosts; a hostname in the open that is one of them leads there
+ * @param version the product version reported to clients
+ * @param containerId the broker's container-id
+ * @param virtualHosts the virtual host names that the hostname field of an open frame can select
  * @param channelMax the highest channel number
- * @param frameMax the largest frame, in bytes
- * @param handleMax the highest handle of a link within a session
- * @param idleTimeout how long a peer may be silent; zero for any time
+ * @param frameMax the maximum frame size in bytes
+ * @param handleMax the highest link handle in a session
+ * @param idleTimeout how long a peer may send nothing; zero disables the timeout
  * @param handshakeLimit how long a peer may take to open the connection
- * @param closeLimit how long to wait for a peer's close
- * @param maxMessageBytes the largest message
- * @param windowBytes bytes of messages for which a link has credit
- * @param windowMessages the most messages for which a link has credit
- * @param termini what addresses and termini mean
+ * @param closeLimit how long to wait for the peer's close frame
+ * @param windowBytes the maximum credit of a producer link, in estimated bytes
+ * @param windowMessages the maximum credit of a producer link, in messages
  */
 public record Amqp10Options(
         String version,
@@ -36,7 +34,7 @@ public record Amqp10Options(
         int windowMessages,
         TerminusOptions termini) {
 
-    /** What a broker does that is told nothing else. */
+    /** Returns the default settings. */
     public static Amqp10Options defaults(String version, Set<String> virtualHosts, TerminusOptions termini) {
         return new Amqp10Options(
                 version,

@@ -9,17 +9,16 @@ import io.sluicemq.api.Wire;
 import io.sluicemq.base.LogLimit;
 import java.util.concurrent.TimeUnit;
 
-/** AMQP 1.0 for one broker. Any loop may call it: what its connections share is on the loop of its {@link LinkRegistry}. */
+/** The AMQP 1.0 entry point. Callable from any event loop; shared state is in the {@link LinkRegistry}. */
 public final class Amqp10Protocol implements Protocol {
 
-    /** What the protocol is called, in the API and in logs. */
     public static final String NAME = "AMQP 1.0";
 
     private final Broker broker;
     private final Authenticator authenticator;
     private final Amqp10Options options;
     private final LinkRegistry links;
-    /** What peers that are in no virtual host can make the broker log. */
+    /** Rate-limits log lines caused by peers that have not completed the handshake. */
     private final LogLimit strangers = new LogLimit(TimeUnit.SECONDS.toNanos(10), 10);
 
     public Amqp10Protocol(Broker broker, Authenticator authenticator, Amqp10Options options) {

@@ -33,36 +33,34 @@ import org.apache.qpid.protonj2.types.transport.SessionError;
 import org.apache.qpid.protonj2.types.transport.Transfer;
 
 /**
- * A session of a connection (part 2, §2.5): its links, its windows, and the deliveries that are not settled. Owned by the
- * connection's loop.
+ * An AMQP 1.0 session (part 2, §2.5): its links, transfer windows and unsettled deliveries.
  *
- * <p>The window for what comes in is never closed for an address that is full: it bounds frames on their way, not messages that
- * wait. Invariant: what is sent stays within the peer's window.
+ * <p>The incoming window limits frames in flight and is never closed because an address is full. Invariant: outgoing
+ * transfers stay within the peer's window.
  */
 @LoopOwned
 final class AmqpSession {
 
     private enum Phase {
         OPEN,
-        /** We have sent an end and wait for the peer's. */
         ENDING_BY_US,
-        /** The peer has sent an end, and is answered when all is given back. */
+        /** The broker sends its own end once all links are released. */
         ENDING_BY_PEER,
         GONE
     }
 
-    /** Frames that a peer may send before it is told that they have arrived. */
+    /** The window size in transfer frames. */
     private static final int INCOMING_WINDOW = 2048;
 
-    /** What a link takes of memory beside what its attach says, in bytes, by rule of thumb. */
+    /** Estimated memory per link, excluding its attach frame. */
     private static final int LINK_BYTES = 1024;
 
     private final ConnectionSession connection;
     private final int channel;
     private final Begin peersBegin;
-    /** Links by the peer's handle, which is free again when the peer has detached. */
+    /** Links by remote handle. The peer may reuse a handle as soon as it has sent its detach. */
     private final Map<Long, Link> links = new HashMap<>();
-    /** Links that the peer has detached and that still have something to give back, or to say. */
+    /** Links detached by the peer that are still releasing resources. */
     private final Set<Link> leaving = new HashSet<>();
     private final BitSet handles = new BitSet();
     private final Unsettled<Sent> sent = new Unsettled<>();
@@ -76,9 +74,9 @@ final class AmqpSession {
     private int incomingWindow = INCOMING_WINDOW;
     private int nextOutgoingId;
     private int remoteWindow;
-    /** Deliveries that were begun; what their ids are the low half of. */
+    /** The number of outgoing deliveries started. Delivery IDs are its low 32 bits. */
     private long deliveries;
-    /** By why; null unless a receiver was ended from here. */
+    /** Revoked deliveries by cause; null until the broker detaches a consumer link. */
     private Map<TerminusError, TakenBack> takenBack;
     private int latestIncomingDelivery;
     private boolean anyIncomingDelivery;
@@ -107,7 +105,6 @@ final class AmqpSession {
         return channel;
     }
 
-    /** What there is to know of it, for operators. */
     ClientDetails.Channel details() {
         List<ClientDetails.Link> all = new ArrayList<>();
         List<ClientDetails.Target> targets = new ArrayList<>();
@@ -134,32 +131,27 @@ final class AmqpSession {
                 waitsFor, all, targets);
     }
 
-    /** Deliveries that we have sent. */
     Unsettled<Sent> sent() {
         return sent;
     }
 
-    /** Deliveries that the peer has sent. */
     Unsettled<Received> received() {
         return received;
     }
 
-    /** Where the outcomes of what has come go. */
     Settlements settlements() {
         return settlements;
     }
 
-    /** Whether something can still be written on it. */
+    /** Returns whether frames can still be written. */
     boolean isOpen() {
         return phase == Phase.OPEN && connection.running();
     }
 
-    /** Whether the peer has ended it and waits for our end. */
     boolean isEndedByPeer() {
         return phase == Phase.ENDING_BY_PEER;
     }
 
-    /** Answers the peer's begin. */
     void open() {
         connection.write(
                 channel,
@@ -171,16 +163,16 @@ final class AmqpSession {
                         .setHandleMax(connection.options().handleMax()));
     }
 
-    // ---- what comes
+    // ---- incoming frames
 
-    /** @param bytes the array in which the payload stands at its read offset */
+    /** @param bytes the backing array of {@code payload} */
     void onPerformative(Performative performative, ProtonBuffer payload, byte[] bytes) throws AmqpFault {
         if (phase != Phase.OPEN) {
             if (performative instanceof End && phase == Phase.ENDING_BY_US) {
                 phase = Phase.GONE;
                 freeIfReleased();
             } else if (performative instanceof Transfer transfer) {
-                ignored(transfer, "its session was ended");
+                ignored(transfer, "session was ended");
             }
             return;
         }
@@ -193,7 +185,7 @@ final class AmqpSession {
                 case Detach detach -> detach(detach);
                 case End end -> endedByPeer(end);
                 default -> throw AmqpFault.connection(
-                        AmqpError.ILLEGAL_STATE, "a performative that belongs to no session");
+                        AmqpError.ILLEGAL_STATE, "performative is not valid in a session");
             }
         } catch (AmqpFault e) {
             if (e.scope() != AmqpFault.Scope.SESSION) {
@@ -207,32 +199,32 @@ final class AmqpSession {
         Link link = links.get(peersHandle);
         if (link == null) {
             throw AmqpFault.session(
-                    SessionError.UNATTACHED_HANDLE, "a " + what + " for handle " + peersHandle + ", which no link has");
+                    SessionError.UNATTACHED_HANDLE, what + " frame refers to unattached link handle " + peersHandle);
         }
         return link;
     }
 
-    /** @param size the bytes of the attach */
+    /** @param size the encoded size of the attach in bytes */
     private void attach(Attach attach, int size) throws AmqpFault {
         if (attach.getHandle() > connection.options().handleMax()) {
             throw AmqpFault.connection(
                     ConnectionError.FRAMING_ERROR,
-                    "handle " + attach.getHandle() + " is above the handle-max of " + connection.options().handleMax());
+                    "link handle " + attach.getHandle() + " exceeds handle-max " + connection.options().handleMax());
         }
         if (attach.getName() == null || attach.getRole() == null) {
-            throw AmqpFault.session(AmqpError.INVALID_FIELD, "an attach without a name or a role");
+            throw AmqpFault.session(AmqpError.INVALID_FIELD, "attach frame has no link name or role");
         }
         if (links.containsKey(attach.getHandle())) {
-            throw AmqpFault.session(SessionError.HANDLE_IN_USE, "handle " + attach.getHandle() + " is in use");
+            throw AmqpFault.session(SessionError.HANDLE_IN_USE, "link handle " + attach.getHandle() + " is in use");
         }
         boolean fromPeer = attach.getRole() == Role.SENDER;
         if (fromPeer && !attach.hasInitialDeliveryCount()) {
-            throw AmqpFault.session(AmqpError.INVALID_FIELD, "an attach of a sender without initial-delivery-count");
+            throw AmqpFault.session(AmqpError.INVALID_FIELD, "sender attach has no initial-delivery-count");
         }
         int handle = handles.nextClearBit(0);
         if (handle > peersBegin.getHandleMax()) {
             throw AmqpFault.session(
-                    AmqpError.RESOURCE_LIMIT_EXCEEDED, "no handle is left below the peer's handle-max");
+                    AmqpError.RESOURCE_LIMIT_EXCEEDED, "no free link handle within the client's handle-max");
         }
         if (!connection.takesLink(LINK_BYTES + size)) {
             throw AmqpFault.session(AmqpError.RESOURCE_LIMIT_EXCEEDED, "the connection has too many links");
@@ -270,7 +262,7 @@ final class AmqpSession {
         }
     }
 
-    /** A transfer is refused with its link or session. */
+    /** Marks the transaction of a transfer that caused a link or session error as rollback-only. */
     private void lost(Transfer transfer, AmqpFault why) {
         DeliveryState state = transfer.getState();
         if (state == null && links.get(transfer.getHandle()) instanceof ProducerLink producer) {
@@ -279,14 +271,14 @@ final class AmqpSession {
         connection.transactions().lost(state, why.condition(), why.getMessage());
     }
 
-    /** A transfer was on its way when its link or session was ended from here. */
+    /** Handles a transfer that was in flight when the broker ended its link or session. */
     private void ignored(Transfer transfer, String why) {
         connection.transactions().lost(transfer.getState(), LinkError.DETACH_FORCED, why);
     }
 
     private void deliver(Transfer transfer, ProtonBuffer payload, byte[] bytes) throws AmqpFault {
         if (incomingWindow == 0) {
-            throw AmqpFault.session(SessionError.WINDOW_VIOLATION, "a transfer beyond the window");
+            throw AmqpFault.session(SessionError.WINDOW_VIOLATION, "transfer exceeds the session's incoming window");
         }
         incomingWindow--;
         nextIncomingId++;
@@ -298,12 +290,12 @@ final class AmqpSession {
                 case CoordinatorLink coordinator when coordinator.attached() ->
                     coordinator.transfer(transfer, bytes, payload.getReadOffset(), payload.getReadableBytes());
                 case ConsumerLink consumer -> throw AmqpFault.session(
-                        AmqpError.NOT_ALLOWED, "a transfer on a link that is to receive, '" + consumer.name() + "'");
+                        AmqpError.NOT_ALLOWED, "transfer received on consumer link '" + consumer.name() + "'");
                 case ProducerLink producer -> {
                     if (producer.pending()) {
-                        throw AmqpFault.session(AmqpError.ILLEGAL_STATE, "a transfer before the attach was answered");
+                        throw AmqpFault.session(AmqpError.ILLEGAL_STATE, "transfer received before the link was attached");
                     }
-                    ignored(transfer, "its link was detached");
+                    ignored(transfer, "link was detached");
                 }
                 case CoordinatorLink coordinator -> {}
             }
@@ -317,16 +309,16 @@ final class AmqpSession {
         openWindow();
     }
 
-    /** Says that the next delivery has begun; its id must be behind all before. */
+    /** Checks that delivery IDs increase. */
     void began(Transfer transfer) throws AmqpFault {
         if (!transfer.hasDeliveryId()) {
-            throw AmqpFault.session(AmqpError.INVALID_FIELD, "a delivery without delivery-id");
+            throw AmqpFault.session(AmqpError.INVALID_FIELD, "first transfer of a delivery has no delivery-id");
         }
         int id = (int) transfer.getDeliveryId();
         if (anyIncomingDelivery && id - latestIncomingDelivery <= 0) {
             throw AmqpFault.session(
                     AmqpError.INVALID_FIELD,
-                    "delivery-id " + Integer.toUnsignedString(id) + " behind "
+                    "delivery-id " + Integer.toUnsignedString(id) + " is not greater than the previous ID "
                             + Integer.toUnsignedString(latestIncomingDelivery));
         }
         anyIncomingDelivery = true;
@@ -340,7 +332,7 @@ final class AmqpSession {
         }
     }
 
-    /** A large message waits for memory: frames of this session may come only as far as the peer was told. */
+    /** Stops replenishing the incoming window while a large message waits for memory. */
     void holdWindow() {
         windowHolds++;
     }
@@ -375,7 +367,7 @@ final class AmqpSession {
 
     private void flow(Flow flow) throws AmqpFault {
         int seen = flow.hasNextIncomingId() ? (int) flow.getNextIncomingId() : 0;
-        // Serial numbers (§2.8.10): it is their difference that counts.
+        // Serial number arithmetic (§2.8.10): only the difference is meaningful.
         remoteWindow = clamp(Math.max(0, flow.getIncomingWindow() + (seen - nextOutgoingId)));
         nextIncomingId = (int) flow.getNextOutgoingId();
         if (flow.hasHandle()) {
@@ -393,7 +385,6 @@ final class AmqpSession {
                 connection.out(), channel, nextIncomingId, incomingWindow, nextOutgoingId, Integer.MAX_VALUE);
     }
 
-    /** Tells the peer how a link stands. */
     void sendFlow(int handle, int deliveryCount, int credit, boolean drain) {
         if (isOpen()) {
             FrameWriter.linkFlow(
@@ -402,12 +393,10 @@ final class AmqpSession {
         }
     }
 
-    /** Whether the peer takes one more frame. */
     boolean hasWindow() {
         return remoteWindow > 0;
     }
 
-    /** A frame of a delivery was written. */
     void frameSent() {
         nextOutgoingId++;
         remoteWindow--;
@@ -417,15 +406,15 @@ final class AmqpSession {
         return (int) deliveries++;
     }
 
-    /** The number of a delivery of ours, given that it is not far from the latest one. */
+    /** Expands a recent 32-bit delivery ID to its 64-bit sequence number. */
     private long number(int deliveryId) {
         return deliveries + (deliveryId - (int) deliveries);
     }
 
-    /** A delivery was taken from its receiver, which was ended from here and may not know yet. */
+    /** Records a delivery revoked by a broker-initiated detach, which the receiver may not have seen yet. */
     void tookBack(int deliveryId, TerminusError why) {
         if (releasing) {
-            return; // nothing of the receiver's is heard any more
+            return; // no further dispositions are processed
         }
         if (takenBack == null) {
             takenBack = new HashMap<>();
@@ -436,7 +425,7 @@ final class AmqpSession {
         connection.holdsLink(taken.bytes() - before);
     }
 
-    /** A link has something to send and waits for the window. */
+    /** Makes a link wait until the peer's window opens. */
     void block(ConsumerLink link) {
         blocked.add(link);
     }
@@ -445,21 +434,19 @@ final class AmqpSession {
         blocked.remove(link);
     }
 
-    /** Links that are to have more credit get it. */
     void regulateCredit() {
         for (Link link : List.copyOf(links.values())) {
             link.regulateCredit();
         }
     }
 
-    // ---- ends
+    // ---- shutdown
 
-    /** Another may have the link's name. */
     void freeName(Link link) {
         connection.linkNames().free(link.name(), link.fromPeer(), link);
     }
 
-    /** A link has been detached by both sides and has given back what it held. */
+    /** Called once both sides have detached the link and its resources are released. */
     void linkGone(Link link) {
         handles.clear(link.handle());
         links.remove(link.peersHandle(), link);
@@ -472,10 +459,10 @@ final class AmqpSession {
         releasedIfDone();
     }
 
-    /** Ends the session for an error of the client's. */
+    /** Ends the session because of a client error. */
     private void end(AmqpFault fault) {
         connection.log().line(LogEvent.SESSION_ERROR,
-                "session {} error, {}: {}", channel, fault.condition(), fault.getMessage());
+                "Session {} ended with error {}: {}", channel, fault.condition(), fault.getMessage());
         phase = Phase.ENDING_BY_US;
         connection.write(channel, new End().setError(fault.error()));
         stopLinks();
@@ -484,14 +471,14 @@ final class AmqpSession {
 
     private void endedByPeer(End end) {
         if (end.getError() != null) {
-            connection.log().debug("session {} is ended with {}", channel, end.getError());
+            connection.log().debug("Client ended session {} with error {}", channel, end.getError());
         }
         phase = Phase.ENDING_BY_PEER;
         stopLinks();
         release(true);
     }
 
-    /** The connection goes, and the session with it, without a word; returns whether {@link #release} is to follow. */
+    /** Stops the session without sending an end frame; returns whether the caller must call {@link #release}. */
     boolean stop() {
         boolean live = !releasing;
         phase = Phase.GONE;
@@ -511,11 +498,7 @@ final class AmqpSession {
         return all;
     }
 
-    /**
-     * Gives back all it holds.
-     *
-     * @param orderly whether the peer knows what it has got and what not
-     */
+    /** @param orderly whether the peer knows which deliveries it received */
     void release(boolean orderly) {
         releasing = true;
         blocked.clear();
@@ -523,7 +506,7 @@ final class AmqpSession {
             takenBack.values().forEach(taken -> connection.holdsLink(-taken.bytes()));
             takenBack = null;
         }
-        unreleasedLinks++; // this loop itself: the last link is not the end of it
+        unreleasedLinks++; // prevents completion until this method has finished
         for (Link link : allLinks()) {
             link.releaseWithSession(orderly);
         }

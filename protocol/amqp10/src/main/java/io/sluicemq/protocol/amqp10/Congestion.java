@@ -3,9 +3,7 @@ package io.sluicemq.protocol.amqp10;
 import io.sluicemq.api.Client;
 import io.sluicemq.base.LoopOwned;
 
-/**
- * Stops reading for a moment while the loops that publishes go to are behind. Owned by the connection's loop.
- */
+/** Pauses reading from a connection while the event loops it publishes to are overloaded. */
 @LoopOwned
 final class Congestion {
 
@@ -17,12 +15,11 @@ final class Congestion {
         this.connection = connection;
     }
 
-    /** A message was handed to the broker. */
     void published() {
         published = true;
     }
 
-    /** At the end of what was read. */
+    /** Called after each batch of input. */
     void check(Client client) {
         if (!published || waiting) {
             return;

@@ -47,11 +47,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One AMQP 1.0 connection (part 2, §2.4): leads its frames to its sessions, keeps what these share, and ends in order. Owned by
- * the wire's loop.
+ * An AMQP 1.0 connection (part 2, §2.4). Dispatches frames to sessions and holds the state they share.
  *
- * <p>Invariant: nothing is written after {@link Phase#CLOSED}; the broker's client is closed once, after every session has
- * given back what it held.
+ * <p>Invariants: nothing is written after {@link Phase#CLOSED}; the broker session is closed exactly once, after every
+ * AMQP session has released its resources.
  */
 @LoopOwned
 final class ConnectionSession implements ProtocolSession, ClientEvents {
@@ -59,9 +58,8 @@ final class ConnectionSession implements ProtocolSession, ClientEvents {
     private enum Phase {
         HANDSHAKE,
         RUNNING,
-        /** The client has asked to close, and is answered when all is given back. */
+        /** The broker sends its own close once all resources are released. */
         CLOSING_BY_PEER,
-        /** We have sent a close and wait for the peer's. */
         CLOSING_BY_US,
         /** Nothing more is read or written. */
         CLOSED
@@ -69,10 +67,10 @@ final class ConnectionSession implements ProtocolSession, ClientEvents {
 
     private static final Logger LOG = LoggerFactory.getLogger(ConnectionSession.class);
 
-    /** What the links of a connection may take of memory, in bytes: some thirty thousand small ones. */
+    /** Memory limit for a connection's links: enough for about 30,000 small links. */
     private static final long MOST_LINK_BYTES = 32 << 20;
 
-    /** What Qpid JMS says it is; its versions up to 2.7 at least. */
+    /** The product name reported by Qpid JMS (checked up to version 2.7). */
     private static final String QPID_JMS = "QpidJMS";
 
     private final Wire wire;
@@ -109,17 +107,16 @@ final class ConnectionSession implements ProtocolSession, ClientEvents {
     private boolean releasing;
     private boolean clientClosing;
     private boolean resourcesLow;
-    /** Why they are low. */
     private String shortage = "";
     private Map<String, Object> peersProperties = Map.of();
-    /** Performatives of the input at hand. */
+    /** The number of performatives in the current input batch. */
     private int commands;
 
     private int readingHolds;
     private long partialBytes;
     private long linkBytes;
 
-    /** A session that begins where another has not ended yet. */
+    /** A begin frame for a channel whose previous session is still ending. */
     private record PostponedBegin(int channel, Begin begin) {}
 
     ConnectionSession(
@@ -139,7 +136,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents {
         this.limit = loop.schedule(options.handshakeLimit().toNanos(), this::handshakeTooSlow);
     }
 
-    // ---- for its parts
+    // ---- state shared with sessions and links
 
     Loop loop() {
         return loop;
@@ -177,7 +174,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents {
         return performatives;
     }
 
-    /** What reads messages that arrive, one after the other. */
+    /** Returns the parser that is reused for every incoming message. */
     IncomingMessage reader() {
         return reader;
     }
@@ -186,7 +183,6 @@ final class ConnectionSession implements ProtocolSession, ClientEvents {
         return handshake.user();
     }
 
-    /** The largest frame that the peer takes. */
     int peerFrameMax() {
         return (int) Math.min(peerFrameMax, options.frameMax());
     }
@@ -196,17 +192,16 @@ final class ConnectionSession implements ProtocolSession, ClientEvents {
         return phase == Phase.RUNNING;
     }
 
-    /** Whether it takes {@code amqp:transaction:rollback} in answer to a commit for doubt about what has become of that. */
+    /** Returns whether the client treats a commit rejected with {@code amqp:transaction:rollback} as in doubt. */
     boolean doubtsRollback() {
         return doubtsRollback;
     }
 
-    /** Whether publishers are to get no more credit, as the broker is short of memory or disk. */
     boolean resourcesLow() {
         return resourcesLow;
     }
 
-    /** The buffer to write frames to, now and completely. */
+    /** Returns the output buffer. The caller must write complete frames to it immediately. */
     ByteBuf out() {
         if (idleTimes != null) {
             idleTimes.wrote();
@@ -214,7 +209,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents {
         return wire.out();
     }
 
-    /** Writes a performative without a payload. If no frame that the peer takes can hold it the connection ends (§2.8.15). */
+    /** Writes a performative without payload. Closes the connection if it exceeds the peer's frame size (§2.8.15). */
     void write(int channel, Performative performative) {
         int most = peerFrameMax();
         int size = performatives.write(out(), channel, performative, most);
@@ -225,11 +220,11 @@ final class ConnectionSession implements ProtocolSession, ClientEvents {
         if (shorter == null || performatives.write(out(), channel, shorter, most) > most) {
             fail(AmqpFault.connection(
                     AmqpError.FRAME_SIZE_TOO_SMALL,
-                    "an " + name(performative) + " of " + size + " bytes does not fit into a frame of " + most));
+                    name(performative) + " frame of " + size + " bytes exceeds the client's max-frame-size " + most));
         }
     }
 
-    // ---- bytes in
+    // ---- input
 
     @Override
     public void input(ByteBuf in) {
@@ -255,7 +250,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents {
                 fail(e);
             }
             if (in.readerIndex() == before) {
-                break; // a frame that has not arrived completely
+                break; // incomplete frame
             }
         }
         wire.commands(commands);
@@ -268,14 +263,14 @@ final class ConnectionSession implements ProtocolSession, ClientEvents {
     private boolean frame(int type, int channel, ProtonBuffer body) throws AmqpFault {
         if (handshake.inSasl()) {
             if (type != FrameReader.TYPE_SASL) {
-                throw AmqpFault.connection(ConnectionError.FRAMING_ERROR, "a frame of type " + type + " within SASL");
+                throw AmqpFault.connection(ConnectionError.FRAMING_ERROR, "unexpected frame type " + type + " during SASL");
             }
             handshake.sasl(performatives.readSasl(body));
-            // Behind the outcome the stream begins anew, with a header.
+            // After the SASL outcome, the stream restarts with a protocol header.
             return readingHolds == 0 && !handshake.awaitsHeader() && phase != Phase.CLOSED;
         }
         if (type != FrameReader.TYPE_AMQP) {
-            throw AmqpFault.connection(ConnectionError.FRAMING_ERROR, "a frame of type " + type);
+            throw AmqpFault.connection(ConnectionError.FRAMING_ERROR, "unexpected frame type " + type);
         }
         if (body.isReadable()) {
             commands++;
@@ -293,25 +288,25 @@ final class ConnectionSession implements ProtocolSession, ClientEvents {
                     closeAsked();
                 } else {
                     throw AmqpFault.connection(
-                            AmqpError.ILLEGAL_STATE, "a performative other than open: " + name(performative));
+                            AmqpError.ILLEGAL_STATE, "expected an open frame, received " + name(performative));
                 }
             }
             case RUNNING -> {
                 switch (performative) {
                     case Close close -> {
                         if (close.getError() != null) {
-                            log.line(LogEvent.CLIENT_CLOSED_WITH_ERROR, "the client closes with {}", close.getError());
+                            log.line(LogEvent.CLIENT_CLOSED_WITH_ERROR, "Client closed the connection with error {}", close.getError());
                         }
                         closeAsked();
                     }
-                    case Open open -> throw AmqpFault.connection(AmqpError.ILLEGAL_STATE, "a second open");
+                    case Open open -> throw AmqpFault.connection(AmqpError.ILLEGAL_STATE, "duplicate open frame");
                     case Begin begin -> begin(channel, begin);
                     default -> {
                         AmqpSession session = session(channel);
                         if (session == null) {
                             throw AmqpFault.connection(
                                     AmqpError.ILLEGAL_STATE,
-                                    "a " + name(performative) + " on channel " + channel + ", where no session is");
+                                    name(performative) + " frame on channel " + channel + ", which has no session");
                         }
                         session.onPerformative(performative, payload, frames.bodyBytes());
                     }
@@ -330,9 +325,9 @@ final class ConnectionSession implements ProtocolSession, ClientEvents {
         return performative.getPerformativeType().name().toLowerCase(Locale.ROOT);
     }
 
-    // ---- moves of the handshake
+    // ---- handshake callbacks
 
-    /** The stream begins anew with frames of AMQP of up to the size that we told. */
+    /** Switches from the handshake frame size limit to the configured one. */
     void framesOf(int maxBytes) {
         frames.maxFrameBytes(maxBytes);
     }
@@ -341,7 +336,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents {
         wire.authenticated();
     }
 
-    /** Limits are agreed on, and the client is in its virtual host. */
+    /** Called once the client is connected to its virtual host. */
     void opened(Client connected, Open peersOpen, Termini ofClient) {
         client = connected;
         container = peersOpen.getContainerId();
@@ -394,7 +389,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents {
                 Math.min(peerChannelMax, options.channelMax()), peerFrameMax(), idleSeconds, all);
     }
 
-    /** The peer's largest frame is known before it is in a virtual host: an error must fit into it. */
+    /** Set before the virtual host is opened, because an error response must also fit the peer's frame size. */
     void peerFrameMax(long bytes) {
         peerFrameMax = Math.max(FrameReader.LEAST_MAX_FRAME, bytes);
     }
@@ -409,25 +404,25 @@ final class ConnectionSession implements ProtocolSession, ClientEvents {
         if (channel > options.channelMax()) {
             throw AmqpFault.connection(
                     ConnectionError.FRAMING_ERROR,
-                    "channel " + channel + " is above the channel-max of " + options.channelMax());
+                    "channel " + channel + " exceeds the broker's channel-max " + options.channelMax());
         }
         if (channel > peerChannelMax) {
             throw AmqpFault.connection(
                     AmqpError.NOT_ALLOWED,
-                    "channel " + channel + " is above the peer's own channel-max of " + peerChannelMax);
+                    "channel " + channel + " exceeds the client's channel-max " + peerChannelMax);
         }
         AmqpSession before = session(channel);
         if (before != null) {
             if (!before.isEndedByPeer()) {
-                throw AmqpFault.connection(AmqpError.ILLEGAL_STATE, "a second begin on channel " + channel);
+                throw AmqpFault.connection(AmqpError.ILLEGAL_STATE, "duplicate begin frame on channel " + channel);
             }
-            // With its end the peer has freed the channel (§2.5.5); our end is still to be sent on it.
+            // The peer's end freed the channel (§2.5.5), but the broker must send its own end first.
             postponed = new PostponedBegin(channel, begin);
             holdReading();
             return;
         }
         if (begin.hasRemoteChannel()) {
-            throw AmqpFault.connection(AmqpError.NOT_ALLOWED, "a begin that answers one that was not sent");
+            throw AmqpFault.connection(AmqpError.NOT_ALLOWED, "unexpected remote-channel in begin frame");
         }
         BrokerError refusal = client.openChannel();
         if (refusal != null) {
@@ -444,7 +439,6 @@ final class ConnectionSession implements ProtocolSession, ClientEvents {
         session.open();
     }
 
-    /** A session's channel is free again. */
     void forget(AmqpSession session) {
         if (session(session.channel()) == session) {
             sessions[session.channel()] = null;
@@ -463,16 +457,14 @@ final class ConnectionSession implements ProtocolSession, ClientEvents {
         }
     }
 
-    /** A session has given back all it held. */
     void sessionReleased() {
         unreleasedSessions--;
         client.channelsChanged(-1);
         closeClientWhenReleased();
     }
 
-    // ---- what links hold of the connection's limits
+    // ---- memory accounting
 
-    /** Takes memory for one more link, if the connection may have that. */
     boolean takesLink(int bytes) {
         if (linkBytes + bytes > MOST_LINK_BYTES) {
             return false;
@@ -481,38 +473,33 @@ final class ConnectionSession implements ProtocolSession, ClientEvents {
         return true;
     }
 
-    /** Something is left of a link that has given back more than that. */
+    /** Accounts for state that outlives a link, without checking the limit. */
     void holdsLink(int bytes) {
         linkBytes += bytes;
     }
 
-    /** A link is there no more. */
     void linkGone(int bytes) {
         linkBytes -= bytes;
     }
 
-    /** A message has arrived and was handed to the broker. */
     void published() {
         congestion.published();
     }
 
-    /** So many more bytes of messages that have not arrived completely are held here (fewer, if negative). */
+    /** Adjusts the memory used by incomplete messages; the delta may be negative. */
     void holdsPartial(long differenceBytes) {
         partialBytes += differenceBytes;
         client.holds(differenceBytes);
     }
 
-    /**
-     * So many more bytes (fewer, if negative) are held here that others must give back: messages while their addresses are looked up,
-     * outcomes until their transaction ends.
-     */
+    /** Adjusts the memory used by other state, such as messages awaiting address lookup and uncommitted outcomes. */
     void holdsMemory(long differenceBytes) {
         if (!clientClosing) {
             client.holds(differenceBytes);
         }
     }
 
-    /** Bytes of messages that have not arrived completely and have not been granted memory. */
+    /** Returns the size of the incomplete messages that have no memory reservation. */
     long partialBytes() {
         return partialBytes;
     }
@@ -525,17 +512,15 @@ final class ConnectionSession implements ProtocolSession, ClientEvents {
         return suspendedLinks;
     }
 
-    /** Links of all connections whose termini outlive these. */
     LinkRegistry links() {
         return links;
     }
 
-    /** Nobody is to come back for what is kept of a link. */
     void forgetKept(Link link) {
         links.forget(loop, key(link));
     }
 
-    /** What a link is called among those of all connections. */
+    /** Returns the broker-wide identity of a link. */
     LinkClaim.Key key(Link link) {
         return new LinkClaim.Key(client.virtualHost(), user().name(), container, link.name(), link.fromPeer());
     }
@@ -548,7 +533,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents {
         return !wire.isReading();
     }
 
-    /** Nothing is read until {@link #readAgain}, which is to be called once. */
+    /** Pauses nest: each call needs one matching {@link #readAgain}. */
     void holdReading() {
         if (readingHolds++ == 0) {
             wire.pauseReading();
@@ -580,7 +565,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents {
 
     // ---- deliveries
 
-    /** Bytes of a consumer are in the buffer; they are given back when they have left. */
+    /** Releases a consumer's buffered bytes from its window once they are flushed. */
     void owes(WindowOwner owner) {
         windows.owe(owner);
     }
@@ -596,7 +581,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents {
     }
 
     private void useRoom() {
-        // First: behind a large message there may be no room for as long as it takes, and others have sent their part.
+        // Release first: a large message may keep the socket full long after other links have sent their bytes.
         windows.giveBack();
         if (phase == Phase.RUNNING) {
             output.pump();
@@ -609,7 +594,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents {
         lateSettlements.add(delivery, outcome);
     }
 
-    // ---- idle time-outs, time limits
+    // ---- timeouts
 
     private final class IdlePeer implements IdleTimes.Peer {
         @Override
@@ -621,8 +606,8 @@ final class ConnectionSession implements ProtocolSession, ClientEvents {
 
         @Override
         public void silent() {
-            log.line(LogEvent.PEER_SILENT, "nothing came from the client for {} ms", options.idleTimeout().toMillis());
-            fail(AmqpFault.connection(AmqpError.RESOURCE_LIMIT_EXCEEDED, "nothing came within the idle time-out"));
+            log.line(LogEvent.PEER_SILENT, "Idle timeout: no data from the client for {} ms", options.idleTimeout().toMillis());
+            fail(AmqpFault.connection(AmqpError.RESOURCE_LIMIT_EXCEEDED, "connection idle timeout expired"));
         }
 
         @Override
@@ -632,33 +617,33 @@ final class ConnectionSession implements ProtocolSession, ClientEvents {
     }
 
     private void handshakeTooSlow() {
-        log.line(LogEvent.HANDSHAKE_LATE, "handshake not finished within {} s", options.handshakeLimit().toSeconds());
+        log.line(LogEvent.HANDSHAKE_LATE, "Handshake timeout after {} s", options.handshakeLimit().toSeconds());
         abort();
     }
 
     private void closeTooSlow() {
-        log.debug("no close within {} s", options.closeLimit().toSeconds());
+        log.debug("Close timeout: no response from the client in {} s", options.closeLimit().toSeconds());
         abort();
     }
 
-    // ---- ends
+    // ---- shutdown
 
-    /** Closes the connection for an error of the client's. */
+    /** Closes the connection because of a client error. */
     void fail(AmqpFault fault) {
         switch (phase) {
             case HANDSHAKE -> {
                 log.line(LogEvent.CONNECTION_ERROR,
-                        "connection error during the handshake, {}: {}", fault.condition(), fault.getMessage());
+                        "Handshake failed with error {}: {}", fault.condition(), fault.getMessage());
                 handshake.refuse(fault.error());
             }
             case RUNNING -> {
-                log.line(LogEvent.CONNECTION_ERROR, "connection error, {}: {}", fault.condition(), fault.getMessage());
+                log.line(LogEvent.CONNECTION_ERROR, "Connection error {}: {}", fault.condition(), fault.getMessage());
                 closeWith(fault.error());
             }
             case CLOSING_BY_PEER -> {
-                // The peer's close is what one of ours would wait for.
+                // The peer has already sent its close, so there is no response to wait for.
                 log.line(LogEvent.CONNECTION_ERROR,
-                        "connection error behind a close, {}: {}", fault.condition(), fault.getMessage());
+                        "Connection error {} after the client's close frame: {}", fault.condition(), fault.getMessage());
                 write(0, new Close().setError(fault.error()));
                 close();
             }
@@ -675,12 +660,12 @@ final class ConnectionSession implements ProtocolSession, ClientEvents {
         limit = loop.schedule(options.closeLimit().toNanos(), this::closeTooSlow);
         release();
         if (error.getCondition() == ConnectionError.FRAMING_ERROR || error.getCondition() == AmqpError.DECODE_ERROR) {
-            // Where the next frame begins is not certain any more.
+            // Frame boundaries can no longer be trusted.
             close();
         }
     }
 
-    /** The client asks to close (§2.4.3); it is answered when what it owns alone is gone. */
+    /** Handles the client's close (§2.4.3). The response is sent after its exclusive resources are deleted. */
     private void closeAsked() {
         limit.cancel();
         phase = Phase.CLOSING_BY_PEER;
@@ -688,7 +673,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents {
         release();
     }
 
-    /** Writes nothing more, and closes the socket once it has taken what was written. */
+    /** Stops writing and closes the socket after flushing pending output. */
     void close() {
         ended();
         wire.close();
@@ -723,7 +708,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents {
         releasing = true;
         output.stop();
         boolean orderly = phase == Phase.CLOSING_BY_PEER;
-        // First all stop, then they give back: what one gives back must not be delivered on another.
+        // Stop all sessions before releasing any, so that requeued messages are not dispatched to a sibling session.
         AmqpSession[] stopped = Arrays.stream(sessions).filter(each -> each != null && each.stop()).toArray(
                 AmqpSession[]::new);
         if (client != null) {
@@ -777,7 +762,7 @@ final class ConnectionSession implements ProtocolSession, ClientEvents {
         forceClose(reason);
     }
 
-    /** Closes for a reason of the broker's own (§2.8.16, connection-forced). */
+    /** Closes the connection on the broker's initiative (§2.8.16, connection-forced). */
     private void forceClose(String reason) {
         switch (phase) {
             case RUNNING -> closeWith(new ErrorCondition(ConnectionError.CONNECTION_FORCED, reason));

@@ -32,60 +32,58 @@ import org.apache.qpid.protonj2.types.transport.Role;
 import org.apache.qpid.protonj2.types.transport.SenderSettleMode;
 
 /**
- * A link on which the peer receives (part 2, §2.6): a consumer whose limit is the peer's credit, what is on its way to the peer, and
- * what becomes of it. Owned by the connection's loop.
+ * A link on which the peer receives messages (part 2, §2.6): a queue consumer limited by link credit.
  *
- * <p>Invariant: no more deliveries are begun than the peer has credit for; while something waits here that could be sent, the link
- * waits with the {@link Output} for the socket, or with its session for the window.
+ * <p>Invariants: no delivery starts without credit; a link that could send is waiting either in the {@link Output} for
+ * the socket or in its session for the transfer window.
  */
 @LoopOwned
 final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Output.Source {
 
-    /** Bytes that one link sends before it is another's turn. */
+    /** The number of bytes a link sends before yielding to other links. */
     private static final int SLICE_BYTES = 64 * 1024;
 
-    /** How often a source is asked for again whose queue has gone before it could be consumed from. */
+    /** Limits retries when the source queue is deleted between resolving and subscribing. */
     private static final int MOST_ATTEMPTS = 20;
 
     private static final Symbol PRIORITY = Symbol.valueOf("priority");
 
     private final Attach peersAttach;
     private final boolean presettles;
-    /** The largest message that the receiver takes, an unsigned number of bytes; 0 for any. */
+    /** The receiver's max-message-size, unsigned; 0 means unlimited. */
     private final long mostBytes;
     private final ArrayDeque<Delivery> pending = new ArrayDeque<>(0);
-    /** The first of {@link #resuming}, or else of {@link #pending}. */
+    /** Writes the head of {@link #resuming}, or of {@link #pending} if nothing is being resumed. */
     private final CurrentDelivery current = new CurrentDelivery(this);
 
     private final ReceiverOutcomes outcomes;
 
-    /** Deliveries of the link before, to be sent before all others. */
+    /** Deliveries resumed from the previous link. They are sent first. */
     private final SentBefore resuming = new SentBefore(this);
 
     private SourceNode node;
     private Consumer consumer;
-    /** What the link before has left and this one has not looked at, or what this one leaves; null if there is nothing. */
+    /** State inherited but not yet restored, or state to pass on to the next link; may be null. */
     private KeptLink kept;
     private Flow earlyFlow;
     private boolean asking;
     private int attempts;
     private LinkEnd ends;
     private boolean orderlyEnd;
-    /** It was detached for being too slow. */
     private boolean wasCut;
-    /** Whether there is nothing left to give back. */
+    /** If true, there are no deliveries to revoke. */
     private boolean queueDeleted;
 
-    /** Deliveries that have been begun since the attach; the link's delivery-count, which begins at 0, counts the drained ones, too. */
+    /** Deliveries started since the attach. Unlike delivery-count, this excludes drained credit. */
     private long begun;
     private int deliveryCount;
-    /** How many deliveries the peer has credit for since the attach. */
+    /** Cumulative credit since the attach. */
     private long limit;
     private boolean draining;
     private boolean drainAsked;
-    /** A drain has come while another is being asked for. */
+    /** Set when a drain request arrives while another is in flight. */
     private boolean drainAgain;
-    /** Deliveries that were given back unsent: for the broker they count. */
+    /** Deliveries requeued without being sent. The queue still counts them against the consumer's limit. */
     private long returned;
 
     private boolean waitsForOutput;
@@ -105,7 +103,7 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
         return false;
     }
 
-    /** Null while, or as soon as, there is none. */
+    /** Returns null before subscribing and after the broker cancels the consumer. */
     Consumer consumer() {
         return consumer;
     }
@@ -125,7 +123,6 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
         return Math.max(0, limit - begun);
     }
 
-    /** What becomes of its deliveries. */
     ReceiverOutcomes outcomes() {
         return outcomes;
     }
@@ -163,7 +160,7 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
         leaveNode();
     }
 
-    /** What was in doubt is in order. */
+    /** Called once the in-doubt deliveries of the previous link are settled. */
     private void resolved() {
         if (pending()) {
             findSource();
@@ -230,7 +227,7 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
             @Override
             public void failed(BrokerError error) {
                 if (error instanceof BrokerError.NotFound && mayAskAgain()) {
-                    // Such as a subscription whose last link went just now: that of this one is a new one.
+                    // For example, a shared subscription just lost its last link and must be recreated.
                     connection().termini().lost(node);
                     node = null;
                     findSource();
@@ -291,7 +288,7 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
 
     // ---- credit
 
-    /** What the broker may deliver since the attach. */
+    /** Sets the cumulative number of messages that the queue may dispatch. */
     private void tellLimit() {
         consumer.limit(Math.max(0, limit + returned - resuming.total()));
     }
@@ -310,7 +307,7 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
             return;
         }
         if (flow.hasLinkCredit()) {
-            // What the peer had seen when it wrote; what it counts as seen may be behind what was sent (§2.6.7).
+            // The peer's delivery-count may lag behind the deliveries already sent (§2.6.7).
             int seen = flow.hasDeliveryCount() ? (int) flow.getDeliveryCount() : 0;
             long credit = Math.max(0, flow.getLinkCredit() + (seen - deliveryCount));
             limit = begun - (current.isUnderWay() ? 1 : 0) + Math.min(credit, Integer.MAX_VALUE);
@@ -329,7 +326,7 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
         }
     }
 
-    /** Two flows in one: what the later one leaves out is as the earlier one has said. */
+    /** Merges two flow frames. Fields omitted from the later frame keep their earlier values. */
     private static Flow joined(Flow earlier, Flow later) {
         boolean echo = earlier.getEcho() || later.getEcho();
         if (later.hasLinkCredit()) {
@@ -341,7 +338,7 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
         return earlier.setEcho(echo);
     }
 
-    /** A flow for a link that was only to look something up. */
+    /** Handles a flow on a link that was attached only to look up a subscription. */
     private void withoutMessages(Flow flow) {
         if (flow.getDrain() && flow.hasLinkCredit()) {
             int seen = flow.hasDeliveryCount() ? (int) flow.getDeliveryCount() : 0;
@@ -385,7 +382,7 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
             return;
         }
         if (!draining) {
-            // It was taken back: what credit there was is there, though the answer has ended it for the broker.
+            // The peer cancelled the drain, so restore the credit that the queue has just discarded.
             tellLimit();
         } else if (drainAgain) {
             drain();
@@ -394,7 +391,7 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
         }
     }
 
-    /** The peer has less credit than before: what was to be sent for it is for others (§2.6.7). */
+    /** Requeues pending deliveries that exceed the peer's reduced credit (§2.6.7). */
     private void giveBackSurplus() {
         int resumed = current.isResumed() ? 1 : 0;
         long keep = (current.isUnderWay() ? 1 - resumed : 0) + Math.max(0, limit - begun - (resuming.size() - resumed));
@@ -406,12 +403,12 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
             giveBack(delivery);
         }
         if (bytes > 0) {
-            // They never were in the buffer, and nothing may be that will be flushed.
+            // These bytes were never buffered, so no flush would release them.
             consumer.written(bytes);
         }
     }
 
-    /** What there was is sent: the rest of the credit is used up, and the peer is told so (§2.6.7). */
+    /** Once all available messages are sent, consumes the remaining credit and notifies the peer (§2.6.7). */
     private void drainedIfDone() {
         if (!draining || drainAsked || !attached() || canBegin()) {
             return;
@@ -434,7 +431,7 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
         sendIfPossible();
     }
 
-    /** A delivery that was not sent returns to its queue as if it had not left. */
+    /** Requeues an unsent delivery without marking it as redelivered. */
     private void giveBack(Delivery delivery) {
         if (!delivery.settled()) {
             connection().settleLater(delivery, Outcome.RELEASED);
@@ -487,7 +484,7 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
         return false;
     }
 
-    /** Resumes a delivery that is over (§2.6.13): the receiver may forget it. */
+    /** Resumes a delivery that already has an outcome, so that the receiver can forget it (§2.6.13). */
     private void sendOutcome() {
         begun++;
         deliveryCount++;
@@ -500,10 +497,10 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
         return Long.compareUnsigned(current.lengthOf(delivery), mostBytes) > 0;
     }
 
-    /** What is larger than the receiver takes (§2.7.3, max-message-size) is for others. */
+    /** Leaves a message that exceeds the receiver's max-message-size (§2.7.3) to other consumers. */
     private void passOver(Delivery delivery) {
         connection().log().line(LogEvent.MESSAGE_TOO_LARGE,
-                "a message of queue '{}' is larger than the {} bytes that link '{}' takes", delivery.queue(),
+                "Skipped a message in queue '{}': it exceeds max-message-size {} of link '{}'", delivery.queue(),
                 Long.toUnsignedString(mostBytes), name());
         returned++;
         int bytes = delivery.windowBytes();
@@ -514,7 +511,7 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
             tellLimit();
             consumer.written(bytes);
             if (draining) {
-                // What may come in its place is part of what there is.
+                // The drain must include any message dispatched in place of this one.
                 drain();
             }
         }
@@ -599,7 +596,7 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
         }
     }
 
-    /** Whether it was detached for being too slow: its deliveries can have no outcome in a transaction any more. */
+    /** If true, the link's deliveries can no longer be acknowledged in a transaction. */
     boolean isCut() {
         return wasCut;
     }
@@ -611,15 +608,15 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
 
     @Override
     public void creditWanted() {
-        throw new IllegalStateException("a link's credit is not shared");
+        throw new IllegalStateException("AMQP 1.0 links do not use shared consumer credit");
     }
 
     @Override
     public void creditReturned(int messages) {
-        throw new IllegalStateException("a link's credit is not shared");
+        throw new IllegalStateException("AMQP 1.0 links do not use shared consumer credit");
     }
 
-    // ---- the end
+    // ---- shutdown
 
     @Override
     void beforeDetach() {
@@ -645,7 +642,7 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
             leaveNode();
             return;
         }
-        // Once it is cancelled nothing comes any more, and what goes back is not delivered to it once more.
+        // Cancel first, so that requeued messages are not dispatched to this consumer again.
         consumer.cancel(new Reply<>() {
             @Override
             public void done(Void result) {
@@ -661,7 +658,7 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
         });
     }
 
-    /** Whether what is not settled is kept for the link of this name that comes back. */
+    /** Returns whether unsettled deliveries are retained for a link that reattaches under this name. */
     private boolean keeps() {
         return claims()
                 && (ends == LinkEnd.DETACHED || ends == LinkEnd.SESSION_ENDED || ends == LinkEnd.FAILED && isStolen());
@@ -672,18 +669,18 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
             connection().transactions().takeBack(this);
         }
         if (current.isResumed()) {
-            resuming.sent(); // it is among those that were sent
+            resuming.sent(); // already in the session's unsettled map
             current.stop();
         }
         boolean partly = current.isUnderWay();
         current.stop();
         if (partly && keeps() && session().sent().get(current.id()) != null) {
-            pending.poll(); // so is this
+            pending.poll(); // already in the session's unsettled map
             partly = false;
         }
         while (!pending.isEmpty()) {
             Delivery delivery = pending.poll();
-            // The receiver may have dealt with what it has got in part only; then it is over, or in a transaction's hands.
+            // The receiver may already have settled a partly sent delivery, or added it to a transaction.
             Sent started = partly && !current.isSettled() ? session().sent().get(current.id()) : null;
             if (!partly) {
                 giveBack(delivery);
@@ -711,7 +708,7 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
         }
     }
 
-    /** It is its receiver's no more, which may not know that if the link was ended from here. */
+    /** Also records the revocation if the broker detached the link, since the receiver may not know yet. */
     private void forget(int deliveryId) {
         session().sent().remove(deliveryId);
         if (wasCut) {
@@ -729,7 +726,7 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
 
     private void leaveNode() {
         if (kept != null && ends == LinkEnd.CLOSED) {
-            // It was closed before it could look at what there is.
+            // The link was closed before it restored the inherited state.
             kept.drop(connection().loop());
             kept = null;
         }

@@ -25,9 +25,7 @@ import org.apache.qpid.protonj2.types.transport.ReceiverSettleMode;
 import org.apache.qpid.protonj2.types.transport.Role;
 import org.apache.qpid.protonj2.types.transport.Transfer;
 
-/**
- * A link on which the peer declares and discharges transactions (part 4, §4.2 and §4.3). Owned by the connection's loop.
- */
+/** A link on which the peer declares and discharges transactions (part 4, §4.2 and §4.3). */
 @LoopOwned
 final class CoordinatorLink extends Link {
 
@@ -106,12 +104,11 @@ final class CoordinatorLink extends Link {
         }
     }
 
-    /** A transfer has come, whose payload stands in {@code bytes}. */
     void transfer(Transfer transfer, byte[] bytes, int at, int length) throws AmqpFault {
         if (partial == null) {
             session().began(transfer);
             if (credit == 0) {
-                throw AmqpFault.link(LinkError.TRANSFER_LIMIT_EXCEEDED, "a delivery without credit");
+                throw AmqpFault.link(LinkError.TRANSFER_LIMIT_EXCEEDED, "transfer received without link credit");
             }
             partial = new Partial(transfer, Partial.tag(transfer));
         } else {
@@ -126,7 +123,7 @@ final class CoordinatorLink extends Link {
         }
         partial.settled |= transfer.getSettled();
         if (partial.length() + length > MOST_BYTES) {
-            throw AmqpFault.link(LinkError.MESSAGE_SIZE_EXCEEDED, "a message to a coordinator that is too large");
+            throw AmqpFault.link(LinkError.MESSAGE_SIZE_EXCEEDED, "transaction control message is too large");
         }
         partial.add(bytes, at, length, MOST_BYTES);
         if (transfer.getMore()) {
@@ -143,21 +140,21 @@ final class CoordinatorLink extends Link {
         try {
             section = connection().performatives().readBody(whole.bytes(), whole.length());
         } catch (AmqpFault e) {
-            throw AmqpFault.link(AmqpError.DECODE_ERROR, "a message to a coordinator that can't be read");
+            throw AmqpFault.link(AmqpError.DECODE_ERROR, "cannot decode transaction control message");
         }
         if (!(section instanceof AmqpValue<?> value)) {
-            throw AmqpFault.link(AmqpError.DECODE_ERROR, "a message to a coordinator that is no value");
+            throw AmqpFault.link(AmqpError.DECODE_ERROR, "transaction control message has no amqp-value body");
         }
         switch (value.getValue()) {
             case Declare declare -> declare(whole, declare);
             case Discharge discharge -> discharge(whole, discharge);
             case null, default -> throw AmqpFault.link(
-                    AmqpError.NOT_IMPLEMENTED, "a message to a coordinator that is neither declare nor discharge");
+                    AmqpError.NOT_IMPLEMENTED, "transaction control message must be a declare or a discharge");
         }
         refill();
     }
 
-    /** The peer settles what it has sent, whether all of it has arrived or not. */
+    /** The peer may settle a delivery before its last transfer arrives. */
     void settledByPeer(int first, int last) {
         if (partial != null && partial.id - first >= 0 && last - partial.id >= 0) {
             partial.settled = true;
@@ -170,14 +167,14 @@ final class CoordinatorLink extends Link {
             return;
         }
         if (delivery.settled) {
-            detach(AmqpFault.link(AmqpError.NOT_ALLOWED, "a declare that was sent settled has no use"));
+            detach(AmqpFault.link(AmqpError.NOT_ALLOWED, "transaction declare must not be pre-settled"));
             return;
         }
         Transactions.Transaction transaction = connection().transactions().declare(this);
         if (transaction == null) {
             reject(
                     delivery, AmqpError.RESOURCE_LIMIT_EXCEEDED,
-                    "a connection may have " + Transactions.MOST + " transactions at a time");
+                    "limit of " + Transactions.MOST + " open transactions per connection reached");
         } else {
             settle(delivery, new Declared().setTxnId(transaction.id()));
         }
@@ -186,7 +183,7 @@ final class CoordinatorLink extends Link {
     private void discharge(Partial delivery, Discharge discharge) {
         Transactions.Transaction transaction = connection().transactions().find(discharge.getTxnId());
         if (transaction == null) {
-            reject(delivery, TransactionErrors.UNKNOWN_ID, "there is no such transaction");
+            reject(delivery, TransactionErrors.UNKNOWN_ID, "unknown transaction ID");
         } else if (discharge.getFail()) {
             transaction.rollBack();
             settle(delivery, Accepted.getInstance());
@@ -206,8 +203,8 @@ final class CoordinatorLink extends Link {
     }
 
     /**
-     * A commit came to nothing, and all of it is undone (part 4, §4.3): {@code amqp:transaction:rollback} says that. One client takes that
-     * for doubt, and any other condition for what it means: it is told the reason's own.
+     * Reports a failed commit as {@code amqp:transaction:rollback} (part 4, §4.3). Qpid JMS treats that condition as in
+     * doubt and any other as a rollback, so it receives the underlying condition instead.
      */
     private void rolledBack(Partial delivery, TerminusError why) {
         if (connection().doubtsRollback()) {

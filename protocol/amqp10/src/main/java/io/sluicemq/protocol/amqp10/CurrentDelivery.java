@@ -7,10 +7,8 @@ import io.sluicemq.protocol.amqp10.codec.FrameWriter;
 import io.sluicemq.protocol.amqp10.message.OutgoingMessage;
 
 /**
- * The delivery of a receiving link that is being written, in as many frames as the peer's frame size makes it (part 2, §2.6.14). Owned by
- * the connection's loop.
- *
- * <p>Invariant: while one is under way some of it was written, and not all.
+ * Writes one outgoing delivery at a time, split into transfer frames of the peer's frame size (part 2, §2.6.14). A
+ * delivery is in progress between its first and last frame.
  */
 @LoopOwned
 final class CurrentDelivery {
@@ -23,7 +21,7 @@ final class CurrentDelivery {
     private boolean resumed;
     private int id;
     private long tag;
-    /** What it says of itself; once the receiver has settled it, it is not to be asked any more. */
+    /** Cached, because the delivery must not be accessed after the receiver settles it. */
     private boolean settled;
     private int windowBytes;
     private long position;
@@ -37,12 +35,12 @@ final class CurrentDelivery {
         return underWay;
     }
 
-    /** Whether one is under way that the link before had sent already. */
+    /** Returns whether the delivery in progress was first sent on the previous link. */
     boolean isResumed() {
         return underWay && resumed;
     }
 
-    /** Whether the receiver has nothing to settle of it. */
+    /** Returns whether the delivery is sent pre-settled. */
     boolean isSettled() {
         return settled;
     }
@@ -51,17 +49,17 @@ final class CurrentDelivery {
         return id;
     }
 
-    /** Bytes that it takes of the consumer's window. */
+    /** Returns the delivery's share of the consumer window. */
     int windowBytes() {
         return windowBytes;
     }
 
-    /** Bytes of all messages that were written. */
+    /** Returns the total payload bytes written on this link. */
     long sentBytes() {
         return sentBytes;
     }
 
-    /** How long a delivery's message is when it is sent, in bytes; while none is under way. */
+    /** Returns the encoded message size in bytes. Must not be called while a delivery is in progress. */
     long lengthOf(Delivery delivery) {
         long length = message.of(delivery, nowMillis()).length();
         message.clear();
@@ -72,7 +70,6 @@ final class CurrentDelivery {
         return link.connection().loop().currentTimeMillis();
     }
 
-    /** The next one, of which frames are to be written now. */
     void begin(Delivery delivery, int deliveryId, long deliveryTag, boolean resumes, boolean sentSettled) {
         message.of(delivery, nowMillis());
         underWay = true;
@@ -85,7 +82,7 @@ final class CurrentDelivery {
         position = 0;
     }
 
-    /** Writes a frame of it, after the last of which it is under way no more; returns the bytes of the message in that frame. */
+    /** Writes the next transfer frame and returns its payload size in bytes. */
     int writeFrame() {
         ConnectionSession connection = link.connection();
         long left = message.length() - position;
@@ -107,12 +104,11 @@ final class CurrentDelivery {
         return length;
     }
 
-    /** Tells the receiver that the rest will not come (§2.7.5, aborted). */
+    /** Aborts the partly sent delivery (§2.7.5). */
     void abort() {
         FrameWriter.abortTransfer(link.connection().out(), link.session().channel(), link.handle(), id);
     }
 
-    /** None is under way. */
     void stop() {
         message.clear();
         underWay = false;

@@ -38,21 +38,16 @@ import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 import org.apache.qpid.protonj2.types.transport.Open;
 
 /**
- * The way from a connection's first byte to its open: headers, SASL (part 5, §5.3), the exchange of opens (part 2, §2.4.1), and
- * into the virtual host. Owned by the connection's loop.
- *
- * <p>While the broker is asked, nothing is read. After {@link #stop} no answer changes anything.
+ * Establishes a connection: protocol headers, SASL (part 5, §5.3), open frames (part 2, §2.4.1) and virtual host
+ * selection. Reading pauses during asynchronous requests; results that arrive after {@link #stop} are ignored.
  */
 @LoopOwned
 final class Handshake {
 
-    /**
-     * The largest frame before limits are agreed on, in bytes. The specification says 512 for SASL (§5.3.1), which tokens and long
-     * passwords exceed.
-     */
+    /** The frame size limit before negotiation. Tokens and long passwords exceed the 512 bytes of §5.3.1. */
     static final int FRAME_MAX = 16 * 1024;
 
-    /** A shorter time than this, in milliseconds, would have a connection send nothing but signs of life. */
+    /** A shorter idle timeout would flood the connection with heartbeats. */
     private static final long LEAST_IDLE_MILLIS = 100;
 
     private static final String VIRTUAL_HOST_PREFIX = "vhost:";
@@ -99,34 +94,31 @@ final class Handshake {
         this.options = options;
     }
 
-    /** Who the client is; null until it has proved it. */
+    /** Returns the authenticated user, or null before authentication. */
     Principal user() {
         return user;
     }
 
-    /** Whether a header comes next, rather than a frame. */
     boolean awaitsHeader() {
         return step == Step.HEADER || step == Step.AMQP_HEADER;
     }
 
-    /** Whether frames of SASL are due. */
     boolean inSasl() {
         return step == Step.SASL_INIT || step == Step.SASL_RESPONSE || step == Step.JUDGING;
     }
 
-    /** Whether the peer's open has come and is being dealt with. */
+    /** Returns whether the peer's open frame is being processed. */
     boolean connecting() {
         return step == Step.CONNECTING;
     }
 
-    /** The connection ends: answers that are still to come are of no interest. */
     void stop() {
         step = Step.DONE;
     }
 
     // ---- headers
 
-    /** Takes the header if it has arrived; answers one that is not wanted with one that is, and closes (§2.2). */
+    /** Reads the protocol header, if complete. If it is unsupported, sends a supported one and closes (§2.2). */
     void header(ByteBuf in) {
         Header found = Header.examine(in);
         if (found == Header.NEED_MORE) {
@@ -169,7 +161,6 @@ final class Handshake {
         return new SaslMechanisms().setSaslServerMechanisms(offered);
     }
 
-    /** Takes a frame of the exchange, which has to be the one that is due. */
     void sasl(SaslPerformative performative) throws AmqpFault {
         switch (performative) {
             case SaslInit init when step == Step.SASL_INIT -> {
@@ -179,7 +170,7 @@ final class Handshake {
             }
             case SaslResponse response when step == Step.SASL_RESPONSE ->
                 judge(bytes(response.getResponse()), Step.AMQP_HEADER, error -> refused());
-            default -> throw AmqpFault.connection(AmqpError.ILLEGAL_STATE, "a frame of SASL that is not due");
+            default -> throw AmqpFault.connection(AmqpError.ILLEGAL_STATE, "SASL frame received out of sequence");
         }
     }
 
@@ -229,19 +220,19 @@ final class Handshake {
 
     // ---- open
 
-    /** Takes the peer's open (§2.7.1). */
+    /** Handles the peer's open frame (§2.7.1). */
     void open(Open open) throws AmqpFault {
         if (step != Step.OPENING) {
-            throw AmqpFault.connection(AmqpError.ILLEGAL_STATE, "a second open");
+            throw AmqpFault.connection(AmqpError.ILLEGAL_STATE, "duplicate open frame");
         }
         if (!open.hasContainerId() || open.getContainerId() == null) {
-            throw AmqpFault.connection(AmqpError.INVALID_FIELD, "an open without a container-id");
+            throw AmqpFault.connection(AmqpError.INVALID_FIELD, "open frame has no container-id");
         }
         if (open.hasMaxFrameSize()) {
             if (open.getMaxFrameSize() < FrameReader.LEAST_MAX_FRAME) {
                 throw AmqpFault.connection(
                         AmqpError.INVALID_FIELD,
-                        "a max-frame-size of " + open.getMaxFrameSize() + ", less than "
+                        "max-frame-size " + open.getMaxFrameSize() + " is below the minimum of "
                                 + FrameReader.LEAST_MAX_FRAME);
             }
             connection.peerFrameMax(open.getMaxFrameSize());
@@ -251,7 +242,7 @@ final class Handshake {
         if (open.hasIdleTimeout() && open.getIdleTimeout() > 0 && open.getIdleTimeout() < LEAST_IDLE_MILLIS) {
             throw AmqpFault.connection(
                     AmqpError.NOT_ALLOWED,
-                    "an idle-time-out of " + open.getIdleTimeout() + " ms, less than " + LEAST_IDLE_MILLIS);
+                    "idle-time-out " + open.getIdleTimeout() + " ms is below the minimum of " + LEAST_IDLE_MILLIS);
         }
         step = Step.CONNECTING;
         boolean sole = has(open.getDesiredCapabilities(), SOLE_CONNECTION);
@@ -277,17 +268,16 @@ final class Handshake {
         return new Reply<>() {
             @Override
             public void done(Void result) {
-                // The connection has gone already.
+                // The connection is already closed.
             }
 
             @Override
             public void failed(BrokerError error) {
-                // As well.
             }
         };
     }
 
-    /** {@code vhost:name} as RabbitMQ has it, or a virtual host's name; any other is the name of a machine. */
+    /** Accepts RabbitMQ's {@code vhost:name} or a virtual host name. Any other hostname selects the default. */
     private String virtualHost(String hostname) {
         if (hostname == null) {
             return DEFAULT_VIRTUAL_HOST;
@@ -298,7 +288,7 @@ final class Handshake {
         return options.virtualHosts().contains(hostname) ? hostname : DEFAULT_VIRTUAL_HOST;
     }
 
-    /** What the client says it is; empty if it doesn't. */
+    /** Returns the client's product name, or an empty string. */
     static String product(Open open) {
         Object product = open.getProperties() == null ? null : open.getProperties().get(Symbol.valueOf("product"));
         return product == null ? "" : product.toString();
@@ -330,7 +320,7 @@ final class Handshake {
                 .setProperties(properties);
         long idleMillis = options.idleTimeout().toMillis();
         if (idleMillis > 0) {
-            // Half of the time after which the peer is taken for dead (§2.4.5).
+            // Advertise half of the actual timeout (§2.4.5).
             open.setIdleTimeout(Math.max(1, idleMillis / 2));
         }
         connection.write(0, open);
@@ -355,7 +345,7 @@ final class Handshake {
         refuse(new ErrorCondition(error.condition(), error.description()));
     }
 
-    /** Tells why there will be no connection, as far as the peer can be told, and closes. */
+    /** Sends the error, if the handshake stage allows it, and closes the connection. */
     void refuse(ErrorCondition error) {
         boolean streamLost = error.getCondition() == ConnectionError.FRAMING_ERROR;
         if (!inSasl() && !(step == Step.HEADER) && (headerSent || !streamLost)) {
@@ -363,7 +353,7 @@ final class Handshake {
                 sendHeader();
             }
             if (!openSent) {
-                // An open comes before a close; this property tells that it means nothing.
+                // An open must precede the close; this property tells the client that a close follows.
                 sendOpen(new Open(), Map.of(ESTABLISHMENT_FAILED, true));
             }
             connection.write(0, new Close().setError(error));
@@ -371,7 +361,7 @@ final class Handshake {
         connection.close();
     }
 
-    /** An answer that reading waits for, of interest while the handshake stands where it stood, else {@code late}. */
+    /** Pauses reading until the callback fires. The result goes to {@code late} if the step has changed by then. */
     private <T> Reply<T> answer(Step standing, Consumer<T> done, Consumer<T> late, Consumer<BrokerError> failed) {
         connection.holdReading();
         return new Reply<>() {

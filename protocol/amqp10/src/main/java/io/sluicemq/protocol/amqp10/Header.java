@@ -2,20 +2,15 @@ package io.sluicemq.protocol.amqp10;
 
 import io.netty.buffer.ByteBuf;
 
-/** The header that opens a layer of the protocol (§2.2, §5.3.1). Pure. */
+/** The header that starts a protocol layer (§2.2, §5.3.1). */
 enum Header {
-    /** AMQP itself. */
     AMQP,
-    /** The SASL security layer. */
     SASL,
-    /** TLS within the stream, which is not spoken. */
+    /** In-band TLS negotiation, which is not supported. */
     TLS,
-    /** Something else. */
     OTHER,
-    /** Too few bytes to say. */
     NEED_MORE;
 
-    /** Bytes of a header. */
     static final int LENGTH = 8;
 
     static final byte[] AMQP_BYTES = {'A', 'M', 'Q', 'P', 0, 1, 0, 0};
@@ -25,7 +20,7 @@ enum Header {
     private static final int TLS_ID = 2;
     private static final int SASL_ID = 3;
 
-    /** Says what a stream begins with, without consuming it. */
+    /** Identifies the header without consuming input. */
     static Header examine(ByteBuf in) {
         int start = in.readerIndex();
         int length = Math.min(LENGTH, in.readableBytes());

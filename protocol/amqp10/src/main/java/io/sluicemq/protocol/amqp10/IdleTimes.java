@@ -5,20 +5,19 @@ import io.sluicemq.base.LoopOwned;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The idle time-outs of one connection (§2.4.5), driven by timers and never by reads. Owned by the connection's loop.
+ * Enforces the idle timeout and sends heartbeats (§2.4.5). It is driven by timers; reads only set a flag.
  *
- * <p>The peer is told half of what it is given; of what it tells us, half is used before something is sent.
+ * <p>The broker advertises half of its own timeout and checks for idle output at half of the peer's.
  */
 @LoopOwned
 final class IdleTimes {
 
-    /** The connection, as idle times need it. */
     interface Peer {
         void sendEmptyFrame();
 
         void silent();
 
-        /** Whether the connection itself does not read, so that silence says nothing. */
+        /** While reading is paused, lack of input does not indicate a dead peer. */
         boolean readingPaused();
     }
 
@@ -31,10 +30,7 @@ final class IdleTimes {
     private boolean wrote;
     private boolean read;
 
-    /**
-     * @param ownMillis how long the peer may be silent; 0 for any time
-     * @param peersMillis how long the peer lets us be silent; 0 for any time
-     */
+    /** A timeout of 0 disables the corresponding check. */
     IdleTimes(Loop loop, long ownMillis, long peersMillis, Peer peer) {
         this.loop = loop;
         this.peer = peer;
@@ -48,12 +44,10 @@ final class IdleTimes {
         }
     }
 
-    /** Bytes of any kind are on their way to the peer. */
     void wrote() {
         wrote = true;
     }
 
-    /** Bytes of any kind have arrived. */
     void read() {
         read = true;
     }

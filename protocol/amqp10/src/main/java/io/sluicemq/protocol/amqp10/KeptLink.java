@@ -8,13 +8,13 @@ import java.util.List;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
 
 /**
- * The deliveries of a link that were not settled when it ended, for the link of its name that may come back (part 2, §2.6.5). It goes from
- * the loop of the one connection over that of the {@link LinkRegistry} to the loop of another, and belongs to whoever has it.
+ * The unsettled deliveries of an ended link, retained until it is resumed (part 2, §2.6.5). Ownership moves from the
+ * old connection's event loop through the {@link LinkRegistry} to the new connection's.
  *
- * @param arrived what the peer has sent; empty if it receives
- * @param sent what the peer was sent; empty if it sends
- * @param epoch how often the link has come back: what tells the tags of its deliveries apart
- * @param lifetimeSeconds how long it is kept; negative for ever
+ * @param arrived deliveries from the peer; empty for a consumer link
+ * @param sent deliveries to the peer; empty for a producer link
+ * @param epoch the number of times the link has resumed, which keeps delivery tags unique
+ * @param lifetimeSeconds the retention time; negative means unlimited
  */
 record KeptLink(List<Arrived> arrived, List<Sent> sent, int epoch, long lifetimeSeconds) {
 
@@ -22,7 +22,6 @@ record KeptLink(List<Arrived> arrived, List<Sent> sent, int epoch, long lifetime
         return arrived.size() + sent.size();
     }
 
-    /** A delivery that has come from the peer. */
     static final class Arrived {
 
         private final ByteBuffer tag;
@@ -37,7 +36,7 @@ record KeptLink(List<Arrived> arrived, List<Sent> sent, int epoch, long lifetime
             return tag;
         }
 
-        /** Its outcome; null if it has not come to one. */
+        /** Returns null while the outcome is pending. */
         DeliveryState outcome() {
             return outcome;
         }
@@ -48,20 +47,20 @@ record KeptLink(List<Arrived> arrived, List<Sent> sent, int epoch, long lifetime
     }
 
     /**
-     * A delivery that the peer was sent and that is not settled in its queue.
+     * A sent delivery that is still unacknowledged in its queue.
      *
-     * @param delivery to be settled on {@code loop}
-     * @param orderly whether the link has ended in order, so that the peer knows what it has got
+     * @param delivery must be settled on {@code loop}
+     * @param orderly whether the link ended cleanly, so that the peer knows which deliveries it received
      */
     record Sent(long tag, Delivery delivery, Loop loop, boolean orderly) {
 
-        /** What becomes of it if the peer does not know it. */
+        /** Returns the outcome to apply if the peer has no record of the delivery. */
         Outcome unknown() {
             return orderly ? Outcome.RETURNED : Outcome.REQUEUED;
         }
     }
 
-    /** Gives back what nobody comes for. */
+    /** Requeues the outgoing deliveries. */
     void drop(Loop here) {
         for (Sent each : sent) {
             here.send(each.loop, () -> each.delivery.settle(each.unknown()));

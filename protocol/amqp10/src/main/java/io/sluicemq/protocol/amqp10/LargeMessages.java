@@ -6,19 +6,17 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The messages of one connection that are arriving and too large, or too many, to take memory without having asked for it. Owned
- * by the connection's loop.
+ * Tracks a connection's incoming messages that must reserve memory because of their individual or combined size.
  *
- * <p>Invariant: what is held of messages that arrive without having been granted memory stays within {@link #MOST_WAITING_BYTES} and
- * what one more frame brings.
+ * <p>Invariant: incomplete messages without a reservation use at most {@link #MOST_WAITING_BYTES} plus one frame.
  */
 @LoopOwned
 final class LargeMessages {
 
-    /** A larger message's memory is asked for before all of it arrives, in bytes. */
+    /** Larger messages must reserve memory before they are fully received. */
     private static final int LARGE = 1 << 20;
 
-    /** Bytes of incomplete messages beyond which every message asks, and those who wait are not read any more. */
+    /** Above this total, every incomplete message needs a reservation, and reading pauses while one waits. */
     static final int MOST_WAITING_BYTES = 4 << 20;
 
     private final ConnectionSession connection;
@@ -33,16 +31,12 @@ final class LargeMessages {
         return connection;
     }
 
-    /**
-     * Whether a message has to ask for memory.
-     *
-     * @param announcedBytes how long it says that it is; 0 if it doesn't say
-     */
+    /** Returns whether a message needs a reservation. {@code announcedBytes} is 0 if its size is unknown. */
     boolean isLarge(long arrivedBytes, long announcedBytes) {
         return Math.max(arrivedBytes, announcedBytes) > LARGE || connection.partialBytes() > MOST_WAITING_BYTES;
     }
 
-    /** What is to {@linkplain MemoryTurn#ask ask} for the memory of a message of which this much has arrived. */
+    /** Creates a reservation. The caller must then call {@link MemoryTurn#ask}. */
     MemoryTurn turn(ProducerLink link, MessageAssembly assembly) {
         long most = connection.options().maxMessageBytes();
         long announced = assembly.announcedBytes();
@@ -52,26 +46,24 @@ final class LargeMessages {
         return turn;
     }
 
-    /** Memory is granted to one that waited. */
     void granted(MemoryTurn turn) {
         waiting.remove(turn);
         granted++;
         for (MemoryTurn other : List.copyOf(waiting)) {
             if (other.holdsReading()) {
-                // The rest of the one that has memory now stands behind what nobody reads.
+                // Avoid deadlock: the granted message cannot finish arriving while reading is paused.
                 other.giveUp();
             }
         }
     }
 
-    /** No more is to come of one, which had memory or waited for it. */
     void ended(MemoryTurn turn) {
         if (!waiting.remove(turn)) {
             granted--;
         }
     }
 
-    /** Whether reading could stop for one that waits, and would begin again some time. */
+    /** Pausing is safe only if no message on this connection holds a reservation. */
     boolean mayHoldReading() {
         return granted == 0;
     }

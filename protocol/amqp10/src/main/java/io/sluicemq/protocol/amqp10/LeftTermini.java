@@ -10,26 +10,25 @@ import java.util.function.Supplier;
 import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
 
 /**
- * What links have left that were detached and not closed, by their names and directions: it ends with the session that the link was
- * attached in, as its expiry policy says (part 3, §3.5.6), or when the link has come back and leads elsewhere. Owned by the
- * connection's loop.
+ * The termini of links that were detached without being closed. Each expires with its session according to its expiry
+ * policy (part 3, §3.5.6), or when the link reattaches to a different terminus.
  *
- * <p>Invariant: each counts among what the connection's links may take of memory, so that their number has a limit.
+ * <p>Entries count towards the connection's link memory limit, which bounds their number.
  */
 @LoopOwned
 final class LeftTermini {
 
-    /** What one takes of memory, in bytes, by rule of thumb. */
+    /** Estimated memory per entry. */
     private static final int BYTES = 512;
 
-    /** Ends a terminus, so far as that end does, and runs something when that is done. */
+    /** Expires a terminus if the cause requires it, then runs {@code done}. */
     interface Ending {
         void end(LinkEnd how, Runnable done);
     }
 
     private record Key(String name, boolean fromPeer) {}
 
-    /** @param session null if that has ended */
+    /** @param session null once the session has ended */
     private record Left(AmqpSession session, TerminusExpiryPolicy expiry, Ending ending) {}
 
     private final ConnectionSession connection;
@@ -43,7 +42,6 @@ final class LeftTermini {
         return new Key(link.name(), link.fromPeer());
     }
 
-    /** A link has left something. */
     void leave(Link link, TerminusExpiryPolicy expiry, Ending ending) {
         connection.holdsLink(BYTES);
         Left before = left.put(key(link), new Left(link.session(), expiry, ending));
@@ -52,10 +50,7 @@ final class LeftTermini {
         }
     }
 
-    /**
-     * A link is attached again and uses its terminus by now, be it the old one or another: nothing else uses what it has left, which goes unless
-     * it is the same.
-     */
+    /** Expires the previous terminus of a reattached link, unless the link is using it again. */
     void takenUp(Link link) {
         Left before = left.remove(key(link));
         if (before != null) {
@@ -68,11 +63,7 @@ final class LeftTermini {
         each.ending.end(LinkEnd.FAILED, () -> {});
     }
 
-    /**
-     * A session ends.
-     *
-     * @param expected is asked, for each terminus that may end, for what to run when it has
-     */
+    /** Handles the end of a session. {@code callbacks} supplies one completion callback per affected terminus. */
     void end(AmqpSession session, Supplier<Runnable> expected) {
         List<Left> ended = new ArrayList<>();
         left.entrySet().removeIf(each -> {

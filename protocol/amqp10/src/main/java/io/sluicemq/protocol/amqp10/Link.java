@@ -16,23 +16,21 @@ import org.apache.qpid.protonj2.types.transport.Flow;
 import org.apache.qpid.protonj2.types.transport.LinkError;
 
 /**
- * A link of a session (part 2, §2.6): from the peer's attach, over ours, to both detaches. Owned by the connection's loop.
+ * The attach and detach life cycle common to all links (part 2, §2.6).
  *
- * <p>Invariant: each side's detach is sent once; a link's handle is free when both have been, and when it has given back what it
- * held.
+ * <p>Invariant: each side detaches once; the handle is freed after both have and the link's resources are released.
  */
 @LoopOwned
 abstract sealed class Link permits ProducerLink, ConsumerLink, CoordinatorLink {
 
     private enum Phase {
-        /** The peer's attach is being dealt with. */
+        /** The peer's attach is being processed. */
         PENDING,
         ATTACHED,
-        /** We have sent a detach and wait for the peer's. */
         DETACHED_BY_US,
-        /** The peer has sent a detach, and is answered when all is given back. */
+        /** The broker sends its own detach once all resources are released. */
         DETACHED_BY_PEER,
-        /** Nothing of it is left, or its session ends. */
+        /** The link is fully detached, or its session is ending. */
         GONE
     }
 
@@ -43,15 +41,15 @@ abstract sealed class Link permits ProducerLink, ConsumerLink, CoordinatorLink {
     private Phase phase = Phase.PENDING;
     private int heldBytes;
     private boolean attachSent;
-    /** Why what the peer wants of the link's end could not be; null if it could. */
+    /** The error from deleting the terminus, reported in the broker's detach; null on success. */
     private ErrorCondition leftBehind;
     private boolean peersDetachClosed;
     private boolean released;
     private boolean releasing;
-    /** The link that had the name before and is not gone yet: this one is opened behind it. */
+    /** The previous link with this name, which must be released before this one opens. */
     private Link predecessor;
     private Link successor;
-    /** Its hold on its name among the links of all connections; null if it needs none. */
+    /** The broker-wide claim on the link name; null if the terminus does not outlive the connection. */
     private LinkClaim claim;
     private boolean claimGranted;
     private boolean letGo;
@@ -72,30 +70,28 @@ abstract sealed class Link permits ProducerLink, ConsumerLink, CoordinatorLink {
         return session.connection();
     }
 
-    /** What there is to know of it, for operators. */
     final ClientDetails.Link details() {
         return new ClientDetails.Link(name, roleInWords(), addressInWords(), creditLeft());
     }
 
-    /** What the peer is on it. */
+    /** Returns the peer's role, as shown in the admin API. */
     abstract String roleInWords();
 
-    /** Where it leads to or comes from; empty if that is not known. */
+    /** Returns the source or target address, or an empty string if unknown. */
     abstract String addressInWords();
 
-    /** How many messages its sender may still send. */
     abstract long creditLeft();
 
     final String name() {
         return name;
     }
 
-    /** Our handle. */
+    /** Returns the local handle. */
     final int handle() {
         return handle;
     }
 
-    /** It takes so many bytes of what its connection's links may take. */
+    /** Records the link's share of the connection's link memory. */
     final void holds(int bytes) {
         heldBytes = bytes;
     }
@@ -112,29 +108,26 @@ abstract sealed class Link permits ProducerLink, ConsumerLink, CoordinatorLink {
         return phase == Phase.ATTACHED;
     }
 
-    /** Whether the peer's attach has not been answered, nor come to nothing. */
     final boolean pending() {
         return phase == Phase.PENDING;
     }
 
-    /** Whether it is the peer that sends. */
+    /** Returns whether the peer is the sender. */
     abstract boolean fromPeer();
 
-    /** The peer's attach came; to be answered by {@link #attach} or {@link #refuse}, perhaps later. */
+    /** Handles the peer's attach. Must eventually call {@link #attach} or {@link #refuse}. */
     abstract void open();
 
-    /** A flow came for it. */
     abstract void flow(Flow flow);
 
-    /** Gives more credit, if that is the case. */
     void regulateCredit() {}
 
-    /** Gives back all it holds, and calls {@link #released} then; called once. */
+    /** Releases the link's resources, then calls {@link #released}. Called once. */
     abstract void release(LinkEnd end, boolean orderly);
 
     // ---- attach
 
-    /** Opens it when {@code before}, which had its name and loses it now, is gone; null if nobody had. */
+    /** Steals the name from {@code previous}, which may be null, and opens this link once that one is released. */
     final void openBehind(Link before) {
         if (before != null) {
             before.stolen();
@@ -164,7 +157,6 @@ abstract sealed class Link permits ProducerLink, ConsumerLink, CoordinatorLink {
         }
     }
 
-    /** Answers the peer's attach. */
     final void attach(Attach ours) {
         phase = Phase.ATTACHED;
         send(ours);
@@ -175,10 +167,10 @@ abstract sealed class Link permits ProducerLink, ConsumerLink, CoordinatorLink {
         connection().write(session.channel(), ours.setName(name).setHandle(handle));
     }
 
-    /** Our attach without a terminus, which says that there will be no link (§2.6.3). */
+    /** Returns an attach without a terminus, which refuses the link (§2.6.3). */
     abstract Attach refusal();
 
-    /** Answers the peer's attach with one without a terminus, and detaches with the reason (§2.6.3). */
+    /** Sends the {@link #refusal}, then detaches with the given error (§2.6.3). */
     final void refuse(Symbol condition, String description) {
         if (phase == Phase.PENDING) {
             attach(refusal());
@@ -190,11 +182,11 @@ abstract sealed class Link permits ProducerLink, ConsumerLink, CoordinatorLink {
 
     final void detach(AmqpFault fault) {
         connection().log().line(LogEvent.LINK_ERROR,
-                "link '{}' error, {}: {}", name, fault.condition(), fault.getMessage());
+                "Link '{}' detached with error {}: {}", name, fault.condition(), fault.getMessage());
         detach(fault.error());
     }
 
-    /** Ends the link for a reason of ours. */
+    /** Closes the link on the broker's initiative. */
     final void detach(ErrorCondition error) {
         if (phase != Phase.ATTACHED) {
             return;
@@ -206,22 +198,23 @@ abstract sealed class Link permits ProducerLink, ConsumerLink, CoordinatorLink {
         releaseOnce(LinkEnd.FAILED, true);
     }
 
-    /** Another link of the same name has come (§2.6.1). */
+    /** Called when another link attaches with the same name (§2.6.1). */
     private void stolen() {
         stolen = true;
-        String reason = "another link of the name '" + name + "' was attached";
+        String reason = "link stolen: another link named '" + name + "' was attached";
         refuse(LinkError.STOLEN, reason);
         detach(new ErrorCondition(LinkError.STOLEN, reason));
     }
 
-    /** Whether another link goes on with what this one leaves. */
     final boolean isStolen() {
         return stolen;
     }
 
-    // ---- its name among the links of all connections
+    // ---- broker-wide name claim
 
-    /** Asks for its name, as what it leads to outlives its connection; {@link #claimed} follows, or {@link #claimFailed}. */
+    /**
+     * Claims the name for a terminus that outlives the connection. {@link #claimed} or {@link #claimFailed} follows.
+     */
     final void claim() {
         claim = new LinkClaim(
                 connection().key(this), connection().loop(), connection().user().usage().keptLinks(), new Holder());
@@ -232,16 +225,12 @@ abstract sealed class Link permits ProducerLink, ConsumerLink, CoordinatorLink {
         return claim != null;
     }
 
-    /** Whether the name is another's by now, and with it what was kept. */
+    /** If true, the suspended state now belongs to another event loop. */
     final boolean hasLetGo() {
         return letGo;
     }
 
-    /**
-     * The name is free for a link that comes back. To be called once nothing of this one is under way any more.
-     *
-     * @param kept what it leaves; null if that is nothing
-     */
+    /** Frees the name and passes on the suspended state, if any. The link must have no requests in flight. */
     final void letGo(KeptLink kept) {
         if (claimGranted) {
             claimGranted = false;
@@ -250,24 +239,23 @@ abstract sealed class Link permits ProducerLink, ConsumerLink, CoordinatorLink {
         }
     }
 
-    /** What another connection goes on with has come to an outcome here. */
+    /** Forwards a late outcome to the current owner of the suspended state. */
     final void passOn(KeptLink.Arrived arrived, DeliveryState outcome) {
         connection().links().outcome(connection().loop(), claim.key(), arrived, outcome);
     }
 
-    /** The name is this link's. */
     void claimed(KeptLink kept) {
-        throw new IllegalStateException("a link that has claimed nothing");
+        throw new IllegalStateException("this link type does not claim its name");
     }
 
-    /** The name went to a link that came later. */
+    /** Called when a later link took the name first. */
     void claimFailed() {
-        throw new IllegalStateException("a link that has claimed nothing");
+        throw new IllegalStateException("this link type does not claim its name");
     }
 
-    /** Something that the link before was sent has come to an outcome. */
+    /** Called when a delivery received by the previous link reaches an outcome. */
     void keptOutcome(KeptLink.Arrived arrived, DeliveryState outcome) {
-        throw new IllegalStateException("a link that keeps nothing");
+        throw new IllegalStateException("this link type has no suspended incoming deliveries");
     }
 
     private final class Holder implements LinkClaim.Holder {
@@ -293,13 +281,12 @@ abstract sealed class Link permits ProducerLink, ConsumerLink, CoordinatorLink {
 
     // ---- detach, by either side
 
-    /** Something may have to be written before a detach of ours. */
+    /** Hook for frames that must precede the broker's detach. */
     void beforeDetach() {}
 
-    /** The peer has sent a detach. */
     final void detachedByPeer(Detach detach) {
         if (detach.getError() != null) {
-            connection().log().debug("link '{}' is detached with {}", name, detach.getError());
+            connection().log().debug("Client detached link '{}' with error {}", name, detach.getError());
         }
         switch (phase) {
             case PENDING, ATTACHED -> {
@@ -315,7 +302,7 @@ abstract sealed class Link permits ProducerLink, ConsumerLink, CoordinatorLink {
         }
     }
 
-    /** The session goes, and the link with it, without a word; returns whether {@link #releaseWithSession} is to follow. */
+    /** Stops the link without sending a detach; returns whether {@link #releaseWithSession} must follow. */
     final boolean stop() {
         boolean live = !releasing;
         phase = Phase.GONE;
@@ -324,7 +311,7 @@ abstract sealed class Link permits ProducerLink, ConsumerLink, CoordinatorLink {
 
     final void releaseWithSession(boolean orderly) {
         if (released) {
-            // The detach of the peer's that it waited for will not come.
+            // The peer's detach will never arrive.
             freeIfDone();
         } else {
             releaseOnce(LinkEnd.SESSION_ENDED, orderly);
@@ -338,7 +325,7 @@ abstract sealed class Link permits ProducerLink, ConsumerLink, CoordinatorLink {
         }
     }
 
-    /** Runs {@code done} when its terminus has been dealt with; what could not be done about that goes into our detach. */
+    /** Returns a callback that runs {@code done} after terminus cleanup and saves any error for the detach frame. */
     final Answer<Void> whenLeft(Runnable done) {
         return new Answer<>() {
             @Override
@@ -349,14 +336,13 @@ abstract sealed class Link permits ProducerLink, ConsumerLink, CoordinatorLink {
             @Override
             public void refused(TerminusError error) {
                 connection().log().line(LogEvent.LINK_NOT_LEFT_AS_MEANT,
-                        "what link '{}' was to leave behind: {}", name, error.description());
+                        "Failed to delete the subscription or temporary destination of link '{}': {}", name, error.description());
                 leftBehind = new ErrorCondition(error.condition(), error.description());
                 done.run();
             }
         };
     }
 
-    /** It has given back all that it held. */
     final void released() {
         released = true;
         session.freeName(this);

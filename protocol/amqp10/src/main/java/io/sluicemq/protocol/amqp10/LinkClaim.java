@@ -5,39 +5,35 @@ import io.sluicemq.base.Loop;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
 
 /**
- * A link's hold on its name among all connections of its container: what the {@link LinkRegistry} knows of it. It is made on the
- * connection's loop, where its holder is told what comes; the registry only compares it and passes it on.
+ * A link's claim on its name across all connections of its container. The {@link LinkRegistry} only compares and
+ * forwards claims.
  *
- * @param loop the connection's
- * @param mostKept how many links of its user may be kept, at any moment
+ * @param loop the connection's event loop
+ * @param mostKept the user's current limit on suspended links
  */
 record LinkClaim(Key key, Loop loop, Ceiling mostKept, Holder holder) {
 
-    /** A link between two containers (§2.6.1), of one user in one virtual host. */
+    /** Identifies a link between two containers (§2.6.1), scoped by user and virtual host. */
     record Key(String virtualHost, String user, String container, String name, boolean fromPeer) {}
 
-    /** The link; called on its connection's loop. */
+    /** Called on the connection's event loop. */
     interface Holder {
 
-        /**
-         * The name is its own now.
-         *
-         * @param kept what the link before has left; null if there is nothing
-         */
+        /** @param kept the state of the previous link, or null */
         void granted(KeptLink kept);
 
         /**
-         * Another has come that wants the name.
+         * Called when another link claims the name.
          *
-         * @param granted whether it has the name, and is to {@linkplain LinkRegistry#letGo let go} of it; else it will not get it
+         * @param granted true if this claim holds the name and must release it; false if it was still waiting
          */
         void stolen(boolean granted);
 
-        /** What the link before had been sent has come to an outcome. */
+        /** Called when a delivery received by the previous link reaches an outcome. */
         void outcome(KeptLink.Arrived arrived, DeliveryState outcome);
     }
 
-    /** Identity, not equality: two links of one name are two claims. */
+    /** Compares by identity: two links with the same name have distinct claims. */
     @Override
     public boolean equals(Object other) {
         return this == other;

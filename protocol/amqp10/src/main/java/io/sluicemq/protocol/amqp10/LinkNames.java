@@ -4,10 +4,7 @@ import io.sluicemq.base.LoopOwned;
 import java.util.HashMap;
 import java.util.Map;
 
-/**
- * The links of a connection by their names, which are unique in each direction between two containers (§2.6.1). Owned by the
- * connection's loop.
- */
+/** A connection's links by name. Names are unique per direction between two containers (§2.6.1). */
 @LoopOwned
 final class LinkNames {
 
@@ -15,12 +12,10 @@ final class LinkNames {
 
     private final Map<Key, Link> links = new HashMap<>();
 
-    /** Takes a name for a link; returns the link that had it, or null. */
     Link take(String name, boolean fromPeer, Link link) {
         return links.put(new Key(name, fromPeer), link);
     }
 
-    /** A link is there no more. */
     void free(String name, boolean fromPeer, Link link) {
         links.remove(new Key(name, fromPeer), link);
     }

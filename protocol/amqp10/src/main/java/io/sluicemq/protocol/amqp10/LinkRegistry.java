@@ -16,12 +16,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Links whose termini outlive their connections, by what they are called: who has the name now, and what is kept of one that has
- * ended (part 2, §2.6.1, §2.6.5). Owned by one loop, its home; the methods that are given another loop as {@code here} are called on that and
- * only send.
+ * The broker-wide registry of links whose termini outlive their connections (part 2, §2.6.1, §2.6.5). Its state lives
+ * on one event loop; methods that take the caller's loop only send a task to it.
  *
- * <p>Invariant: a name has one owner, or what its last owner has left, never both. No more than {@link #MOST_LINKS} links and {@link
- * #MOST_DELIVERIES} deliveries are kept, and of a user no more links than they may have when one ends: the one that ended first goes first.
+ * <p>Invariant: a name has either one owner or suspended state, never both. The oldest suspended link is evicted first
+ * to enforce {@link #MOST_LINKS}, {@link #MOST_DELIVERIES} and the user's limit at the time of suspension.
  */
 @LoopOwned
 final class LinkRegistry {
@@ -29,7 +28,6 @@ final class LinkRegistry {
     static final int MOST_LINKS = 10_000;
     static final int MOST_DELIVERIES = 100_000;
 
-    /** Deliveries that are kept of one link. */
     static final int MOST_DELIVERIES_OF_LINK = 1_000;
 
     private static final Logger LOG = LoggerFactory.getLogger(LinkRegistry.class);
@@ -38,19 +36,19 @@ final class LinkRegistry {
     private final Loop home;
     private final LogLimit drops = new LogLimit(TimeUnit.SECONDS.toNanos(10), 10);
     private final Map<LinkClaim.Key, Entry> owned = new LinkedHashMap<>();
-    /** In the order in which the links have ended. */
+    /** Oldest first. */
     private final Map<LinkClaim.Key, Suspended> suspended = new LinkedHashMap<>();
-    /** The keys of these by user, in the same order. */
+    /** The keys of {@link #suspended} by user, oldest first. */
     private final Map<String, Set<LinkClaim.Key>> byUser = new HashMap<>();
     private int keptDeliveries;
 
     private static final class Entry {
         private LinkClaim owner;
-        /** Gets the name when the owner has let go of it; may be null. */
+        /** The claim waiting for the owner to release the name; may be null. */
         private LinkClaim next;
     }
 
-    /** @param expiry null if it is kept for ever */
+    /** @param expiry null if the state never expires */
     private record Suspended(KeptLink kept, Loop.Timer expiry) {}
 
     LinkRegistry(Broker broker) {
@@ -58,33 +56,27 @@ final class LinkRegistry {
         this.home = broker.home();
     }
 
-    // ---- for links, on their loops
+    // ---- called on the connections' event loops
 
-    /** A link wants its name; its holder is told when it has it. */
     void claim(Loop here, LinkClaim claim) {
         here.send(home, () -> claimed(claim));
     }
 
-    /**
-     * The owner of a name needs it no more.
-     *
-     * @param kept what is left for a link that comes back; null if there is nothing
-     */
+    /** @param kept the state to retain for a resumed link, or null */
     void letGo(Loop here, LinkClaim claim, KeptLink kept) {
         here.send(home, () -> letGone(claim, kept));
     }
 
-    /** Something that was kept as being under way has come to an outcome. */
+    /** Reports the outcome of a delivery that was in flight when its link was suspended. */
     void outcome(Loop here, LinkClaim.Key key, KeptLink.Arrived arrived, DeliveryState outcome) {
         here.send(home, () -> came(key, arrived, outcome));
     }
 
-    /** Nobody is to come back for what is kept of a link. */
     void forget(Loop here, LinkClaim.Key key) {
         here.send(home, () -> drop(key));
     }
 
-    // ---- at home
+    // ---- called on the registry's event loop
 
     private void claimed(LinkClaim claim) {
         Entry entry = owned.get(claim.key());
@@ -95,7 +87,7 @@ final class LinkRegistry {
             return;
         }
         LinkClaim waiting = entry.next;
-        entry.next = claim; // first, since what lives on this loop answers at once
+        entry.next = claim; // set first: an owner on this loop responds synchronously
         if (waiting == null) {
             tellStolen(entry.owner, true);
         } else {
@@ -138,7 +130,7 @@ final class LinkRegistry {
         }
     }
 
-    // ---- what is kept
+    // ---- suspended links
 
     private void suspend(LinkClaim.Key key, long mostOfUser, KeptLink kept) {
         Loop.Timer expiry = kept.lifetimeSeconds() < 0
@@ -148,16 +140,16 @@ final class LinkRegistry {
         byUser.computeIfAbsent(key.user(), user -> new LinkedHashSet<>()).add(key);
         keptDeliveries += kept.deliveries();
         broker.kept(1, kept.deliveries());
-        LOG.debug("link '{}' of container '{}' is kept with {} deliveries", key.name(), key.container(),
+        LOG.debug("Suspended link '{}' of container '{}' with {} unsettled deliveries", key.name(), key.container(),
                 kept.deliveries());
         while (keptOf(key.user()).size() > mostOfUser) {
             LinkClaim.Key eldest = keptOf(key.user()).iterator().next();
-            tellDrop(eldest, "user '" + key.user() + "' may have " + mostOfUser + " such links");
+            tellDrop(eldest, "user '" + key.user() + "' is limited to " + mostOfUser + " suspended links");
             drop(eldest);
         }
         while (suspended.size() > MOST_LINKS || keptDeliveries > MOST_DELIVERIES) {
             LinkClaim.Key eldest = suspended.keySet().iterator().next();
-            tellDrop(eldest, suspended.size() + " links with " + keptDeliveries + " deliveries are");
+            tellDrop(eldest, "broker limit exceeded (" + suspended.size() + " links, " + keptDeliveries + " deliveries)");
             drop(eldest);
         }
     }
@@ -170,13 +162,12 @@ final class LinkRegistry {
         long times = drops.take(home.nanoTime());
         if (times > 0) {
             LogEvent.KEPT_LINKS_FULL.log(LOG,
-                    "the deliveries of link '{}' of container '{}' are not kept any more: {}{}",
+                    "Discarded the resume state of suspended link '{}' of container '{}': {}{}",
                     key.name(), key.container(), why,
-                    times == 1 ? "" : " (so it was " + (times - 1) + " more times since the last such line)");
+                    times == 1 ? "" : " (" + (times - 1) + " similar lines suppressed)");
         }
     }
 
-    /** How many deliveries are kept, of all links. */
     int keptDeliveries() {
         return keptDeliveries;
     }

@@ -9,16 +9,15 @@ import java.util.concurrent.TimeUnit;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 
 /**
- * The memory of one large message that is arriving: asked for, granted in turn, and given back when the message is complete or its
- * link ends. Owned by the connection's loop.
+ * The memory reservation for one large incoming message, held until the message is complete or its link ends.
  *
- * <p>While it waits the window of its session is not opened again; when much has come nevertheless, nothing is read. Once it has its
- * memory it must arrive in time, since others wait for theirs.
+ * <p>While the request waits, the session window is not replenished, and reading pauses if too much arrives anyway.
+ * Once granted, the message must arrive within a timeout, because other messages may be waiting for the memory.
  */
 @LoopOwned
 final class MemoryTurn {
 
-    /** How long a large message may take to arrive, beside the time for its length. */
+    /** The timeout is this value plus the transfer time at the minimum rate. */
     private static final long LEAST_TIME_NANOS = TimeUnit.SECONDS.toNanos(30);
 
     private static final int SLOWEST_BYTES_A_SECOND = 256 * 1024;
@@ -66,7 +65,6 @@ final class MemoryTurn {
         goOn();
     }
 
-    /** The message takes so many more bytes of memory. */
     void grown(int differenceBytes) {
         if (state == State.WAITING) {
             connection.holdsPartial(differenceBytes);
@@ -86,11 +84,11 @@ final class MemoryTurn {
         }
     }
 
-    /** It can't wait any longer without standing in the way of the one it waits for. */
+    /** Detaches the link, because waiting would block the message that holds the memory. */
     void giveUp() {
         link.detach(AmqpFault.link(
                 AmqpError.RESOURCE_LIMIT_EXCEEDED,
-                "large messages on several links of a connection, while there is no memory for one more"));
+                "not enough memory to receive large messages on several links of one connection at once"));
     }
 
     private void goOn() {
@@ -108,10 +106,9 @@ final class MemoryTurn {
         }
         link.detach(AmqpFault.link(
                 AmqpError.RESOURCE_LIMIT_EXCEEDED,
-                "only " + assembly.length() + " bytes of a message of " + bytes + " have come in time"));
+                "timeout receiving a large message: received " + assembly.length() + " of " + bytes + " bytes"));
     }
 
-    /** Nothing more comes, or nobody wants it. */
     void end() {
         State before = state;
         state = State.ENDED;

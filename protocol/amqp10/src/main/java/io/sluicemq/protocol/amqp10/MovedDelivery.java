@@ -11,11 +11,9 @@ import io.sluicemq.base.LoopOwned;
 import java.util.function.Supplier;
 
 /**
- * A delivery that has come with its link from another connection, on whose loop it has to be settled. Owned by the loop of the connection that has
- * it now.
+ * A delivery resumed from another connection. Settlement is forwarded to the original connection's event loop.
  *
- * <p>Its consumer has ended. What is said about that (that it is not to have the message again) holds for the one of the link that has
- * it now.
+ * <p>The original consumer is gone, so undeliverable-here applies to the resumed link's consumer.
  */
 @LoopOwned
 final class MovedDelivery implements Delivery {
@@ -26,8 +24,8 @@ final class MovedDelivery implements Delivery {
     private final Supplier<Consumer> heir;
 
     /**
-     * @param loop the one that {@code delivery} is to be settled on
-     * @param heir the consumer that stands for the one it was delivered to; null if there is none
+     * @param loop the event loop on which {@code delivery} must be settled
+     * @param heir supplies the resumed link's consumer, or null if it has none
      */
     MovedDelivery(Loop here, Loop loop, Delivery delivery, Supplier<Consumer> heir) {
         this.here = here;
@@ -36,7 +34,7 @@ final class MovedDelivery implements Delivery {
         this.heir = heir;
     }
 
-    /** The queue's own, to be settled on {@link #loop}. */
+    /** Returns the underlying delivery, which must be settled on {@link #loop}. */
     Delivery delivery() {
         return delivery;
     }
@@ -120,7 +118,6 @@ final class MovedDelivery implements Delivery {
         });
     }
 
-    /** Whether the consumer is not to have the message again. */
     static boolean isForOthers(Outcome outcome) {
         return switch (outcome) {
             case REQUEUED_ELSEWHERE, RELEASED_ELSEWHERE, RETURNED_ELSEWHERE -> true;

@@ -5,18 +5,16 @@ import io.sluicemq.base.LoopOwned;
 import java.util.ArrayDeque;
 
 /**
- * The links of a connection that have something to send and wait for the socket to take it, in turn: each sends a slice, so that a
- * large message on one does not stop small ones on others. Owned by the connection's loop.
+ * Shares a connection's socket among its links in round-robin slices, so that a large message does not block others.
  *
- * <p>Invariant: while a link waits here, the socket takes nothing in this turn, or {@link #pump} is at work.
+ * <p>Invariant: links wait here only while the socket is not writable or {@link #pump} is running.
  */
 @LoopOwned
 final class Output {
 
-    /** Something that has deliveries to send. */
     interface Source {
 
-        /** Sends a slice of what it has; returns whether it has more that could be sent at once. */
+        /** Sends one slice; returns whether more could be sent immediately. */
         boolean sendSlice();
     }
 
@@ -29,28 +27,25 @@ final class Output {
         this.wire = wire;
     }
 
-    /** Whether the socket takes bytes, and nobody waits for that. */
     boolean isFree() {
         return waiting.isEmpty() && wire.isWritable();
     }
 
-    /** Whether the socket takes bytes. */
     boolean hasRoom() {
         return wire.isWritable();
     }
 
-    /** A link, which does not wait here yet, has something to send. */
+    /** Schedules a link, which must not already be scheduled. */
     void add(Source source) {
         waiting.addLast(source);
         pump();
     }
 
-    /** A link has nothing to send any more. */
     void remove(Source source) {
         waiting.remove(source);
     }
 
-    /** Has those send who wait, as long as the socket takes it. */
+    /** Lets the waiting links send while the socket is writable. */
     void pump() {
         if (pumping || stopped) {
             return;
@@ -68,7 +63,6 @@ final class Output {
         }
     }
 
-    /** Nothing more is sent. */
     void stop() {
         stopped = true;
         waiting.clear();

@@ -8,67 +8,64 @@ import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.apache.qpid.protonj2.types.transport.Transfer;
 
-/** A delivery that is arriving in several transfers (part 2, §2.6.14). Owned by the connection's loop. */
+/** An incoming delivery that spans several transfer frames (part 2, §2.6.14). */
 @LoopOwned
 final class Partial {
 
-    /** The message-format of part 3, §3.2, in its only version. */
+    /** The standard message-format (part 3, §3.2). */
     static final int AMQP_MESSAGE = 0;
 
     private static final int LEAST = 4096;
 
-    /** The longest delivery-tag, in bytes (§2.8.7). */
+    /** Defined by §2.8.7. */
     private static final int MOST_TAG_BYTES = 32;
 
     final int id;
     final ByteBuffer tag;
     boolean settled;
-    /** What is owed for it; null if it is settled, or to a coordinator. */
+    /** Null if the delivery is pre-settled or addressed to a coordinator. */
     Received received;
-    /** It is one that the peer resumes: its bytes are here, or not wanted. */
+    /** True for a resumed delivery, whose payload is ignored. */
     boolean resumes;
     DeliveryState state;
-    /** Its message-format (§2.8.11). */
+    /** The message-format (§2.8.11). */
     final int format;
     private byte[] bytes = {};
     private int length;
 
-    /** @param first its first transfer, whose tag is {@code tag} */
     Partial(Transfer first, ByteBuffer tag) {
         this.id = (int) first.getDeliveryId();
         this.tag = tag;
         this.format = (int) first.getMessageFormat();
     }
 
-    /** The tag that the first transfer of a delivery must have. */
+    /** Validates and returns the tag of a delivery's first transfer. */
     static ByteBuffer tag(Transfer first) throws AmqpFault {
         if (first.getDeliveryTag() == null) {
-            throw AmqpFault.link(AmqpError.INVALID_FIELD, "a delivery without delivery-tag");
+            throw AmqpFault.link(AmqpError.INVALID_FIELD, "first transfer of a delivery has no delivery-tag");
         }
         ByteBuffer tag = ByteBuffer.wrap(first.getDeliveryTag().tagBytes());
         if (tag.remaining() > MOST_TAG_BYTES) {
             throw AmqpFault.link(
-                    AmqpError.INVALID_FIELD, "a delivery-tag of more than " + MOST_TAG_BYTES + " bytes");
+                    AmqpError.INVALID_FIELD, "delivery-tag is longer than " + MOST_TAG_BYTES + " bytes");
         }
         return tag;
     }
 
     static String unknown(int format) {
-        return "message-format " + Integer.toUnsignedString(format)
-                + " is not supported: only 0, that of AMQP messages, is";
+        return "message-format " + Integer.toUnsignedString(format) + " is not supported; use the standard format 0";
     }
 
-    /** A transfer that goes on with a delivery may leave out what its first one has said, and must not say otherwise (§2.7.5). */
+    /** A continuation transfer may omit fields of the first transfer but must not change them (§2.7.5). */
     void checkContinuation(Transfer next) throws AmqpFault {
         if (next.hasDeliveryId() && (int) next.getDeliveryId() != id) {
-            throw AmqpFault.session(
-                    AmqpError.INVALID_FIELD, "a transfer of another delivery than the one that has not ended");
+            throw AmqpFault.session(AmqpError.INVALID_FIELD, "delivery-id changed within a multi-frame delivery");
         }
         if (next.getDeliveryTag() != null && !ByteBuffer.wrap(next.getDeliveryTag().tagBytes()).equals(tag)) {
-            throw AmqpFault.link(AmqpError.INVALID_FIELD, "a transfer with another tag than its delivery's first");
+            throw AmqpFault.link(AmqpError.INVALID_FIELD, "delivery-tag changed within a multi-frame delivery");
         }
         if (next.hasMessageFormat() && (int) next.getMessageFormat() != format) {
-            throw AmqpFault.link(AmqpError.INVALID_FIELD, "a transfer of another format than its delivery's first");
+            throw AmqpFault.link(AmqpError.INVALID_FIELD, "message-format changed within a multi-frame delivery");
         }
     }
 
@@ -80,7 +77,7 @@ final class Partial {
         return bytes;
     }
 
-    /** Adds what came; returns by how many bytes it takes more memory. */
+    /** Appends payload and returns the number of additional bytes allocated. */
     int add(byte[] from, int offset, int count, long most) {
         int before = bytes.length;
         if (length + count > bytes.length) {

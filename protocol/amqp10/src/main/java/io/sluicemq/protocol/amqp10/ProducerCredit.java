@@ -7,16 +7,15 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.terminus.Destination;
 
 /**
- * The credit of a link on which the peer sends (part 2, §2.6.7). Owned by the connection's loop.
+ * Grants link credit to a producer (part 2, §2.6.7).
  *
- * <p>It comes out of the reservation of the address ({@link CreditLine}); a link to the anonymous relay, whose messages name their
- * addresses themselves, has credit of its own. Invariant: the peer has credit for no more than {@code credit} messages, and for none
- * that it was not granted.
+ * <p>Credit is backed by capacity reserved in the target address ({@link CreditLine}). An anonymous relay link has no
+ * fixed address, so only its window limits it. Invariant: the peer's credit never exceeds {@code credit}.
  */
 @LoopOwned
 final class ProducerCredit {
 
-    /** What a message's size is taken for before one has come, in bytes. */
+    /** The assumed message size until the first message arrives. */
     private static final int FIRST_ESTIMATE = 1024;
 
     private static final int ESTIMATE_WEIGHT = 8;
@@ -27,12 +26,12 @@ final class ProducerCredit {
     private CreditLine line;
     private int deliveryCount;
     private int credit;
-    /** Behind this delivery-count the peer has never had credit. */
+    /** The highest delivery-count ever permitted. Transfers up to it remain valid after credit is revoked. */
     private int highestLimit;
     private int estimateBytes = FIRST_ESTIMATE;
     private boolean estimated;
     private boolean paced;
-    /** Bytes of messages whose addresses are being looked up. */
+    /** The size of the messages awaiting address lookup. */
     private long lookedUpBytes;
 
     ProducerCredit(ProducerLink link, int initialDeliveryCount) {
@@ -46,22 +45,20 @@ final class ProducerCredit {
         return link.connection();
     }
 
-    /** The link as the broker sees it. */
     Producer producer() {
         return producer;
     }
 
-    /** All that comes has one address. */
+    /** Starts reserving capacity for a link with a fixed destination. */
     void openLine(Destination to) {
         line = connection().client().openCredit(to.exchange(), to.routingKey(), producer, new LineSink());
     }
 
-    /** How many messages the peer may still send. */
     int left() {
         return credit;
     }
 
-    /** Whether the peer has no credit, and has been put down for some. */
+    /** Returns whether the peer has no credit and a request for more is pending. */
     boolean isAsking() {
         return credit == 0 && line != null && line.isAsking();
     }
@@ -70,23 +67,22 @@ final class ProducerCredit {
         return credit == 0;
     }
 
-    /** Whether the peer may send one more delivery. */
     boolean isLeft() {
         return deliveryCount - highestLimit < 0;
     }
 
-    // ---- given
+    // ---- granting credit
 
     private int wanted() {
         if (!estimated && line != null && line.isLimited()) {
-            // Room for many messages of which nobody knows how large they are may be room for few of them.
+            // The message size is still unknown, so more credit could overrun the address limit.
             return 1;
         }
         int byBytes = connection().options().windowBytes() / Math.max(1, estimateBytes);
         return Math.max(1, Math.min(connection().options().windowMessages(), byBytes));
     }
 
-    /** Gives more, if that is the case. */
+    /** Tops up the credit once half of it is used, unless the producer is blocked or throttled. */
     void regulate() {
         if (!link.takesMore() || paced || connection().resourcesLow()) {
             return;
@@ -119,7 +115,6 @@ final class ProducerCredit {
         link.session().sendFlow(link.handle(), deliveryCount, credit, false);
     }
 
-    /** What the broker says of the credit line. */
     private final class LineSink implements CreditLine.Sink {
         @Override
         public void granted(int messages) {
@@ -157,8 +152,8 @@ final class ProducerCredit {
 
         @Override
         public void refused(BrokerError error) {
-            // It was sent settled: there is no outcome to tell, and the address counts it.
-            connection().log().debug("a settled message on link '{}' was refused: {}", link.name(), error);
+            // A pre-settled message has no outcome to report; the address statistics count the rejection.
+            connection().log().debug("Rejected a pre-settled message on link '{}': {}", link.name(), error);
         }
 
         @Override
@@ -170,29 +165,28 @@ final class ProducerCredit {
         }
     }
 
-    // ---- spent
+    // ---- consuming credit
 
-    /** A delivery has come. */
     void spend() {
         deliveryCount++;
         credit = Math.max(0, credit - 1);
     }
 
-    /** A delivery was aborted. Whether that takes credit is left open (§2.6.14): the sender may send one more than we think. */
+    /** §2.6.14 does not say whether an aborted delivery consumes credit, so one extra delivery is tolerated. */
     void spendOnAborted() {
         spend();
         highestLimit++;
         forgo();
     }
 
-    /** What was spent on a delivery that is not published is room for others. */
+    /** Releases the capacity reserved for a delivery that will not be published. */
     void forgo() {
         if (line != null) {
             line.forgo(1);
         }
     }
 
-    /** Larger messages count at once, and smaller ones little by little: what is too much credit can't be taken back in time. */
+    /** The estimate rises immediately but decays slowly, because excess credit cannot be revoked in time. */
     void estimate(int sizeBytes) {
         estimated = true;
         if (sizeBytes > estimateBytes) {
@@ -202,13 +196,11 @@ final class ProducerCredit {
         }
     }
 
-    /** So many more bytes of messages wait for their addresses to be looked up (fewer, if negative). */
     void lookedUp(int differenceBytes) {
         lookedUpBytes += differenceBytes;
         connection().holdsMemory(differenceBytes);
     }
 
-    /** The link ends. */
     void close() {
         if (line != null) {
             line.close();

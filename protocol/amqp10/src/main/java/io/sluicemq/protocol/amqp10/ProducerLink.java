@@ -45,32 +45,31 @@ import org.apache.qpid.protonj2.types.transport.SenderSettleMode;
 import org.apache.qpid.protonj2.types.transport.Transfer;
 
 /**
- * A link on which the peer sends (part 2, §2.6): what arrives on it, and what is owed for that. Owned by the connection's loop.
+ * A link on which the peer sends messages (part 2, §2.6). Publishes each delivery and reports its outcome.
  *
- * <p>What a link to the anonymous relay sends to an address that is full is settled when that has room. Invariant: a delivery that
- * was not sent settled is among the session's, and its tag in use, from its first transfer until it is settled.
+ * <p>On the anonymous relay, a message for a full address is settled once there is capacity. Invariant: from its first
+ * transfer until settlement, an unsettled delivery is tracked by the session and its tag is in use.
  */
 @LoopOwned
 final class ProducerLink extends Link {
 
     private static final Symbol DELAYED_DELIVERY = Symbol.valueOf("DELAYED_DELIVERY");
 
-    /** How many windows of deliveries may wait for their outcomes, or for the peer to settle them, before it gets no more credit. */
+    /** Credit stops when this many windows of deliveries are unsettled. */
     private static final int MOST_UNSETTLED_WINDOWS = 16;
 
     private final Attach peersAttach;
     private final boolean settlesSecond;
     private final ProducerCredit credit;
-    /** Tags of deliveries that are not settled (§2.6.12: each is unique among them). */
+    /** Tags of unsettled deliveries, which must be unique (§2.6.12). */
     private final Set<ByteBuffer> tags = new HashSet<>();
 
-    /** Deliveries of the link that had this name, not settled when it ended. */
     private final ReceivedBefore before = new ReceivedBefore(this);
     private TargetNode node;
     private Partial partial;
     /** The payload of {@link #partial}. */
     private MessageAssembly assembly;
-    /** The memory of {@link #assembly}, if it is large. */
+    /** Null unless {@link #assembly} is a large message. */
     private MemoryTurn turn;
     private boolean asking;
     private boolean echoDue;
@@ -109,12 +108,11 @@ final class ProducerLink extends Link {
         return credit.left();
     }
 
-    /** The link as the broker sees it. */
     Producer producer() {
         return credit.producer();
     }
 
-    /** Where it publishes to; null for one that says so in each message. */
+    /** Returns the publish target, or null for the anonymous relay. */
     ClientDetails.Target target() {
         if (!(node instanceof TargetNode.Fixed fixed)) {
             return null;
@@ -124,11 +122,11 @@ final class ProducerLink extends Link {
         return new ClientDetails.Target(producer().description(), to.exchange(), key, arrivedMessages);
     }
 
-    /** What it waits for, in words; empty if it may send, or has nothing that waits. */
+    /** Describes why the producer is blocked; empty if it is not. */
     String waitsFor() {
         Hold hold = credit.producer().latestHold();
         if (hold != null) {
-            return "room in '" + hold.address() + "' (" + hold.limit() + ")";
+            return "capacity in '" + hold.address() + "' (" + hold.limit() + ")";
         }
         return credit.isAsking() ? "credit for '" + addressInWords() + "'" : "";
     }
@@ -138,7 +136,7 @@ final class ProducerLink extends Link {
     @Override
     void open() {
         if (!(peersAttach.<Terminus>getTarget() instanceof Target wanted)) {
-            refuse(AmqpError.INVALID_FIELD, "an attach without a target");
+            refuse(AmqpError.INVALID_FIELD, "sender attach has no target");
             return;
         }
         asking = true;
@@ -237,7 +235,7 @@ final class ProducerLink extends Link {
         }
     }
 
-    /** The peer resumes a delivery; one that is not known here is ignored (§2.7.5, resume). */
+    /** Handles a resumed delivery. Unknown deliveries are ignored (§2.7.5, resume). */
     private void resumed(Partial resumed) {
         credit.spend();
         credit.forgo();
@@ -264,7 +262,6 @@ final class ProducerLink extends Link {
         credit.regulate();
     }
 
-    /** Whether the peer may be given credit for more. */
     boolean takesMore() {
         return attached() && !tooManyUnsettled();
     }
@@ -286,12 +283,11 @@ final class ProducerLink extends Link {
 
     // ---- transfers
 
-    /** A transfer has come, whose payload stands in {@code bytes}. */
     void transfer(Transfer transfer, byte[] bytes, int at, int length) throws AmqpFault {
         if (partial == null) {
             session().began(transfer);
             if (!credit.isLeft()) {
-                throw AmqpFault.link(LinkError.TRANSFER_LIMIT_EXCEEDED, "a delivery without credit");
+                throw AmqpFault.link(LinkError.TRANSFER_LIMIT_EXCEEDED, "transfer received without link credit");
             }
             ByteBuffer tag = Partial.tag(transfer);
             if (transfer.getResume()) {
@@ -299,8 +295,7 @@ final class ProducerLink extends Link {
                 return;
             }
             if (tags.contains(tag)) {
-                throw AmqpFault.link(
-                        AmqpError.NOT_ALLOWED, "a delivery with the tag of another that is not settled");
+                throw AmqpFault.link(AmqpError.NOT_ALLOWED, "delivery-tag is in use by an unsettled delivery");
             }
             if (!transfer.getMore() && !transfer.getAborted()) {
                 checkSize(length);
@@ -345,7 +340,7 @@ final class ProducerLink extends Link {
             }
         }
         if (partial == null) {
-            return; // it had to go
+            return; // the reservation failed and detached the link
         }
         if (!transfer.getMore()) {
             Partial whole = partial;
@@ -365,7 +360,7 @@ final class ProducerLink extends Link {
         }
     }
 
-    /** What the peer has said of the delivery that is arriving; null if that is nothing, or none is. */
+    /** Returns the state of the partly received delivery, or null. */
     DeliveryState arrivingState() {
         return partial == null ? null : partial.state;
     }
@@ -381,7 +376,7 @@ final class ProducerLink extends Link {
         }
     }
 
-    /** A delivery begins; null if nothing is owed for it. */
+    /** Starts tracking a delivery; returns null if it is pre-settled. */
     private Received enter(Transfer first, ByteBuffer tag) {
         if (settles(first)) {
             return null;
@@ -392,7 +387,7 @@ final class ProducerLink extends Link {
         return received;
     }
 
-    /** What is owed for a delivery that is complete; null if the peer has settled it meanwhile. */
+    /** Returns null if the peer settled the delivery while sending it. */
     private Received stillOwed(Partial whole) {
         if (whole.received == null || whole.received.isOver()) {
             return null;
@@ -425,7 +420,7 @@ final class ProducerLink extends Link {
     }
 
     private static AmqpFault tooLarge(long most) {
-        return AmqpFault.link(LinkError.MESSAGE_SIZE_EXCEEDED, "a message of more than " + most + " bytes");
+        return AmqpFault.link(LinkError.MESSAGE_SIZE_EXCEEDED, "message exceeds the size limit of " + most + " bytes");
     }
 
     private void dropPartial() {
@@ -444,11 +439,11 @@ final class ProducerLink extends Link {
     }
 
     /**
-     * All of a delivery has come.
+     * Publishes a fully received delivery.
      *
-     * @param received what is owed for it; null if it is settled
-     * @param format its message-format (§2.8.11)
-     * @param payload null if the message stands in {@code bytes}
+     * @param received null if the delivery is settled
+     * @param format the message-format (§2.8.11)
+     * @param payload null if the entire message is in {@code bytes}
      */
     private void complete(
             Received received, int format, DeliveryState state, MessageAssembly payload, byte[] bytes, int at,
@@ -462,7 +457,7 @@ final class ProducerLink extends Link {
                 if (received != null) {
                     forget(received);
                 }
-                detach(AmqpFault.link(Transactions.UNKNOWN_ID, "a transfer in a transaction that is not there"));
+                detach(AmqpFault.link(Transactions.UNKNOWN_ID, "transfer refers to an unknown transaction"));
                 return;
             }
         }
@@ -486,7 +481,7 @@ final class ProducerLink extends Link {
                 && !new String(userId, StandardCharsets.UTF_8).equals(connection().user().name())) {
             refuseUnpublished(
                     received, transaction, AmqpError.UNAUTHORIZED_ACCESS,
-                    "the user-id is not that of the user who is logged in");
+                    "message user-id does not match the authenticated user");
             return;
         }
         switch (node) {
@@ -507,7 +502,7 @@ final class ProducerLink extends Link {
         }
     }
 
-    /** @param again whether it was sent to where its address led before, and there was nothing any more */
+    /** @param again whether this is a retry because the cached destination no longer exists */
     private void lookUp(
             Received received, IncomingMessage message, Relay relay, Transactions.Transaction transaction,
             boolean again) {
@@ -515,10 +510,10 @@ final class ProducerLink extends Link {
         NodeKind kind = NodeKind.ofAnnotation(message.jmsDestination());
         IncomingMessage kept;
         try {
-            // The reader's bytes are overwritten by the next frame.
+            // The next frame overwrites the parser's buffer.
             kept = message.copy();
         } catch (MessageFault e) {
-            throw new IllegalStateException("what was read once can't be read again", e);
+            throw new IllegalStateException("failed to parse the copy of a valid message", e);
         }
         int heldBytes = kept.sizeBytes();
         credit.lookedUp(heldBytes);
@@ -529,7 +524,7 @@ final class ProducerLink extends Link {
             @Override
             public void done(Destination destination) {
                 credit.lookedUp(-heldBytes);
-                // Also when the link has gone meanwhile: the message came before.
+                // Publish even if the link has since detached, because the message arrived first.
                 if (transaction != null && transaction.isOver()) {
                     if (received != null) {
                         finish(received, transaction.accepted());
@@ -551,19 +546,19 @@ final class ProducerLink extends Link {
                 }
             }
         });
-        // Looking up is work for other loops, as publishing is.
+        // Like a publish, a lookup adds load to other event loops.
         connection().published();
         regulateCredit();
     }
 
-    /** @param again whether a relay has looked up the address anew since it led nowhere */
+    /** @param again whether the relay has already retried the address lookup */
     private void route(
             Received received, IncomingMessage incoming, Destination to, String address,
             Transactions.Transaction transaction, boolean again) {
         String key = to.keyOf(incoming.subject());
         if (key == null) {
             refuseUnpublished(
-                    received, transaction, AmqpError.INVALID_FIELD, "a subject that is too long for a routing key");
+                    received, transaction, AmqpError.INVALID_FIELD, "message subject is too long for a routing key");
             return;
         }
         Client client = connection().client();
@@ -588,19 +583,19 @@ final class ProducerLink extends Link {
         } else if (reached == Client.NO_ACCESS) {
             BrokerError refusal = client.publishRefusal(to.exchange(), key);
             TerminusError error = refusal == null
-                    ? new TerminusError(AmqpError.UNAUTHORIZED_ACCESS, "not allowed: " + describe(to))
+                    ? new TerminusError(AmqpError.UNAUTHORIZED_ACCESS, "not allowed to publish to " + describe(to))
                     : TerminusError.of(refusal);
             refuse(received, transaction, error.condition(), error.description());
         } else {
             if (node instanceof Relay relay) {
                 relay.missed(address);
                 if (!again) {
-                    // As at its first use: what isn't there any more may be made again, or be something else by now.
+                    // Resolve again: the queue may be auto-created, or the name may now refer to something else.
                     lookUp(received, incoming, relay, transaction, true);
                     return;
                 }
             }
-            refuse(received, transaction, AmqpError.NOT_FOUND, "no longer there: " + describe(to));
+            refuse(received, transaction, AmqpError.NOT_FOUND, describe(to) + " no longer exists");
         }
         regulateCredit();
     }
@@ -617,7 +612,7 @@ final class ProducerLink extends Link {
         refuse(received, transaction, condition, description);
     }
 
-    /** Rejects a delivery, and dooms its transaction; one that was sent settled is dropped, which the log tells. */
+    /** Rejects a delivery and marks its transaction rollback-only. A pre-settled delivery is dropped and logged. */
     private void refuse(
             Received received, Transactions.Transaction transaction, Symbol condition, String description) {
         if (transaction != null) {
@@ -625,35 +620,34 @@ final class ProducerLink extends Link {
         }
         if (received == null) {
             connection().log().line(LogEvent.SETTLED_MESSAGE_DROPPED,
-                    "a settled message on link '{}' is dropped: {}", name(), description);
+                    "Dropped a pre-settled message on link '{}': {}", name(), description);
         } else {
             finish(received, within(transaction, new Rejected().setError(new ErrorCondition(condition, description))));
         }
         regulateCredit();
     }
 
-    /** Releases a delivery that no queue gets, and dooms its transaction. */
+    /** Releases an unroutable delivery and marks its transaction rollback-only. */
     private void release(Received received, Transactions.Transaction transaction, Destination to) {
         if (transaction != null) {
-            transaction.doom(AmqpError.NOT_FOUND, "no queue gets it by " + describe(to));
+            transaction.doom(AmqpError.NOT_FOUND, "message is unroutable in " + describe(to));
         }
         if (received != null) {
             finish(received, within(transaction, Released.getInstance()));
         }
     }
 
-    /** An outcome as its transaction tells it, if it has one (part 4, §4.4.1). */
+    /** Wraps the outcome in a transactional state if there is a transaction (part 4, §4.4.1). */
     private static <O extends DeliveryState & Outcome> DeliveryState within(
             Transactions.Transaction transaction, O outcome) {
         return transaction == null ? outcome : new TransactionalState().setTxnId(transaction.id()).setOutcome(outcome);
     }
 
-    /** What a delivery owed is done. */
     void resolved(Received received, BrokerError refusal) {
         if (refusal == null) {
             finish(received, null);
         } else if (refusal instanceof BrokerError.Unavailable && ends != null) {
-            // It waited for room, and was dropped with its connection: a sender that comes back may send it anew.
+            // The message was blocked and then dropped with its connection; a resuming sender may resend it.
             finish(received, Released.getInstance());
         } else {
             TerminusError error = TerminusError.of(refusal);
@@ -671,7 +665,7 @@ final class ProducerLink extends Link {
             return;
         }
         if (ends == LinkEnd.DETACHED || ends == LinkEnd.SESSION_ENDED) {
-            // The peer does not listen: it asks when it comes back.
+            // The peer learns the outcome when it resumes the link.
             received.outcome(state == null ? Accepted.getInstance() : state);
             return;
         }
@@ -689,7 +683,6 @@ final class ProducerLink extends Link {
         }
     }
 
-    /** A delivery is settled. */
     void forget(Received received) {
         received.over();
         session().received().remove(received.id());
@@ -700,18 +693,18 @@ final class ProducerLink extends Link {
         }
     }
 
-    // ---- the end
+    // ---- shutdown
 
     @Override
     void release(LinkEnd end, boolean orderly) {
         ends = end;
         if (partial != null && !peerEnds(end)) {
             connection().transactions().lost(
-                    partial.state, LinkError.DETACH_FORCED, "its link was ended before all of it had come");
+                    partial.state, LinkError.DETACH_FORCED, "link ended before the message was fully received");
         }
         dropPartial();
         if (end == LinkEnd.CLOSED) {
-            // Nobody is going to settle what is only waiting for that.
+            // The peer will never settle these deliveries.
             session().received().forEach(received -> {
                 if (received.link() == this && received.isTold()) {
                     forget(received);
@@ -725,7 +718,7 @@ final class ProducerLink extends Link {
         }
     }
 
-    /** Whether it is the peer's will that it ends, so that it knows what has not come. */
+    /** A peer that ends the link itself knows that its last delivery is incomplete. */
     private boolean peerEnds(LinkEnd end) {
         return switch (end) {
             case CLOSED, DETACHED -> true;

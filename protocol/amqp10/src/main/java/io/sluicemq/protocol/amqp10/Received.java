@@ -5,22 +5,19 @@ import io.sluicemq.api.Completion;
 import java.nio.ByteBuffer;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
 
-/**
- * A delivery that the peer has sent and that is not settled yet: what is owed for it is its outcome (part 2, §2.6.12). Owned by the
- * connection's loop.
- */
+/** An unsettled delivery from the peer (part 2, §2.6.12), and the completion of its publish. */
 final class Received extends Completion {
 
-    /** What is told its outcome; another one of the same name when it comes back. */
+    /** Replaced when the delivery is resumed on a new link. */
     private ProducerLink link;
     private int id;
     private final ByteBuffer tag;
-    /** Whether it is settled by us only when the peer has settled it (§2.8.3, second). */
+    /** Whether the broker settles only after the peer has (§2.8.3, second). */
     private final boolean second;
     private boolean told;
     private DeliveryState outcome;
     private boolean over;
-    /** What stands for it where it is kept over connections; null if it isn't. */
+    /** The entry that represents this delivery across connections, or null. */
     private KeptLink.Arrived kept;
 
     Received(ProducerLink link, int id, ByteBuffer tag, boolean second) {
@@ -47,7 +44,6 @@ final class Received extends Completion {
         return second;
     }
 
-    /** Whether the peer has been told its outcome and is to settle it. */
     boolean isTold() {
         return told;
     }
@@ -56,17 +52,15 @@ final class Received extends Completion {
         told = true;
     }
 
-    /** Its outcome, if it has come to one and the peer has not settled it; else null. */
+    /** Returns the outcome awaiting the peer's settlement, or null. */
     DeliveryState outcome() {
         return outcome;
     }
 
-    /** It has come to an outcome, but is not settled. */
     void outcome(DeliveryState state) {
         outcome = state;
     }
 
-    /** The peer resumes it on a link that it has attached again, by another id. */
     void resumed(ProducerLink on, int newId) {
         link = on;
         id = newId;
@@ -77,22 +71,19 @@ final class Received extends Completion {
         return kept;
     }
 
-    /** It is kept, or was. */
     void keptAs(KeptLink.Arrived arrived) {
         kept = arrived;
     }
 
-    /** Whether nobody is to be told its outcome any more. */
+    /** If true, no outcome is sent any more. */
     boolean isOver() {
         return over;
     }
 
-    /** It is settled. */
     void over() {
         over = true;
     }
 
-    /** The peer forgets about it, whatever has become of it. */
     void settledByPeer() {
         link.forget(this);
     }

@@ -17,25 +17,21 @@ import org.apache.qpid.protonj2.types.transactions.TransactionalState;
 import org.apache.qpid.protonj2.types.transport.Attach;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
 
-/**
- * What a sending link of the peer goes on with that the link before had been sent, and what it leaves itself (part 2, §2.6.13). Owned by
- * the connection's loop.
- */
+/** The unsettled deliveries that a producer link inherits on resume and passes on when it ends (part 2, §2.6.13). */
 @LoopOwned
 final class ReceivedBefore {
 
-    /** Bytes of an attach of ours with source and target of usual size, beside its name. */
+    /** Estimated size of the attach response, excluding the link name. */
     private static final int ATTACH_BYTES = 300;
 
-    /** Bytes of an entry of an unsettled map beside its tag. */
+    /** Size of an unsettled map entry, excluding the tag. */
     private static final int UNSETTLED_ENTRY_BYTES = 10;
 
     private final ProducerLink link;
-    /** What the peer may resume. */
     private Map<ByteBuffer, Received> resumable = Map.of();
-    /** What came from another connection and has not come to an outcome. */
+    /** Deliveries from another connection whose outcome is still pending. */
     private final Map<KeptLink.Arrived, Received> awaited = new HashMap<>(0);
-    /** What the link before has left and this one has not looked at, or what this one leaves; null if there is nothing. */
+    /** State inherited but not yet restored, or state to pass on to the next link; may be null. */
     private KeptLink kept;
 
     ReceivedBefore(ProducerLink link) {
@@ -46,17 +42,17 @@ final class ReceivedBefore {
         return link.connection();
     }
 
-    /** Takes what another connection has left, or this one; null if that is nothing. */
+    /** @param left the state of the previous link, or null */
     void take(KeptLink left) {
         kept = left;
     }
 
     /**
-     * Tells what has become of the deliveries that the peer has not settled, as far as that fits into a frame; others are forgotten.
+     * Reports the state of the deliveries that the peer lists, as far as the frame size allows, and forgets the rest.
      *
-     * @param unsettled the peer's map; null if it knows nothing
-     * @param second whether the link settles when the peer has
-     * @return the tags that are in use
+     * @param unsettled the peer's unsettled map, or null
+     * @param second whether the link's rcv-settle-mode is second
+     * @return the tags in use
      */
     Set<ByteBuffer> tell(Attach answer, Map<Binary, DeliveryState> unsettled, boolean second) {
         Set<ByteBuffer> known = new HashSet<>();
@@ -74,7 +70,7 @@ final class ReceivedBefore {
         Map<Binary, DeliveryState> told = new LinkedHashMap<>();
         int room = connection().peerFrameMax() - ATTACH_BYTES - 4 * link.name().length();
         for (Received each : resumable.values()) {
-            // Only an outcome without fields is sure to fit; that there is another is told when it is resumed.
+            // Only outcomes without fields are certain to fit; others are reported when the delivery is resumed.
             room -= each.tag().remaining() + UNSETTLED_ENTRY_BYTES;
             if (room < 0) {
                 answer.setIncompleteUnsettled(true);
@@ -108,16 +104,16 @@ final class ReceivedBefore {
         return taken;
     }
 
-    /** The peer resumes a delivery; null if it isn't known. */
+    /** Returns null if the tag is unknown. */
     Received resumed(ByteBuffer tag) {
         return resumable.remove(tag);
     }
 
-    /** Something has come to an outcome that the peer may be waiting for; returns it if that is so. */
+    /** Records a late outcome. Returns the delivery if the peer has resumed it and must be notified, otherwise null. */
     Received outcome(KeptLink.Arrived arrived, DeliveryState outcome) {
         Received received = awaited.remove(arrived);
         if (received == null) {
-            arrived.outcome(outcome); // it is kept, and on nobody's way yet
+            arrived.outcome(outcome); // still suspended and owned by this link
             return null;
         }
         if (resumable.containsValue(received)) {
@@ -127,11 +123,7 @@ final class ReceivedBefore {
         return received;
     }
 
-    /**
-     * The link ends: what is not settled is for the one of its name that comes back.
-     *
-     * @param lifetimeSeconds how long it is to be kept for any connection
-     */
+    /** Suspends the unsettled deliveries, unless the link was closed. The lifetime applies across connections. */
     void end(LinkEnd how, long lifetimeSeconds) {
         if (how == LinkEnd.CLOSED) {
             resumable.values().forEach(Received::over);
@@ -167,7 +159,7 @@ final class ReceivedBefore {
         List<KeptLink.Arrived> arrived = new ArrayList<>();
         int left = unsettled.size();
         for (Received each : unsettled) {
-            // What is accepted if a transaction is committed can't outlive that transaction's connection.
+            // A transactional outcome cannot outlive the transaction's connection.
             if (left-- > LinkRegistry.MOST_DELIVERIES_OF_LINK || each.outcome() instanceof TransactionalState) {
                 each.over();
                 continue;
@@ -182,7 +174,7 @@ final class ReceivedBefore {
         kept = arrived.isEmpty() ? null : new KeptLink(arrived, List.of(), 0, lifetimeSeconds);
     }
 
-    /** What is left for a link that comes back on any connection; null if that is nothing. */
+    /** Returns the state for a link that resumes on any connection, or null. */
     KeptLink left() {
         return kept;
     }

@@ -15,16 +15,15 @@ import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.apache.qpid.protonj2.types.transport.Disposition;
 
 /**
- * What becomes of the deliveries of a receiving link: by what its receiver says (part 3, §3.4), by its source's default-outcome, or by the
- * link's end. Owned by the connection's loop.
+ * Settles a consumer link's deliveries by disposition (part 3, §3.4), by default-outcome, or when the link ends.
  *
- * <p>Invariant: a delivery is settled in its queue once, by the first outcome that is told; one in a transaction by that.
+ * <p>Invariant: a delivery is settled in its queue once, by its first outcome or by that outcome's transaction.
  */
 @LoopOwned
 final class ReceiverOutcomes {
 
     private final ConsumerLink link;
-    /** What the peer's attach asks for; may be null. */
+    /** The source in the peer's attach; may be null. */
     private final Source wanted;
 
     ReceiverOutcomes(ConsumerLink link, Source wanted) {
@@ -36,7 +35,6 @@ final class ReceiverOutcomes {
         return link.session();
     }
 
-    /** The receiver says how a delivery ends (part 3, §3.4), or that it has forgotten it. */
     void disposed(Sent sent, Disposition disposition) {
         DeliveryState state = disposition.getState();
         if (sent.isBound()) {
@@ -48,12 +46,11 @@ final class ReceiverOutcomes {
         if (state instanceof TransactionalState transactional) {
             Transactions.Transaction transaction = link.connection().transactions().find(transactional.getTxnId());
             if (transaction == null) {
-                link.detach(AmqpFault.link(
-                        Transactions.UNKNOWN_ID, "an outcome in a transaction that is not there"));
+                link.detach(AmqpFault.link(Transactions.UNKNOWN_ID, "disposition refers to an unknown transaction"));
                 return;
             }
             if (link.isCut()) {
-                transaction.doom(Transactions.CUT); // the delivery is about to be taken back
+                transaction.doom(Transactions.CUT); // the delivery is about to be revoked
                 return;
             }
             DeliveryState said = (DeliveryState) transactional.getOutcome();
@@ -83,7 +80,7 @@ final class ReceiverOutcomes {
         }
     }
 
-    /** Null if it is no outcome yet. */
+    /** Returns null for a non-terminal state. */
     static Outcome outcome(DeliveryState state) {
         return switch (state) {
             case Accepted s -> Outcome.ACCEPTED;
@@ -99,24 +96,22 @@ final class ReceiverOutcomes {
         };
     }
 
-    /** What becomes of a delivery that is settled without an outcome (part 3, §3.5.3, default-outcome). */
+    /** Applies to deliveries settled without an outcome (part 3, §3.5.3, default-outcome). */
     private Outcome defaultOutcome() {
         Outcome outcome = wantedDefaultOutcome();
         return outcome == null ? Outcome.RETURNED : outcome;
     }
 
-    /** Null if none is asked for. */
     private Outcome wantedDefaultOutcome() {
         return wanted == null ? null : outcome((DeliveryState) wanted.getDefaultOutcome());
     }
 
     /**
-     * What becomes of deliveries that are not settled at the end: the default outcome goes for them, too, if the source is destroyed
-     * (part 3, §3.5.3). One that only counts them as failed does not: JMS clients ask for it always, and would have all that a
-     * consumer has prefetched counted when it is closed, up to where messages become dead letters that no application has seen.
+     * Returns the outcome for deliveries left unsettled when the link ends. The default outcome applies if the source
+     * is destroyed (part 3, §3.5.3), unless it only marks the delivery as failed. JMS clients always request that, and
+     * it would eventually dead-letter prefetched messages that no application has seen.
      *
-     * @param expiry the policy of the link's source
-     * @param orderly whether the peer knows what it has got
+     * @param orderly whether the peer knows which deliveries it received
      */
     Outcome atEnd(TerminusExpiryPolicy expiry, LinkEnd how, boolean orderly) {
         boolean destroyed = how.ends(expiry)
@@ -125,11 +120,11 @@ final class ReceiverOutcomes {
         if (byDefault != null && byDefault != Outcome.REQUEUED) {
             return byDefault;
         }
-        // Where the peer has gone without a word it may have dealt with them.
+        // A peer that disconnected abruptly may have processed the messages.
         return orderly ? Outcome.RETURNED : Outcome.REQUEUED;
     }
 
-    /** The outcome that a receiver waits for is final. */
+    /** Settles the delivery for a receiver that is waiting for confirmation of its outcome. */
     void outcomeFinal(Sent sent, DeliveryState state) {
         session().sent().remove(sent.id());
         if (state instanceof Accepted) {

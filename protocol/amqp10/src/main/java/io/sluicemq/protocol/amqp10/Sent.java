@@ -5,14 +5,14 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.Delivery;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
 
-/** A delivery that we have sent and that is not settled. Owned by the connection's loop. */
+/** An unsettled delivery sent to the peer. Owned by the connection's event loop. */
 final class Sent {
 
     private final ConsumerLink link;
     private final int id;
     private final long tag;
     private final Delivery delivery;
-    /** Whether its outcome is part of a transaction, or is being made final. */
+    /** Whether an outcome is waiting for a transaction commit or for the queue's confirmation. */
     private boolean bound;
     private boolean forgotten;
 
@@ -51,7 +51,6 @@ final class Sent {
         bound = false;
     }
 
-    /** The receiver has settled it, after it had told an outcome that is not final yet. */
     void forgotten() {
         forgotten = true;
     }
@@ -60,7 +59,7 @@ final class Sent {
         return forgotten;
     }
 
-    /** What is owed to a receiver that waits for its outcome to be settled by us. */
+    /** Returns a completion that sends the broker's settlement once the outcome is final. */
     Completion owed(DeliveryState state) {
         return new Completion(link.connection().loop()) {
             @Override

@@ -21,19 +21,18 @@ import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.apache.qpid.protonj2.types.transport.Transfer;
 
 /**
- * What a receiving link goes on with that the link before had sent (part 2, §2.6.13): deliveries to be sent again, and outcomes to be told, in
- * their old order. Owned by the connection's loop.
+ * The deliveries that a consumer link inherits on resume (part 2, §2.6.13). Each is resent, or has its outcome
+ * confirmed, in the original order.
  *
- * <p>Invariant: what stands here with an outcome is settled in its queue, or about to be, with the link's consumer or its end; the rest is to be
- * settled by whoever takes it from here.
+ * <p>Invariant: an entry with an outcome is settled in its queue at the latest when the link subscribes or ends. The
+ * caller that removes any other entry must settle it.
  */
 @LoopOwned
 final class SentBefore {
 
-    /** Bytes of an attach of ours with source and target of usual size, beside its name. */
+    /** Estimated size of the attach response, excluding the link name. */
     private static final int ATTACH_BYTES = 400;
 
-    /** Bytes of an entry of an unsettled map. */
     private static final int UNSETTLED_ENTRY_BYTES = 24;
 
     private final ConsumerLink link;
@@ -42,15 +41,10 @@ final class SentBefore {
     private int total;
     private int epoch;
 
-    /**
-     * A delivery of the link before.
-     *
-     * @param delivery as it is to be settled here
-     * @param outcome what it has come to at the receiver, and in its queue by now; null if it is to be sent again
-     */
+    /** @param outcome the receiver's outcome; null if the delivery must be resent */
     private record Entry(KeptLink.Sent kept, Delivery delivery, DeliveryState outcome) {}
 
-    /** A delivery that the receiver is not to have again: it goes back when there is a consumer to which that can be told. */
+    /** Requeued only once the new consumer exists, so that the queue can exclude that consumer. */
     private record Refused(Delivery delivery, Outcome outcome) {}
 
     SentBefore(ConsumerLink link) {
@@ -58,11 +52,12 @@ final class SentBefore {
     }
 
     /**
-     * Settles what the peer has an outcome for, or doesn't know; what it knows is to be resumed.
+     * Settles the deliveries that the peer has an outcome for or does not list, and schedules the listed ones to
+     * resume.
      *
-     * @param unsettled the peer's map; null if it knows nothing
-     * @param again whether deliveries may be sent again; else they go back, and come as new ones
-     * @param then run when all that is settled is final: what goes back is in its queue before anybody consumes from that
+     * @param unsettled the peer's unsettled map, or null
+     * @param again whether deliveries may be resent; otherwise they are requeued
+     * @param then runs when the settlements are final, so that requeued messages are in place before consuming starts
      */
     void take(KeptLink left, Map<Binary, DeliveryState> unsettled, boolean again, Runnable then) {
         Loop here = link.connection().loop();
@@ -94,7 +89,7 @@ final class SentBefore {
         resolved.handedOut();
     }
 
-    /** Tags that could be ours, and what the peer says of their deliveries. */
+    /** Skips tags that the broker cannot have issued. */
     private static Map<Long, DeliveryState> ofOurs(Map<Binary, DeliveryState> unsettled) {
         Map<Long, DeliveryState> known = new HashMap<>();
         if (unsettled != null) {
@@ -111,7 +106,7 @@ final class SentBefore {
         return ByteBuffer.allocate(Long.BYTES).putLong(tag).array();
     }
 
-    /** An outcome as small as it gets: the receiver knows what it has said. */
+    /** Strips variable-size fields, which the receiver already knows. */
     private static DeliveryState withoutFields(DeliveryState state) {
         return switch (state) {
             case Rejected rejected -> new Rejected();
@@ -122,7 +117,7 @@ final class SentBefore {
         };
     }
 
-    /** The link has a consumer, or will have none: gives back what that one is not to have. */
+    /** Called once the link has its consumer or is certain not to get one. */
     void giveBackRefused() {
         for (Refused each : refused) {
             link.connection().settleLater(each.delivery, each.outcome);
@@ -130,7 +125,7 @@ final class SentBefore {
         refused.clear();
     }
 
-    /** Tells what is to be resumed, as far as that fits into a frame. */
+    /** Lists the deliveries to resume, as far as the frame size allows. */
     Attach tell(Attach answer) {
         if (due.isEmpty()) {
             return answer;
@@ -152,32 +147,31 @@ final class SentBefore {
         return due.isEmpty();
     }
 
-    /** How many are still to be sent, the one among them of which a part was. */
+    /** Returns the number of entries left to send, including a partly sent one. */
     int size() {
         return due.size();
     }
 
-    /** How many there were: they take credit of the link, and are no deliveries of its consumer. */
+    /** Returns the initial number of entries. They use link credit but do not count against the queue consumer. */
     int total() {
         return total;
     }
 
-    /** How often the link has come back. */
+    /** Returns the number of times the link has resumed. */
     int epoch() {
         return epoch;
     }
 
-    /** The tag of a delivery that is new: none of the link before can have it. */
+    /** Returns a tag that cannot collide with those of previous links. */
     long newTag(int deliveryId) {
         return (long) epoch << Integer.SIZE | Integer.toUnsignedLong(deliveryId);
     }
 
-    /** Whether of the next one only the outcome is to be told. */
     boolean isNextOver() {
         return !due.isEmpty() && due.peek().outcome != null;
     }
 
-    /** Takes the next one, which is over, as a transfer without handle and delivery-id. */
+    /** Removes the next entry and returns its outcome as a transfer. The caller sets the handle and delivery-id. */
     Transfer takeOver() {
         Entry over = due.poll();
         return new Transfer()
@@ -196,16 +190,11 @@ final class SentBefore {
         return due.peek().kept.tag();
     }
 
-    /** All of the next one was sent, or it is dealt with otherwise. */
     void sent() {
         due.poll();
     }
 
-    /**
-     * The link ends.
-     *
-     * @param keeps whether the rest is for a link that follows, and added to {@code left}; else it is given back
-     */
+    /** Adds the unsent deliveries to {@code retained} if {@code retain} is set; otherwise requeues them. */
     void end(boolean keeps, List<KeptLink.Sent> left) {
         giveBackRefused();
         for (Entry each : due) {

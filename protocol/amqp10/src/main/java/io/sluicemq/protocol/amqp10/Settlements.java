@@ -6,10 +6,7 @@ import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.apache.qpid.protonj2.types.transport.Disposition;
 import org.apache.qpid.protonj2.types.transport.Role;
 
-/**
- * The dispositions that a session owes: those of a turn leave together, and one stands for as many deliveries as follow each other
- * with the same outcome. Owned by the connection's loop.
- */
+/** Batches a session's dispositions per loop iteration. Consecutive accepted deliveries share one frame. */
 @LoopOwned
 final class Settlements {
 
@@ -23,7 +20,6 @@ final class Settlements {
         this.session = session;
     }
 
-    /** Deliveries that follow each other. */
     private final class Run {
         private final boolean receiver;
         private int first;
@@ -57,25 +53,21 @@ final class Settlements {
         }
     }
 
-    /** A delivery of the peer's is accepted. */
     void accepted(int id, boolean settled) {
         received.add(id, settled);
         plan();
     }
 
-    /** A delivery of the peer's has come to another outcome. */
     void other(int id, boolean settled, DeliveryState state) {
         received.write();
         write(Role.RECEIVER, id, settled, state);
     }
 
-    /** A delivery of ours was accepted by the peer, and that is final. */
     void sentAccepted(int id) {
         sent.add(id, true);
         plan();
     }
 
-    /** A delivery of ours has come to another outcome at the peer, and that is final. */
     void sentOther(int id, DeliveryState state) {
         sent.write();
         write(Role.SENDER, id, true, state);
@@ -94,7 +86,7 @@ final class Settlements {
             planned = true;
             session.connection().loop().atTurnEnd(flush);
             if (session.isOpen()) {
-                // Asked for now, the buffer is flushed after that and in the same turn.
+                // Requesting the buffer now schedules the socket flush after this one, in the same iteration.
                 session.connection().out();
             }
         }

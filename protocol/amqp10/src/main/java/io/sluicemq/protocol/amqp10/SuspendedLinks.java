@@ -9,12 +9,10 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * The peer's sending links that have been detached without being closed and that do not outlive their connection, with the deliveries
- * that were not settled then (part 2, §2.6.5): a link of the same name that comes back on the connection learns what has become of
- * them. Owned by the connection's loop. Links that outlive their connections are the {@link LinkRegistry}'s.
+ * The unsettled deliveries of detached producer links that can resume only on the same connection (part 2, §2.6.5).
+ * Links that outlive their connection are in the {@link LinkRegistry}.
  *
- * <p>Invariant: there are {@link #MOST_LINKS} at most, each with {@link #MOST_DELIVERIES_OF_LINK} at most, the latest ones, and {@link
- * #MOST_DELIVERIES} in all; they count as memory that the connection holds. What was suspended first goes first.
+ * <p>Each link retains its latest deliveries, which count as connection memory. The oldest link is evicted first.
  */
 @LoopOwned
 final class SuspendedLinks {
@@ -22,10 +20,9 @@ final class SuspendedLinks {
     private static final int MOST_LINKS = 256;
     private static final int MOST_DELIVERIES_OF_LINK = 1_000;
 
-    /** Deliveries of all links together. */
     static final int MOST_DELIVERIES = 16_000;
 
-    /** What a delivery takes of memory, in bytes, by rule of thumb. */
+    /** Estimated memory per delivery. */
     private static final int DELIVERY_BYTES = 256;
 
     private final ConnectionSession connection;
@@ -36,7 +33,7 @@ final class SuspendedLinks {
         this.connection = connection;
     }
 
-    /** Keeps the deliveries of a link, the earliest first. */
+    /** @param unsettled oldest first */
     void keep(String name, List<Received> unsettled) {
         drop(name);
         Map<ByteBuffer, Received> byTag = new LinkedHashMap<>();
@@ -52,7 +49,7 @@ final class SuspendedLinks {
         while (links.size() > MOST_LINKS || deliveries > MOST_DELIVERIES) {
             String eldest = links.keySet().iterator().next();
             connection.log().line(LogEvent.UNSETTLED_FORGOTTEN,
-                    "what link '{}' had not settled is not kept any more: {} links with {} deliveries are", eldest,
+                    "Discarded the resume state of link '{}': connection limit exceeded ({} links, {} deliveries)", eldest,
                     links.size(), deliveries);
             drop(eldest);
         }
@@ -63,11 +60,7 @@ final class SuspendedLinks {
         connection.holdsMemory((long) DELIVERY_BYTES * difference);
     }
 
-    /**
-     * Takes the deliveries of a link that comes back, by their tags; empty if there are none.
-     *
-     * @param known tags of those that the peer wants to know of; the others are forgotten
-     */
+    /** Removes a link's state and returns the deliveries whose tags are in {@code known}. The rest are forgotten. */
     Map<ByteBuffer, Received> take(String name, Set<ByteBuffer> known) {
         Map<ByteBuffer, Received> kept = links.remove(name);
         if (kept == null) {

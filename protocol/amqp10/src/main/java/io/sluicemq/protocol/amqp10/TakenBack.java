@@ -5,29 +5,27 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * The deliveries that a session's receivers have lost by being ended from here, for their slowness or otherwise. Their outcomes may be on their way still, or come
- * later, as the application does not know: one in a transaction must not pass for one that has been. Owned by the connection's loop.
+ * The deliveries revoked when the broker detached a session's consumer links. The client may still acknowledge them,
+ * and a transaction that does so must not commit.
  *
- * <p>Invariant: runs of numbers neither overlap nor touch; there are {@link #MOST_RUNS} of them at most, of which those with the lowest
- * numbers are forgotten for new ones.
+ * <p>Invariant: ranges neither overlap nor touch. Beyond {@link #MOST_RUNS}, the lowest range is evicted.
  */
 @LoopOwned
 final class TakenBack {
 
     static final int MOST_RUNS = 1024;
 
-    /** What a run takes of memory, in bytes, by rule of thumb. */
+    /** Estimated memory per range. */
     static final int RUN_BYTES = 64;
 
-    /** The last number of each run, by its first. */
+    /** Maps the first number of each range to its last. */
     private final TreeMap<Long, Long> runs = new TreeMap<>();
 
-    /** Bytes of memory that it takes. */
     int bytes() {
         return runs.size() * RUN_BYTES;
     }
 
-    /** @param number of a delivery among all of the session, which never wraps */
+    /** @param number the delivery's 64-bit sequence number in the session */
     void add(long number) {
         Map.Entry<Long, Long> below = runs.floorEntry(number);
         if (below != null && below.getValue() >= number) {
@@ -41,7 +39,7 @@ final class TakenBack {
         }
     }
 
-    /** Whether one of the numbers from {@code first} to {@code last}, both included, is among them. */
+    /** Both bounds are inclusive. */
     boolean anyOf(long first, long last) {
         Map.Entry<Long, Long> below = runs.floorEntry(last);
         return first <= last && below != null && below.getValue() >= first;

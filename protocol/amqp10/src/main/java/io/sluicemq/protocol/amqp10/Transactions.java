@@ -27,34 +27,29 @@ import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.apache.qpid.protonj2.types.transport.LinkError;
 
-/**
- * The transactions of a connection (part 4): they may span its links and sessions. Owned by the connection's loop.
- */
+/** A connection's open transactions (part 4). A transaction may span links and sessions. */
 @LoopOwned
 final class Transactions {
 
     static final Symbol UNKNOWN_ID = TransactionErrors.UNKNOWN_ID;
 
-    /** Transactions that a connection may have at a time, those whose commits wait among them. */
+    /** The limit per connection, including transactions that are committing. */
     static final int MOST = 1024;
 
-    /** What an outcome takes of memory while its transaction lasts, in bytes, by rule of thumb. */
+    /** Estimated memory per uncommitted outcome. */
     private static final int RETIRED_BYTES = 160;
 
-    /** Why one is rolled back that ends deliveries of a link which was cut. */
+    /** The rollback cause for a transaction that acknowledges deliveries of a disconnected slow consumer. */
     static final TerminusError CUT = new TerminusError(
             AmqpError.RESOURCE_LIMIT_EXCEEDED,
-            ConsumerSink.TOO_SLOW
-                    + " Its link was detached, and the deliveries that were to end with this are taken back");
+            ConsumerSink.TOO_SLOW + " Its link was detached and the deliveries in this transaction were revoked");
 
-    /** Likewise of a link that was ended from here for another reason. */
     static final TerminusError ENDED = new TerminusError(
             LinkError.DETACH_FORCED,
-            "the link of a delivery that was to end with this was detached, and the delivery is taken back");
+            "a delivery acknowledged in this transaction was revoked because its link was detached");
 
     private final ConnectionSession connection;
     private final Map<Long, Transaction> open = new HashMap<>();
-    /** Those that are not open any more, but not committed yet. */
     private int committing;
     private long nextId = 1;
 
@@ -62,7 +57,7 @@ final class Transactions {
         this.connection = connection;
     }
 
-    /** Begins one; null if there are too many. */
+    /** Starts a transaction; returns null if the limit is reached. */
     Transaction declare(CoordinatorLink by) {
         if (open.size() + committing >= MOST) {
             return null;
@@ -72,7 +67,7 @@ final class Transactions {
         return transaction;
     }
 
-    /** The transaction of that id; null if there is none. */
+    /** Returns null if the ID is unknown or the transaction is being discharged. */
     Transaction find(Binary id) {
         if (id == null || id.getLength() != Long.BYTES) {
             return null;
@@ -81,7 +76,7 @@ final class Transactions {
         return found == null || found.discharge != null ? null : found;
     }
 
-    /** Those of a coordinator that has gone are rolled back (part 4, §4.4.2). */
+    /** Rolls back the transactions of a detached coordinator link (part 4, §4.4.2). */
     void end(CoordinatorLink by) {
         for (Transaction each : List.copyOf(open.values())) {
             if (each.by == by && each.discharge == null) {
@@ -90,7 +85,7 @@ final class Transactions {
         }
     }
 
-    /** A link is cut: what ends deliveries of it can't be committed any more. */
+    /** Marks every transaction that acknowledges deliveries of this link as rollback-only. */
     void doom(ConsumerLink cut) {
         for (Transaction each : open.values()) {
             if (each.retired.containsKey(cut)) {
@@ -99,11 +94,7 @@ final class Transactions {
         }
     }
 
-    /**
-     * A transfer comes to nothing, and its sender may never hear of that by an outcome: what it was part of can't be committed any more.
-     *
-     * @param state of the transfer; null if it has none
-     */
+    /** Marks the transaction in {@code state}, if any, as rollback-only: the sender may never receive an outcome. */
     void lost(DeliveryState state, Symbol condition, String why) {
         Transaction transaction = state instanceof TransactionalState in ? find(in.getTxnId()) : null;
         if (transaction != null) {
@@ -111,38 +102,37 @@ final class Transactions {
         }
     }
 
-    /** A link that was cut gives back all it has sent, which is also what would end with a transaction that is doomed. */
+    /** Requeues a disconnected slow consumer's deliveries that have uncommitted outcomes. */
     void takeBack(ConsumerLink cut) {
         for (Transaction each : open.values()) {
             each.takeBack(cut);
         }
     }
 
-    /** The connection ends: all are rolled back. */
     void end() {
         for (Transaction each : List.copyOf(open.values())) {
             each.rollBack();
         }
     }
 
-    /** Publishes and outcomes that happen together or not at all. */
+    /** Publishes and acknowledgements that take effect atomically. */
     final class Transaction {
 
-        /** @param number in the order of all of the transaction */
+        /** @param number the order within the transaction */
         private record Retired(long number, Sent sent, Outcome outcome, DeliveryState state, boolean settled) {}
 
         private final long number;
         private final CoordinatorLink by;
         private final Client.Transaction work = connection.client().begin();
-        /** By link, as one that is cut takes its own back; in their order. */
+        /** Uncommitted outcomes, grouped by link so that one link's deliveries can be revoked. */
         private final Map<ConsumerLink, List<Retired>> retired = new LinkedHashMap<>();
         private final TransactionalState accepted;
-        /** Messages whose addresses are being looked up: they belong to it, and a commit waits for them. */
+        /** The number of messages awaiting address lookup. A commit waits for them. */
         private int underWay;
         private long retirements;
-        /** The commit that waits. */
+        /** The callback of a commit that is waiting for lookups. */
         private Answer<Void> discharge;
-        /** Why it can't be committed; null if it can. */
+        /** Non-null if the transaction is rollback-only. */
         private TerminusError doom;
         private boolean over;
 
@@ -156,7 +146,7 @@ final class Transactions {
             return new Binary(ByteBuffer.allocate(Long.BYTES).putLong(number).array());
         }
 
-        /** The state of a delivery that is accepted if it is committed. */
+        /** Returns the provisional accepted state for deliveries in this transaction. */
         TransactionalState accepted() {
             return accepted;
         }
@@ -165,17 +155,15 @@ final class Transactions {
             return work.publish(message, producer);
         }
 
-        /** Whether it is discharged, so that nothing can be published in it any more. */
         boolean isOver() {
             return over;
         }
 
-        /** A message is to be published in it, but not yet; {@link #arrived} follows. */
+        /** Delays any commit until the matching {@link #arrived}. */
         void expect() {
             underWay++;
         }
 
-        /** A message that was expected is published, or isn't going to be. */
         void arrived() {
             underWay--;
             if (underWay == 0 && discharge != null && !over) {
@@ -184,21 +172,20 @@ final class Transactions {
         }
 
         /**
-         * A message of it is refused or lost: it must not be committed without. Its sender may not look at outcomes before it commits, and
-         * is never told one if it has sent the message settled.
+         * Prevents a commit without a rejected or lost message. The sender may not check outcomes before committing,
+         * and receives none for pre-settled messages.
          */
         void doom(Symbol condition, String why) {
-            doom(new TerminusError(condition, "a message of it is refused: " + why));
+            doom(new TerminusError(condition, "a message in the transaction was rejected: " + why));
         }
 
-        /** It can't be committed any more. */
         void doom(TerminusError why) {
             if (doom == null) {
                 doom = why;
             }
         }
 
-        /** At once, as others wait for it; the rest when it is discharged. */
+        /** Requeues immediately instead of at discharge, because other consumers may be waiting. */
         private void takeBack(ConsumerLink link) {
             List<Retired> taken = retired.remove(link);
             if (taken == null) {
@@ -207,18 +194,14 @@ final class Transactions {
             for (Retired each : taken) {
                 link.session().sent().remove(each.sent.id());
                 if (!each.settled) {
-                    link.session().tookBack(each.sent.id(), CUT); // its receiver may say another outcome in the next one
+                    link.session().tookBack(each.sent.id(), CUT); // may be acknowledged again later
                 }
                 connection.settleLater(each.sent.delivery(), Outcome.REQUEUED);
             }
             connection.holdsMemory(-(long) RETIRED_BYTES * taken.size());
         }
 
-        /**
-         * A delivery ends so, if it is committed.
-         *
-         * @param state the same as the receiver has said it, which is told to it then unless it has settled the delivery
-         */
+        /** Adds an outcome. On commit, {@code state} is echoed to the receiver unless it has settled the delivery. */
         void retire(Sent sent, Outcome outcome, DeliveryState state, boolean settled) {
             connection.holdsMemory(RETIRED_BYTES);
             retired.computeIfAbsent(sent.link(), link -> new ArrayList<>())
@@ -232,7 +215,7 @@ final class Transactions {
             giveBack();
         }
 
-        /** What was retired has not been: what its receiver has settled returns, the rest is the receiver's again. */
+        /** Requeues deliveries that the receiver has settled or detached from; the rest stay with the receiver. */
         private void giveBack() {
             for (Retired each : inOrder()) {
                 if (each.settled || each.sent.isForgotten() || !each.sent.link().attached()) {
@@ -261,7 +244,7 @@ final class Transactions {
             retired.clear();
         }
 
-        /** @param answer refused if all of it is undone */
+        /** @param answer fails if the transaction was rolled back */
         void commit(Answer<Void> answer) {
             if (underWay > 0) {
                 discharge = answer;

@@ -4,11 +4,9 @@ import java.util.Arrays;
 import java.util.function.Consumer;
 
 /**
- * Deliveries of a session that are not settled, by their delivery-id: a serial number (§2.8.10, RFC 1982), given in order. Owned
- * by the connection's loop.
+ * A session's unsettled deliveries by delivery-id, an increasing serial number (§2.8.10, RFC 1982). Not thread-safe.
  *
- * <p>Invariant: the numbers in {@code numbers} from {@code head} to {@code tail} rise; an entry that has left is null until
- * the rest is moved together.
+ * <p>Invariant: {@code numbers} ascends from {@code head} to {@code tail}; removed entries are null until compaction.
  */
 final class Unsettled<T> {
 
@@ -20,19 +18,19 @@ final class Unsettled<T> {
     private int tail;
     private int size;
     private long latest;
-    /** How often entries have got other places. */
+    /** Incremented when indexes change, so that iteration can find its position again. */
     private int moves;
 
     int size() {
         return size;
     }
 
-    /** What serial number {@code id} stands for, given that it is not far from the latest one. */
+    /** Expands a recent 32-bit ID to its 64-bit sequence number. */
     private long unwrap(int id) {
         return latest + (id - (int) latest);
     }
 
-    /** Adds the next delivery. Its id is behind all that were added before. */
+    /** The ID must be greater than all IDs added before. */
     void add(int id, T entry) {
         long number = unwrap(id);
         latest = number;
@@ -63,7 +61,6 @@ final class Unsettled<T> {
         }
     }
 
-    /** The place of the first number that is not below this one. */
     private int place(long number) {
         if (head < tail && numbers[head] >= number) {
             return head;
@@ -72,14 +69,14 @@ final class Unsettled<T> {
         return found >= 0 ? found : -found - 1;
     }
 
-    /** The delivery of that id; null if there is none. */
+    /** Returns the delivery, or null if absent. */
     T get(int id) {
         long number = unwrap(id);
         int at = place(number);
         return at < tail && numbers[at] == number ? cast(entries[at]) : null;
     }
 
-    /** Takes the delivery of that id away; null if there is none. */
+    /** Returns the removed delivery, or null if absent. */
     T remove(int id) {
         long number = unwrap(id);
         int at = place(number);
@@ -105,15 +102,12 @@ final class Unsettled<T> {
         }
     }
 
-    /**
-     * Hands on those from {@code first} to {@code last}, both included, which may be removed meanwhile. Those that are added meanwhile
-     * are left out.
-     */
+    /** Visits an inclusive ID range. The action may remove entries; entries that it adds are not visited. */
     void forEach(int first, int last, Consumer<T> action) {
         forEach(unwrap(first), Math.min(unwrap(last), latest), action);
     }
 
-    /** Hands on all, which may be removed meanwhile. Those that are added meanwhile are left out. */
+    /** Visits all entries. The action may remove entries; entries that it adds are not visited. */
     void forEach(Consumer<T> action) {
         if (size > 0) {
             forEach(numbers[head], latest, action);

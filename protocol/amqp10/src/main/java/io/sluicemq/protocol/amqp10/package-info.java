@@ -1,2 +1,5 @@
-/** AMQP 1.0 (ISO/IEC 19464) on the engine of Apache Qpid protonj2. */
+/**
+ * AMQP 1.0 (ISO/IEC 19464) connections, sessions and links. Mutable state is owned by the connection's event loop,
+ * except for the broker-wide {@code ResumableLinkRegistry}.
+ */
 package io.sluicemq.protocol.amqp10;

@@ -31,7 +31,7 @@ class AttachTest {
     // ---- handles
 
     @Test
-    void shouldEndForAHandleInUse() {
+    void shouldEndSessionForHandleInUse() {
         peer.attachSender(0, "q");
         peer.send(Peer.sender(0, "another", "q"));
         peer.expectEnd(SessionError.HANDLE_IN_USE);
@@ -71,7 +71,7 @@ class AttachTest {
     }
 
     @Test
-    void shouldEndForFramesOfHandlesThatNoLinkHas() {
+    void shouldEndSessionForUnattachedHandle() {
         for (Object frame : List.of(
                 new Detach().setHandle(5), Peer.credit(5, 0, 1), Peer.transfer(5, 0))) {
             Peer each = Peer.connected(lab);
@@ -83,7 +83,7 @@ class AttachTest {
     // ---- names
 
     @Test
-    void shouldGiveANameToTheOneWhoAsksLast() {
+    void shouldStealLinkWithSameName() {
         peer.send(Peer.receiver(0, "same", "q"));
         peer.expect(Attach.class);
         peer.send(Peer.receiver(1, "same", "other"));
@@ -95,7 +95,7 @@ class AttachTest {
     }
 
     @Test
-    void shouldGiveANameToTheLastOfManyAtOnce() {
+    void shouldGrantNameToLastConcurrentAttach() {
         peer.send(
                 Frames.frame(0, Peer.receiver(0, "same", "q")),
                 Frames.frame(0, Peer.receiver(1, "same", "q")),
@@ -113,9 +113,9 @@ class AttachTest {
         assertThat(peer.expect(Detach.class).getError()).isNull();
     }
 
-    /** Names are unique in each direction for itself (§2.6.1). */
+    /** Link names are unique per direction (§2.6.1). */
     @Test
-    void shouldNotMindOneNameInBothDirections() {
+    void shouldAllowSameNameInBothDirections() {
         peer.send(Peer.receiver(0, "same", "q"));
         peer.expect(Attach.class);
         peer.send(Peer.sender(1, "same", "q"));
@@ -125,7 +125,7 @@ class AttachTest {
     }
 
     @Test
-    void shouldTakeANameFromAnotherSession() {
+    void shouldStealLinkFromAnotherSession() {
         peer.begin(1);
         peer.send(Peer.receiver(0, "same", "q"));
         peer.expect(Attach.class);
@@ -148,7 +148,7 @@ class AttachTest {
     }
 
     @Test
-    void shouldRefuseAReceiverWithoutASourceThatNobodyKnows() {
+    void shouldRefuseLookupOfUnknownSubscription() {
         peer.send(Peer.receiver(0, "r", "q").setSource(null));
         assertThat(peer.expect(Attach.class).hasSource()).isFalse();
         peer.expectDetach(AmqpError.NOT_FOUND);
@@ -169,7 +169,7 @@ class AttachTest {
     }
 
     @Test
-    void shouldEndForASenderWithoutInitialDeliveryCount() {
+    void shouldEndSessionForMissingInitialDeliveryCount() {
         peer.send(new Attach()
                 .setName("s").setHandle(0).setRole(Role.SENDER).setSource(new Source())
                 .setTarget(new Target().setAddress("q")));
@@ -177,7 +177,7 @@ class AttachTest {
     }
 
     @Test
-    void shouldRefuseAnAddressThatIsNone() {
+    void shouldRefuseInvalidAddress() {
         peer.send(Peer.receiver(0, "r", "/queues/nowhere"));
         assertThat(peer.expect(Attach.class).hasSource()).isFalse();
         peer.expectDetach(AmqpError.NOT_FOUND);
@@ -185,7 +185,7 @@ class AttachTest {
     }
 
     @Test
-    void shouldSayHowItSettles() {
+    void shouldReportSettleModes() {
         peer.send(Peer.receiver(0, "r", "q")
                 .setSenderSettleMode(SenderSettleMode.SETTLED).setReceiverSettleMode(ReceiverSettleMode.SECOND));
         Attach attach = peer.expect(Attach.class);
@@ -201,7 +201,7 @@ class AttachTest {
     // ---- detach
 
     @Test
-    void shouldAnswerADetachInKind() {
+    void shouldEchoClosedFlagOfDetach() {
         for (boolean closed : new boolean[] {false, true}) {
             peer.attachSender(0, "q");
             peer.send(new Detach().setHandle(0).setClosed(closed));
@@ -222,9 +222,9 @@ class AttachTest {
         assertThat(lab.counters().consumers()).isZero();
     }
 
-    /** With its detach the peer has freed the handle (§2.6.4), whether it is answered or not. */
+    /** The peer's detach frees its handle immediately (§2.6.4). */
     @Test
-    void shouldAttachWhereADetachIsNotAnsweredYet() {
+    void shouldReuseHandleBeforeDetachResponse() {
         peer.attachReceiver(0, "q");
         peer.send(
                 Frames.frame(0, new Detach().setHandle(0).setClosed(false)),
@@ -245,7 +245,7 @@ class AttachTest {
     }
 
     @Test
-    void shouldDetachBeforeTheAttachIsAnswered() {
+    void shouldHandleDetachBeforeAttachResponse() {
         peer.send(
                 Frames.frame(0, Peer.receiver(0, "r", "q")),
                 Frames.frame(0, new Detach().setHandle(0).setClosed(true)),
@@ -258,7 +258,7 @@ class AttachTest {
     }
 
     @Test
-    void shouldEndBeforeTheAttachIsAnswered() {
+    void shouldHandleEndBeforeAttachResponse() {
         peer.send(
                 Frames.frame(0, Peer.receiver(0, "r", "q")),
                 Frames.frame(0, Peer.sender(1, "s", "q")),
@@ -268,9 +268,9 @@ class AttachTest {
         assertThat(lab.counters().channels()).isZero();
     }
 
-    /** What was sent when our detach was under way is dropped silently (§2.6.5). */
+    /** Transfers in flight during the broker's detach are dropped silently (§2.6.5). */
     @Test
-    void shouldDiscardTransfersBehindADetachOfOurs() {
+    void shouldDiscardTransfersAfterBrokerDetach() {
         peer.send(Peer.sender(0, "s", "q").setTarget((Target) null));
         peer.expect(Attach.class);
         peer.expect(Detach.class);
@@ -280,14 +280,14 @@ class AttachTest {
     }
 
     @Test
-    void shouldEndForATransferBehindThePeersDetach() {
+    void shouldEndSessionForTransferAfterPeerDetach() {
         peer.attachSender(0, "q");
         peer.send(Frames.frame(0, new Detach().setHandle(0)), Peer.send(0, 0, "late"));
         assertThat(peer.frames().getLast().performative()).isInstanceOfSatisfying(End.class,
                 end -> assertThat(end.getError().getCondition()).isEqualTo(SessionError.UNATTACHED_HANDLE));
     }
 
-    /** Nothing of a link is left that we have detached, though the peer never answers. */
+    /** The link is released even though the peer never sends its detach. */
     @Test
     void shouldNotWaitForADetachWhenTheSessionOrTheConnectionEnds() {
         peer.begin(1);
@@ -304,9 +304,9 @@ class AttachTest {
         assertThat(lab.counters().connections()).isZero();
     }
 
-    /** What a browser is sent is settled, whatever it asks for (§2.6.12). */
+    /** Browser deliveries are pre-settled regardless of the requested mode (§2.6.12). */
     @Test
-    void shouldSayThatABrowsersDeliveriesAreSettled() {
+    void shouldReportBrowserAsPresettled() {
         peer.send(Peer.receiver(0, "r", null)
                 .setSource(new org.apache.qpid.protonj2.types.messaging.Source()
                         .setAddress("q").setDistributionMode(org.apache.qpid.protonj2.types.Symbol.valueOf("copy")))

@@ -47,7 +47,7 @@ class ConnectionTest {
     @ParameterizedTest
     @ValueSource(
             strings = {"AMQP\2\1\0\0", "AMQP\3\1\0\1", "AMQP\3\2\0\0", "AMQP\0\0\11\1", "AMQP\7\1\0\0", "HTTP/1.1"})
-    void shouldAnswerAHeaderThatIsNotSpokenWithOneThatIs(String header) {
+    void shouldRespondToUnsupportedHeaderWithSupportedOne(String header) {
         Peer peer = fresh();
         peer.send(header.getBytes(java.nio.charset.StandardCharsets.ISO_8859_1));
         peer.expectHeader(Frames.SASL);
@@ -56,7 +56,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldDemandSaslWhereNobodyMayBeAnonymous() {
+    void shouldRequireSaslWithoutAnonymousLogin() {
         Peer peer = fresh();
         peer.send(Frames.AMQP);
         peer.expectHeader(Frames.SASL);
@@ -64,7 +64,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldDoWithoutSaslWhereOneMayBeAnonymous() {
+    void shouldAllowSkippingSaslWithAnonymousLogin() {
         Peer peer = fresh("PLAIN", "ANONYMOUS");
         peer.send(Frames.AMQP, Frames.frame(0, Peer.open()), Frames.frame(0, Peer.begin()));
         peer.expectHeader(Frames.AMQP);
@@ -73,7 +73,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldTakeAHeaderInPieces() {
+    void shouldAcceptFragmentedHeader() {
         Peer peer = fresh();
         for (byte each : Frames.SASL) {
             peer.expectNothing();
@@ -84,7 +84,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldTakeAllOfAConversationInOnePacket() {
+    void shouldAcceptPipelinedConversation() {
         Peer peer = fresh();
         peer.send(
                 Frames.SASL,
@@ -109,7 +109,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldEndAfterAHeaderThatIsNotAmqpBehindSasl() {
+    void shouldCloseForInvalidHeaderAfterSasl() {
         Peer peer = fresh();
         peer.send(Frames.SASL, Frames.plain("guest", "guest"), Frames.SASL);
         peer.expectHeader(Frames.SASL);
@@ -134,7 +134,7 @@ class ConnectionTest {
 
     /** C045. */
     @Test
-    void shouldTakeAPasswordOfSixKibibytes() {
+    void shouldAcceptSixKibibytePassword() {
         Peer peer = fresh();
         peer.send(Frames.SASL, Frames.plain("guest", "guest" + "x".repeat(6 * 1024)));
         peer.expectHeader(Frames.SASL);
@@ -143,7 +143,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldNotTakeAFrameOfAmqpWithinSasl() {
+    void shouldRejectAmqpFrameDuringSasl() {
         Peer peer = fresh();
         peer.send(Frames.SASL, Frames.frame(0, Peer.open()));
         assertThat(peer.wire.closed).isTrue();
@@ -153,7 +153,7 @@ class ConnectionTest {
     // ---- frames (§2.3; C047)
 
     @Test
-    void shouldCloseForFramesThatAreNone() {
+    void shouldCloseForMalformedFrames() {
         byte[] open = Frames.encode(Peer.begin());
         for (byte[] bad : List.of(
                 Frames.head(0, 2, 0, 0),
@@ -176,7 +176,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldTakeAnEmptyFrameForASignOfLifeOnly() {
+    void shouldTreatEmptyFrameAsHeartbeat() {
         Peer peer = opened(Peer.open());
         peer.send(Frames.empty(), Frames.raw(0, 99), Frames.empty());
         peer.expectNothing();
@@ -192,7 +192,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldCloseForABodyThatIsNoPerformative() {
+    void shouldCloseForNonPerformativeBody() {
         for (byte[] body : List.of(
                 new byte[] {0x40},
                 new byte[] {0, 0x53, 0x70, 0x45},
@@ -207,7 +207,7 @@ class ConnectionTest {
         }
     }
 
-    /** A list may be shorter than it could be, not than its mandatory fields. */
+    /** A performative may omit optional trailing fields, but not mandatory ones. */
     @Test
     void shouldCloseForMissingMandatoryFields() {
         for (int descriptor : new int[] {0x11, 0x12, 0x13, 0x14, 0x15, 0x16}) {
@@ -252,12 +252,12 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldRefuseAnIdleTimeOutThatNobodyCanKeep() {
+    void shouldRefuseTooShortIdleTimeout() {
         shouldRefuse(Peer.open().setIdleTimeout(1), AmqpError.NOT_ALLOWED);
     }
 
     @Test
-    void shouldRefuseAVirtualHostThatIsNotThere() {
+    void shouldRefuseUnknownVirtualHost() {
         shouldRefuse(Peer.open().setHostname("vhost:nowhere"), AmqpError.NOT_FOUND);
     }
 
@@ -280,7 +280,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldTellItsLimits() {
+    void shouldAdvertiseLimits() {
         Peer peer = fresh();
         peer.login();
         peer.send(Peer.open());
@@ -291,9 +291,8 @@ class ConnectionTest {
         assertThat(open.getIdleTimeout()).isEqualTo(30_000);
     }
 
-    /** A capability is offered to those who want it. */
     @Test
-    void shouldOfferWhatIsDesired() {
+    void shouldOfferRequestedCapabilities() {
         Peer peer = fresh();
         peer.login();
         peer.send(Peer.open().setDesiredCapabilities(Symbol.valueOf("ANONYMOUS-RELAY"), Symbol.valueOf("FLYING")));
@@ -301,7 +300,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldNotLetTwoHaveOneNameIfTheyDoNotWantTo() {
+    void shouldEnforceSoleConnectionForContainer() {
         Open open = Peer.open().setDesiredCapabilities(Symbol.valueOf("sole-connection-for-container"));
         opened(open);
         Peer second = fresh();
@@ -336,7 +335,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldEndAHandshakeThatTakesTooLong() {
+    void shouldTimeOutHandshake() {
         Peer peer = fresh();
         peer.send(Frames.SASL);
         lab.loops.advance(10 * SECOND);
@@ -363,7 +362,7 @@ class ConnectionTest {
         assertThat(frames.getFirst().size()).isGreaterThan(480);
     }
 
-    /** What can't be said in a frame that the peer takes ends the connection with just this reason (§2.8.15). */
+    /** The connection closes with frame-size-too-small (§2.8.15). */
     @Test
     void shouldCloseIfAnAttachDoesNotFitIntoAFrame() {
         Peer peer = opened(Peer.open().setMaxFrameSize(512));
@@ -373,7 +372,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldMakeItsErrorsFitIntoAFrame() {
+    void shouldTruncateErrorsToFrameSize() {
         Peer peer = opened(Peer.open().setMaxFrameSize(512));
         peer.begin(0);
         peer.send(Peer.sender(0, "s", "/queues/" + "ü".repeat(400)).setTarget(
@@ -395,7 +394,7 @@ class ConnectionTest {
 
     @ParameterizedTest
     @ValueSource(longs = {-1, 0, 0xFFFF_FFFFL, 0x8000_0000L})
-    void shouldSendHardlyAnythingWhereNothingIsAskedFor(long idleTimeOut) {
+    void shouldNotSendUnneededHeartbeats(long idleTimeOut) {
         Open open = Peer.open();
         if (idleTimeOut >= 0) {
             open.setIdleTimeout(idleTimeOut);
@@ -411,7 +410,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldCloseWhenNothingComes() {
+    void shouldCloseOnIdleTimeout() {
         Peer peer = opened(Peer.open());
         lab.loops.advance(59 * SECOND);
         peer.send(Frames.empty());
@@ -437,9 +436,8 @@ class ConnectionTest {
         peer.expectClose(ConnectionError.FRAMING_ERROR);
     }
 
-    /** The peer's channel-max holds for us: an answer to this begin would be above it. */
     @Test
-    void shouldCloseForAChannelThatCanNotBeAnswered() {
+    void shouldCloseForChannelAbovePeersChannelMax() {
         Peer peer = opened(Peer.open().setChannelMax(3));
         peer.begin(3);
         peer.send(4, Peer.begin());
@@ -447,7 +445,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldCloseForFramesWhereNoSessionIs() {
+    void shouldCloseForFramesWithoutSession() {
         for (Object frame : List.of(new End(), Peer.sender(0, "s", "q"), Peer.flow(), new Detach().setHandle(0))) {
             Peer peer = opened(Peer.open());
             peer.send(5, frame);
@@ -458,7 +456,7 @@ class ConnectionTest {
     // ---- close (§2.4.3, §2.7.9)
 
     @Test
-    void shouldAnswerACloseWhenAllIsGivenBack() {
+    void shouldRespondToCloseAfterReleasingResources() {
         Peer peer = Peer.connected(lab);
         peer.attachReceiver(0, "q");
         peer.attachSender(1, "q");
@@ -479,7 +477,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldIgnoreWhatComesBehindAClose() {
+    void shouldIgnoreFramesAfterClose() {
         Peer peer = Peer.connected(lab);
         peer.send(Frames.frame(0, new Close()), Frames.frame(3, Peer.begin()), Frames.frame(0, new Close()));
         peer.expect(Close.class);
@@ -498,7 +496,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldSayThatItIsShutDown() {
+    void shouldReportShutdown() {
         Peer peer = Peer.connected(lab);
         peer.loop.run(() -> peer.session.shutdown("the broker stops"));
         lab.loops.runAll();
@@ -508,7 +506,7 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldNotWaitForEverForTheAnswerToAClose() {
+    void shouldTimeOutWaitingForClose() {
         Peer peer = Peer.connected(lab);
         peer.loop.run(() -> peer.session.shutdown("the broker stops"));
         peer.expectClose(ConnectionError.CONNECTION_FORCED);
@@ -520,21 +518,21 @@ class ConnectionTest {
     }
 
     @Test
-    void shouldSettleWhatWasSentBeforeTheClose() {
+    void shouldSettleDeliveriesSentBeforeClose() {
         Peer peer = Peer.connected(lab);
         peer.attachSender(0, "q");
         peer.send(Peer.send(0, 0, "a"));
         assertThat(peer.expect(Disposition.class).getState()).isEqualTo(Accepted.getInstance());
     }
 
-    /** The peer has closed already: nothing more is to be waited for (§2.4.3). */
+    /** The peer has already sent its close, so the broker does not wait for one (§2.4.3). */
     @Test
-    void shouldEndAtOnceForAnErrorBehindTheClose() {
+    void shouldDisconnectImmediatelyOnErrorAfterClose() {
         Peer peer = Peer.connected(lab, 1);
         peer.attachReceiver(0, "q");
         peer.wire.arrive(Frames.frame(0, new Close()));
-        assertThat(peer.wire.closed).as("closed while it still gives back what it had").isFalse();
-        // Frames without a channel's session, and with a type that there isn't.
+        assertThat(peer.wire.closed).as("closed while still releasing resources").isFalse();
+        // Frames without a session, and with an unknown type.
         peer.wire.arrive(Frames.raw(9, 0, (byte) 1));
         assertThat(peer.wire.closed).isTrue();
         peer.expectClose(ConnectionError.FRAMING_ERROR);
@@ -543,9 +541,8 @@ class ConnectionTest {
         assertThat(lab.counters().consumers()).isZero();
     }
 
-    /** So if what is wrong is not where its frames begin. */
     @Test
-    void shouldEndAtOnceForSilenceBehindTheClose() {
+    void shouldDisconnectImmediatelyOnIdleTimeoutAfterClose() {
         Peer peer = Peer.connected(lab, 1);
         peer.attachReceiver(0, "q");
         peer.wire.arrive(Frames.frame(0, new Close()));

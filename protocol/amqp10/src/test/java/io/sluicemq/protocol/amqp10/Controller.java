@@ -16,7 +16,7 @@ import org.apache.qpid.protonj2.types.transport.Disposition;
 import org.apache.qpid.protonj2.types.transport.Flow;
 import org.apache.qpid.protonj2.types.transport.Role;
 
-/** A peer as the controller of transactions (1.0 §4.1), on its session 0. */
+/** Drives a peer as a transaction controller (1.0 §4.1) on session 0. */
 final class Controller {
 
     private static final int HANDLE = 9;
@@ -28,7 +28,7 @@ final class Controller {
         this.peer = peer;
     }
 
-    /** The id of the next delivery that the peer sends on the session, to its coordinator or elsewhere. */
+    /** Allocates the session's next delivery ID. */
     long takeId() {
         return nextId++;
     }
@@ -49,7 +49,7 @@ final class Controller {
         return ((Declared) ask(new Declare())).getTxnId();
     }
 
-    /** The answer's state. */
+    /** Returns the outcome of the discharge. */
     DeliveryState discharge(Binary transaction, boolean fail) {
         return ask(new Discharge().setTxnId(transaction).setFail(fail));
     }

@@ -34,7 +34,7 @@ class CoordinatorTest {
 
     /** Proton sends a header and properties before the body. */
     @Test
-    void shouldFindTheBodyBehindOtherSections() {
+    void shouldFindBodyAfterOtherSections() {
         attachCoordinator();
         byte[] before = Frames.join(Frames.encode(new Header()), Frames.encode(new Properties()));
         peer.send(Frames.frame(
@@ -47,7 +47,7 @@ class CoordinatorTest {
     }
 
     @Test
-    void shouldDetachForWhatIsNoMessageToACoordinator() {
+    void shouldDetachForInvalidControlMessage() {
         for (byte[] bad : new byte[][] {
             Frames.encode(new Data(new byte[3])), {0, 0x53, 0x77}, {1, 2, 3}, {}}) {
             attachCoordinator();
@@ -62,7 +62,7 @@ class CoordinatorTest {
         return Frames.encode(new AmqpValue<>(new Discharge().setTxnId(new Binary(new byte[8]))));
     }
 
-    /** §2.7.5: what a continuation says of its delivery is what its first transfer has said. */
+    /** §2.7.5: a continuation transfer must match the first transfer. */
     @Test
     void shouldRefuseAContinuationOfAnotherDelivery() {
         attachCoordinator();
@@ -77,7 +77,7 @@ class CoordinatorTest {
     }
 
     @Test
-    void shouldDetachForAMessageOfAFormatThatItDoesNotKnow() {
+    void shouldDetachForUnknownMessageFormat() {
         attachCoordinator();
         peer.send(Frames.frame(0, Peer.transfer(0, 0).setMessageFormat(17), discharge()));
         peer.expectDetach(AmqpError.NOT_IMPLEMENTED);
@@ -92,7 +92,7 @@ class CoordinatorTest {
 
     /** §2.6.12: the sender may settle a delivery before all of it was sent. */
     @Test
-    void shouldSayNothingOfADischargeThatIsSettledWhileItArrives() {
+    void shouldSendNoOutcomeForDischargeSettledMidTransfer() {
         attachCoordinator();
         peer.send(Frames.frame(0, Peer.transfer(0, 0).setMore(true), new byte[0]));
         peer.send(Peer.settle(Role.SENDER, 0, 0, null));

@@ -59,7 +59,7 @@ class CreditTest {
     // ---- to a receiver
 
     @Test
-    void shouldSendWhatThereIsCreditFor() {
+    void shouldSendUpToCredit() {
         publish(lab, "q", "a", "b", "c");
         peer.attachReceiver(0, "q");
         peer.expectNothing();
@@ -71,9 +71,9 @@ class CreditTest {
         assertThat(peer.receive(0, 2)).isEqualTo("c");
     }
 
-    /** What is in flight counts: the peer had not seen it when it wrote. */
+    /** Deliveries in flight count against the new credit. */
     @Test
-    void shouldCountCreditFromWhatThePeerHadSeen() {
+    void shouldCountCreditFromPeersDeliveryCount() {
         publish(lab, "q", "a", "b", "c", "d");
         peer.attachReceiver(0, "q");
         peer.send(Peer.credit(0, 0, 2));
@@ -86,7 +86,7 @@ class CreditTest {
     }
 
     @Test
-    void shouldAnswerAnEchoOfALink() {
+    void shouldRespondToLinkEcho() {
         peer.attachReceiver(0, "q");
         peer.send(Peer.credit(0, 0, 7).setEcho(true));
         Flow flow = peer.expect(Flow.class);
@@ -102,7 +102,7 @@ class CreditTest {
     }
 
     @Test
-    void shouldAnswerAnEchoThatCameBeforeTheAttachWasAnswered() {
+    void shouldRespondToEchoSentBeforeAttachResponse() {
         peer.send(
                 Frames.frame(0, Peer.receiver(0, "r", "q")),
                 Frames.frame(0, Peer.credit(0, 0, 7).setEcho(true)));
@@ -113,7 +113,7 @@ class CreditTest {
     // ---- drain (C053)
 
     @Test
-    void shouldAnswerADrainOfAnEmptyQueue() {
+    void shouldDrainEmptyQueue() {
         peer.attachReceiver(0, "q");
         peer.send(drain(0, 0, 10));
         expectDrained(0, 10);
@@ -124,7 +124,7 @@ class CreditTest {
     }
 
     @Test
-    void shouldSendWhatThereIsAndAnswerTheDrain() {
+    void shouldSendAvailableMessagesOnDrain() {
         publish(lab, "q", "a", "b");
         peer.attachReceiver(0, "q");
         peer.send(drain(0, 0, 10));
@@ -135,7 +135,7 @@ class CreditTest {
     }
 
     @Test
-    void shouldAnswerADrainThatUsesUpAllCredit() {
+    void shouldCompleteDrainThatUsesAllCredit() {
         publish(lab, "q", "a", "b");
         peer.attachReceiver(0, "q");
         peer.send(drain(0, 0, 2));
@@ -145,14 +145,14 @@ class CreditTest {
     }
 
     @Test
-    void shouldAnswerADrainWithoutCredit() {
+    void shouldDrainWithoutCredit() {
         peer.attachReceiver(0, "q");
         peer.send(drain(0, 0, 0));
         expectDrained(0, 0);
     }
 
     @Test
-    void shouldAnswerADrainWhereNothingMatches() {
+    void shouldDrainWhenNothingMatches() {
         publish(lab, "q", "a", "b");
         DescribedType selector = new UnknownDescribedType(Symbol.valueOf("apache.org:selector-filter:string"), "k=2");
         peer.send(Peer.receiver(0, "r", "q").setSource(new Source()
@@ -163,7 +163,7 @@ class CreditTest {
     }
 
     @Test
-    void shouldAnswerADrainWhereAnotherHoldsAll() {
+    void shouldDrainWhenAnotherConsumerHoldsAllMessages() {
         publish(lab, "q", "a", "b");
         peer.attachReceiver(0, "q");
         peer.send(Peer.credit(0, 0, 10));
@@ -171,14 +171,13 @@ class CreditTest {
         peer.attachReceiver(1, "q");
         peer.send(drain(1, 0, 10));
         expectDrained(1, 10);
-        // What comes back then is not for the one that has no credit any more.
         peer.send(Peer.settle(Role.RECEIVER, 0, 1, Released.getInstance()));
         assertThat(peer.frames()).hasSize(2).allMatch(
                 frame -> ((Transfer) frame.performative()).getHandle() == 0);
     }
 
     @Test
-    void shouldAnswerADrainBehindAReceiverOfHigherPriority() {
+    void shouldDrainWithHigherPriorityReceiver() {
         peer.send(Peer.receiver(0, "high", "q").setProperties(Map.of(Symbol.valueOf("priority"), 9)));
         peer.expect(Attach.class);
         peer.send(Peer.credit(0, 0, 100));
@@ -188,7 +187,7 @@ class CreditTest {
     }
 
     @Test
-    void shouldAnswerADrainWhenALargeDeliveryIsThrough() {
+    void shouldCompleteDrainAfterLargeDelivery() {
         String large = "x".repeat(1_000_000);
         publish(lab, "q", large);
         peer.attachReceiver(0, "q");
@@ -208,7 +207,7 @@ class CreditTest {
     }
 
     @Test
-    void shouldAnswerADrainAmidALargeDelivery() {
+    void shouldDrainDuringLargeDelivery() {
         String large = "x".repeat(1_000_000);
         publish(lab, "q", large);
         peer.send(1, Peer.begin().setIncomingWindow(4));
@@ -227,7 +226,7 @@ class CreditTest {
 
     /** The prefetch race: more credit, and another drain, before the first drain was answered. */
     @Test
-    void shouldAnswerADrainThatFollowsAnother() {
+    void shouldCompleteOverlappingDrains() {
         peer.attachReceiver(0, "q");
         publish(lab, "q", "a", "b", "c");
         peer.send(
@@ -246,7 +245,7 @@ class CreditTest {
     }
 
     @Test
-    void shouldAnswerEveryDrainOfMany() {
+    void shouldCompleteEveryRepeatedDrain() {
         peer.attachReceiver(0, "q");
         for (int i = 0; i < 100; i++) {
             peer.send(drain(0, i, 1));
@@ -255,7 +254,7 @@ class CreditTest {
     }
 
     @Test
-    void shouldAnswerADrainThatCameBeforeTheAttachWasAnswered() {
+    void shouldCompleteDrainSentBeforeAttachResponse() {
         peer.send(Frames.frame(0, Peer.receiver(0, "r", "q")), Frames.frame(0, drain(0, 0, 3)));
         peer.expect(Attach.class);
         expectDrained(0, 3);
@@ -264,7 +263,7 @@ class CreditTest {
     // ---- lowered credit
 
     @Test
-    void shouldStopWhenCreditIsTakenAway() {
+    void shouldStopWhenCreditIsRevoked() {
         peer.attachReceiver(0, "q");
         peer.send(Peer.credit(0, 0, 10));
         peer.send(Peer.credit(0, 0, 0));
@@ -275,9 +274,9 @@ class CreditTest {
         assertThat(peer.receive(1, 0)).isEqualTo("a");
     }
 
-    /** What could not be sent yet is for others, in its old order; a drain is answered nevertheless. */
+    /** Unsent deliveries are requeued in order, and the drain still completes. */
     @Test
-    void shouldGiveBackWhatItHasNoCreditForAnyMore() {
+    void shouldRequeueDeliveriesBeyondReducedCredit() {
         publish(lab, "q", "a", "b", "c");
         peer.attachReceiver(0, "q");
         peer.wire.writable = false;
@@ -330,7 +329,7 @@ class CreditTest {
     // ---- to a sender
 
     @Test
-    void shouldGiveASenderNewCreditInTime() {
+    void shouldReplenishSenderCredit() {
         int credit = peer.attachSender(0, "q");
         assertThat(credit).isPositive();
         long limit = credit;
@@ -368,7 +367,6 @@ class CreditTest {
         assertThat(full.counters().readyMessages()).isLessThanOrEqualTo(3);
     }
 
-    /** The window of a session is open for others whatever one of its addresses is. */
     @Test
     void shouldKeepTheSessionOpenForOthersWhenAnAddressIsFull() {
         Lab full = new Lab(blocking("full", 3));
@@ -390,7 +388,7 @@ class CreditTest {
     }
 
     @Test
-    void shouldRejectAtAnAddressThatIsToFail() {
+    void shouldRejectUnderFailPolicy() {
         Lab full = new Lab(new AddressSettings(List.of(new AddressSettings.Rule(
                 "full", null, 1L, FullPolicy.FAIL, null, null, null, null))));
         Peer sender = Peer.connected(full);
@@ -423,9 +421,9 @@ class CreditTest {
         assertThat(lab.counters().unsettledMessages()).isZero();
     }
 
-    /** What is given back before it was written has no part in what the socket is waited for. */
+    /** Requeued, unwritten deliveries must not count against the consumer window. */
     @Test
-    void shouldSendAgainWhatWasGivenBackForLackOfCredit() {
+    void shouldResendDeliveriesRequeuedForLackOfCredit() {
         String[] texts = new String[40];
         java.util.Arrays.fill(texts, "x".repeat(50_000));
         publish(lab, "q", texts);
@@ -443,11 +441,11 @@ class CreditTest {
         assertThat(received).isEqualTo(40);
     }
 
-    // ---- deliveries that come to nothing
+    // ---- unpublished deliveries
 
-    /** An aborted delivery takes credit (§2.6.14 leaves it open): it is given again. */
+    /** §2.6.14 does not say whether an aborted delivery consumes credit. */
     @Test
-    void shouldGiveTheCreditOfAbortedDeliveriesAgain() {
+    void shouldReplaceCreditOfAbortedDeliveries() {
         Lab full = new Lab(blocking("full", 3));
         Peer sender = Peer.connected(full);
         sender.attachSender(0, "full");
@@ -464,9 +462,8 @@ class CreditTest {
         assertThat(full.counters().readyMessages()).isEqualTo(3);
     }
 
-    /** So with what is refused before it is published. */
     @Test
-    void shouldGiveTheCreditOfMessagesThatAreNoneAgain() {
+    void shouldReplaceCreditOfMalformedMessages() {
         Lab full = new Lab(blocking("full", 3));
         Peer sender = Peer.connected(full);
         sender.attachSender(0, "full");
@@ -482,10 +479,10 @@ class CreditTest {
         assertThat(full.counters().readyMessages()).isEqualTo(3);
     }
 
-    // ---- what a peer may leave unsettled
+    // ---- limits
 
     @Test
-    void shouldGiveNoMoreCreditWhileTooMuchIsUnsettled() {
+    void shouldWithholdCreditAtUnsettledLimit() {
         Amqp10Options small = Lab.OPTIONS;
         small = new Amqp10Options(
                 small.version(), small.containerId(), small.virtualHosts(), small.channelMax(), small.frameMax(),
@@ -518,9 +515,9 @@ class CreditTest {
         peer.expectDetach(org.apache.qpid.protonj2.types.transport.AmqpError.INVALID_FIELD);
     }
 
-    /** §2.7.3, max-message-size: what a receiver can't take stays for others. */
+    /** §2.7.3, max-message-size: oversized messages remain available to other consumers. */
     @Test
-    void shouldNotSendAReceiverMoreThanItTakes() {
+    void shouldRespectReceiversMaxMessageSize() {
         publish(lab, "q", "a", "x".repeat(1_000), "b", "y".repeat(1_000), "c");
         peer.send(Peer.receiver(0, "small", "q").setMaxMessageSize(UnsignedLong.valueOf(500)));
         peer.expect(Attach.class);
@@ -536,11 +533,11 @@ class CreditTest {
         assertThat(peer.receive(1, 4)).startsWith("y");
     }
 
-    // ---- flows that say less than others
+    // ---- flows with omitted fields
 
-    /** A flow need not say what the credit is; then that stays as it was. */
+    /** A flow without link-credit leaves the credit unchanged. */
     @Test
-    void shouldKeepTheCreditThatCameBeforeTheAttachWasAnswered() {
+    void shouldKeepEarlyCreditWhenMergingFlows() {
         publish(lab, "q", "a");
         Peer far = Peer.connected(lab, 1);
         far.send(
@@ -556,7 +553,7 @@ class CreditTest {
     }
 
     @Test
-    void shouldAnswerTheDrainThatCameBeforeTheAttachWasAnswered() {
+    void shouldKeepEarlyDrainWhenMergingFlows() {
         Peer far = Peer.connected(lab, 1);
         far.send(
                 Frames.frame(0, Peer.receiver(0, "r", "q")),
@@ -571,7 +568,7 @@ class CreditTest {
     }
 
     @Test
-    void shouldAnswerADrainThoughAFlowWithoutCreditFollows() {
+    void shouldCompleteDrainFollowedByFlowWithoutCredit() {
         Peer far = Peer.connected(lab, 1);
         far.attachReceiver(0, "q");
         far.send(
@@ -585,9 +582,8 @@ class CreditTest {
                 }));
     }
 
-    /** A drain that is taken back leaves the credit that there was. */
     @Test
-    void shouldKeepTheCreditOfADrainThatIsTakenBack() {
+    void shouldKeepCreditWhenDrainIsCancelled() {
         Peer far = Peer.connected(lab, 1);
         far.attachReceiver(0, "q");
         far.send(
@@ -598,10 +594,10 @@ class CreditTest {
         assertThat(far.receive(0, 0)).isEqualTo("a");
     }
 
-    /** What is passed over behind the broker's answer to a drain may have others behind it: they are part of what there is. */
+    /** The oversized message may be skipped after the queue has completed the drain. */
     @ParameterizedTest
     @ValueSource(ints = {0, 1})
-    void shouldDrainWhatStandsBehindAMessageThatIsTooLarge(int loop) {
+    void shouldDrainPastOversizedMessage(int loop) {
         publish(lab, "q", "a", "x".repeat(1_000), "b", "c");
         Peer far = Peer.connected(lab, loop);
         far.send(1, Peer.begin().setIncomingWindow(1));

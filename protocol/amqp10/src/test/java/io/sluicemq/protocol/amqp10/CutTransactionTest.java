@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A transaction with outcomes of deliveries that are taken from their receiver, whose link is cut: it can't be committed (1.0 §4.3). */
+/** A transaction that acknowledges deliveries of a disconnected slow consumer cannot commit (1.0 §4.3). */
 class CutTransactionTest {
 
     private static final long PERIOD = TimeUnit.SECONDS.toNanos(1);
@@ -53,7 +53,7 @@ class CutTransactionTest {
         return lab.counters().unsettledMessages();
     }
 
-    /** A link 1 with all five messages of the queue. */
+    /** Attaches link 1 and receives all five messages. */
     private void receiveFive() {
         publish("slow", 5);
         peer.attachReceiver(1, "slow");
@@ -77,20 +77,20 @@ class CutTransactionTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void shouldRollBackWhatHoldsDeliveriesOfALinkThatIsCut(boolean settled) {
+    void shouldRollBackWhenAcknowledgingLinkIsDisconnected(boolean settled) {
         controller.attach();
         Binary transaction = controller.declare();
         receiveFive();
         peer.send(Controller.accept(transaction, 0, 0, settled));
         beCut();
-        assertThat(ready()).as("at once, as others wait for it").isEqualTo(5);
+        assertThat(ready()).as("requeued immediately").isEqualTo(5);
         assertThat(unsettled()).isZero();
         shouldBeRolledBack(controller.discharge(transaction, false));
         assertThat(ready()).isEqualTo(5);
     }
 
     @Test
-    void shouldRollBackWhatEndsDeliveriesThatAreTakenBackMeanwhile() {
+    void shouldRollBackAckOfRevokedDeliveries() {
         controller.attach();
         Binary transaction = controller.declare();
         receiveFive();
@@ -101,9 +101,9 @@ class CutTransactionTest {
         assertThat(ready()).isEqualTo(5);
     }
 
-    /** The detach is written, and the queue does not know yet. */
+    /** The detach is written, but the queue has not processed the cancellation yet. */
     @Test
-    void shouldRollBackWhatEndsADeliveryThatIsBeingTakenBack() {
+    void shouldRollBackAckDuringRevocation() {
         controller.attach();
         Binary transaction = controller.declare();
         receiveFive();
@@ -123,7 +123,7 @@ class CutTransactionTest {
     }
 
     @Test
-    void shouldUndoAllOfIt() {
+    void shouldUndoEntireTransaction() {
         controller.attach();
         Binary transaction = controller.declare();
         publish("other", 1);
@@ -170,7 +170,7 @@ class CutTransactionTest {
     }
 
     @Test
-    void shouldRollBackAsAskedWhatIsDoomed() {
+    void shouldAcceptRollbackOfRollbackOnlyTransaction() {
         controller.attach();
         Binary transaction = controller.declare();
         receiveFive();
@@ -180,9 +180,8 @@ class CutTransactionTest {
         assertThat(ready()).isEqualTo(5);
     }
 
-    /** What is over when the link is cut is over: it holds nothing of it any more. */
     @Test
-    void shouldCountNothingTwiceThatWasCommittedBefore() {
+    void shouldNotRevokeCommittedDeliveries() {
         controller.attach();
         Binary first = controller.declare();
         Binary second = controller.declare();
@@ -191,14 +190,14 @@ class CutTransactionTest {
         assertThat(controller.discharge(first, false)).isInstanceOf(Accepted.class);
         beCut();
         assertThat(ready()).isEqualTo(4);
-        peer.send(Controller.accept(second, 0, 0, true)); // the client has settled it, and is wrong
+        peer.send(Controller.accept(second, 0, 0, true)); // invalid: the client has already settled this delivery
         assertThat(controller.discharge(second, false)).isInstanceOf(Accepted.class);
         assertThat(ready()).isEqualTo(4);
     }
 
-    /** It takes amqp:transaction:rollback for doubt, and any other condition for what that says. */
+    /** Qpid JMS treats amqp:transaction:rollback as in doubt. */
     @Test
-    void shouldTellQpidJmsTheReasonItself() {
+    void shouldSendUnderlyingConditionToQpidJms() {
         Peer jms = Peer.opened(
                 lab, 1, Lab.OPTIONS,
                 Peer.open().setContainerId("jms").setProperties(Map.of(Symbol.valueOf("product"), "QpidJMS")));

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What becomes of a terminus when its link was detached and its name is attached again (1.0 §2.6.5, §3.5.3, §3.5.10). */
+/** Terminus lifetime when a link is detached and reattached (1.0 §2.6.5, §3.5.3, §3.5.10). */
 class DetachedTerminusTest {
 
     private static final Symbol LIFETIME = Symbol.valueOf("lifetime-policy");
@@ -52,7 +52,7 @@ class DetachedTerminusTest {
     }
 
     @Test
-    void shouldEndANodeWithItsLastLinkAlsoIfThatWasDetachedBefore() {
+    void shouldDeleteNodeWithLastLinkAfterReattach() {
         String node = create(DeleteOnNoLinks.getInstance());
         for (int i = 0; i < 3; i++) {
             detach(0, 0, false);
@@ -63,7 +63,7 @@ class DetachedTerminusTest {
     }
 
     @Test
-    void shouldEndANodeWithTheLinkItWasMadeForAlsoIfThatWasDetachedBefore() {
+    void shouldDeleteNodeWithCreatingLinkAfterReattach() {
         String node = create(DeleteOnClose.getInstance());
         detach(0, 0, false);
         attach(0, Peer.sender(0, "l", node));
@@ -76,7 +76,7 @@ class DetachedTerminusTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void shouldEndANodeWhoseLinkHasComeBackToAnotherOne(boolean toANewOne) {
+    void shouldDeleteNodeWhenLinkReattachesElsewhere(boolean toANewOne) {
         create(DeleteOnClose.getInstance());
         detach(0, 0, false);
         attach(0, toANewOne ? dynamic(DeleteOnClose.getInstance()) : Peer.sender(0, "l", "q"));
@@ -85,10 +85,10 @@ class DetachedTerminusTest {
         assertThat(queues()).isEqualTo(toANewOne ? 0 : 1);
     }
 
-    /** It is the session in which a link was last attached that its terminus ends with. */
+    /** A terminus expires with the session in which its link was last attached. */
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void shouldKeepANodeWhoseLinkHasComeBackInAnotherSession(boolean closed) {
+    void shouldKeepNodeWhenLinkReattachesInAnotherSession(boolean closed) {
         String node = create(DeleteOnClose.getInstance());
         detach(0, 0, false);
         peer.begin(1);
@@ -104,7 +104,7 @@ class DetachedTerminusTest {
     }
 
     @Test
-    void shouldEndASubscriptionWhoseLinkHasComeBackToSomethingElse() {
+    void shouldDeleteSubscriptionWhenLinkReattachesElsewhere() {
         attach(0, Peer.receiver(0, "l", "topic://t"));
         assertThat(queues()).isEqualTo(1);
         detach(0, 0, false);
@@ -113,9 +113,8 @@ class DetachedTerminusTest {
         assertThat(queues()).isEqualTo(1);
     }
 
-    /** So also if it would have outlived its session. */
     @Test
-    void shouldEndASubscriptionOfAnEndedSessionWhoseLinkHasComeBackToSomethingElse() {
+    void shouldDeleteSubscriptionOfEndedSessionWhenLinkReattachesElsewhere() {
         attach(0, Peer.receiver(0, "l", null).setSource(
                 new Source().setAddress("topic://t").setExpiryPolicy(TerminusExpiryPolicy.CONNECTION_CLOSE)));
         detach(0, 0, false);
@@ -128,7 +127,7 @@ class DetachedTerminusTest {
     }
 
     @Test
-    void shouldKeepASubscriptionWhoseLinkHasComeBackInVain() {
+    void shouldKeepSubscriptionWhenReattachFails() {
         attach(0, Peer.receiver(0, "l", "topic://t"));
         detach(0, 0, false);
         peer.send(Peer.receiver(0, "l", "/queues/missing"));

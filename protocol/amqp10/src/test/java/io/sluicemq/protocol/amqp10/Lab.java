@@ -20,14 +20,13 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.IntStream;
 
-/** The real broker, on loops driven by hand. */
+/** A real broker on manually driven event loops. */
 final class Lab {
 
-    /** Queues that are named are made; no selector matches anything. */
+    /** Queues are auto-created, and selectors match nothing. */
     static final Amqp10Options OPTIONS = Amqp10Options.defaults(
             "1.2.3", Set.of("/", "other"), new TerminusOptions(true, Nothing::new, () -> "made up"));
 
-    /** A selector that nothing matches. */
     private record Nothing(String text) implements MessageFilter {
 
         @Override
@@ -38,7 +37,7 @@ final class Lab {
 
     final ManualLoops loops = new ManualLoops(2);
     final BrokerEngine broker;
-    /** Of all connections that the broker's protocol has. */
+    /** Shared by all connections. */
     final LinkRegistry links;
 
     Lab() {
@@ -54,7 +53,7 @@ final class Lab {
         links = new LinkRegistry(broker);
     }
 
-    /** Deletes a queue, as somebody else does. */
+    /** Deletes a queue from a separate session. */
     void deleteQueue(String name) {
         ManualLoop loop = loops.get(0);
         loop.run(() -> broker.connect(

@@ -19,7 +19,7 @@ import org.apache.qpid.protonj2.types.transport.Transfer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Messages that are large beside the broker's memory for messages, of which there are 64 MiB here. */
+/** Memory reservations for large messages, with a 64 MiB message memory limit. */
 class LargeMessageTest {
 
     private static final int MIB = 1 << 20;
@@ -34,7 +34,7 @@ class LargeMessageTest {
         return peer;
     }
 
-    /** Whatever has happened: nothing is left when all have gone. */
+    /** Checks that all memory is released after the peers disconnect. */
     @AfterEach
     void nothingIsLeft() {
         for (Peer peer : peers) {
@@ -46,7 +46,7 @@ class LargeMessageTest {
         assertThat(lab.counters().connections()).isZero();
     }
 
-    /** The beginning of a message of {@code size} bytes, and frames of more of it. */
+    /** Starts sending a message of {@code size} bytes. */
     private static void begin(Peer peer, int handle, long id, int size) {
         byte[] data = {0, 0x53, 0x75, (byte) 0xB0,
             (byte) (size >> 24), (byte) (size >> 16), (byte) (size >> 8), (byte) size};
@@ -108,7 +108,7 @@ class LargeMessageTest {
     }
 
     @Test
-    void shouldLetLargeMessagesOfSeveralConnectionsInOneAfterTheOther() {
+    void shouldAdmitLargeMessagesOneAtATime() {
         Peer first = connect();
         first.attachSender(0, "q");
         Peer second = connect();
@@ -130,7 +130,7 @@ class LargeMessageTest {
         consume("q");
     }
 
-    /** Those who wait are sent no more window, so that who keeps to it goes on with other sessions. */
+    /** Only the waiting session is paused, so a compliant peer can use its other sessions. */
     @Test
     void shouldNotOpenTheWindowOfASessionWhoseMessageWaits() {
         Peer first = connect();
@@ -149,7 +149,7 @@ class LargeMessageTest {
     }
 
     @Test
-    void shouldDetachOneOfTwoLargeMessagesOfAConnectionIfBothCanNotBeHeld() {
+    void shouldDetachSecondLargeMessageWhenMemoryIsShort() {
         Peer peer = connect();
         peer.attachSender(0, "q");
         peer.attachSender(1, "q");
@@ -168,7 +168,7 @@ class LargeMessageTest {
     }
 
     @Test
-    void shouldDetachAMessageThatComesTooSlowly() {
+    void shouldTimeOutSlowLargeMessage() {
         Peer peer = connect();
         peer.attachSender(0, "q");
         begin(peer, 0, 0, 2 * MIB);
@@ -184,9 +184,8 @@ class LargeMessageTest {
         consume("q");
     }
 
-    /** Messages that never end, on many links: what is held of them is bounded. */
     @Test
-    void shouldHoldLittleOfManyMessagesThatNeverEnd() {
+    void shouldBoundMemoryOfIncompleteMessages() {
         Peer peer = connect();
         for (int i = 0; i < 100; i++) {
             peer.attachSender(i, "q");
@@ -203,7 +202,7 @@ class LargeMessageTest {
     }
 
     @Test
-    void shouldGiveBackWhatItHeldWhateverEnds() {
+    void shouldReleaseMemoryOnEveryKindOfEnd() {
         for (Object end : List.of(
                 new Detach().setHandle(0).setClosed(true),
                 new Detach().setHandle(0),

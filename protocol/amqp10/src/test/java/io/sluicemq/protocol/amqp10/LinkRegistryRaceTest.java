@@ -29,10 +29,7 @@ import org.apache.qpid.protonj2.types.transport.Transfer;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/**
- * A sending and a receiving link that connections on two loops take from each other, while frames, claims and ends are under way at the
- * same time, the turns of the loops in any order: nobody waits for a name for ever, and in the end nothing is held by anybody.
- */
+/** Connections on two event loops steal links from each other under random schedules. No claim may hang or leak. */
 class LinkRegistryRaceTest {
 
     private static final int RECEIVER = 0;
@@ -42,14 +39,14 @@ class LinkRegistryRaceTest {
         return IntStream.range(0, 200).boxed().toList();
     }
 
-    /** A connection, and what it has said on its two handles. */
+    /** A connection and the state of its two handles. */
     private static final class Client {
         final Peer peer;
-        /** Whether we have sent an attach and no detach since, by handles. */
+        /** Whether each handle is attached from the client's side. */
         final boolean[] attached = new boolean[2];
-        /** How many of our attaches are not answered by an attach. */
+        /** The number of attaches awaiting a response. */
         final int[] unanswered = new int[2];
-        /** Ours by the broker's. */
+        /** Maps the broker's handles to the client's. */
         final Map<Long, Integer> handles = new HashMap<>();
         long nextId;
 
@@ -160,7 +157,7 @@ class LinkRegistryRaceTest {
 
     @ParameterizedTest
     @MethodSource("seeds")
-    void shouldLeaveNobodyWaitingAndNothingHeld(int seed) {
+    void shouldNeitherHangNorLeak(int seed) {
         SplittableRandom random = new SplittableRandom(seed);
         ArrayDeque<Client> spare = new ArrayDeque<>();
         for (int i = 0; i < 12; i++) {
@@ -200,7 +197,7 @@ class LinkRegistryRaceTest {
         }
         for (Client client : clients) {
             if (!client.peer.wire.ended()) {
-                assertThat(client.unanswered).as("attaches without an answer").containsOnly(0);
+                assertThat(client.unanswered).as("attaches without a response").containsOnly(0);
             }
         }
         clients.forEach(LinkRegistryRaceTest::cut);

@@ -24,10 +24,7 @@ import org.apache.qpid.protonj2.types.transport.Transfer;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/**
- * A receiving link that several connections of a container attach, steal, detach and lose in any order: every message comes to an
- * end once, and in the end nothing is held by anybody.
- */
+/** Connections attach, steal, detach and lose a receiving link in random order. Each message is consumed once. */
 class LinkRegistryScheduleTest {
 
     private static final int MESSAGES = 40;
@@ -36,16 +33,16 @@ class LinkRegistryScheduleTest {
         return IntStream.range(0, 200).boxed().toList();
     }
 
-    /** What a connection knows of the link it had. */
+    /** One connection's view of the link. */
     private static final class Client {
         Peer peer;
         boolean attached;
-        /** Deliveries that it has and has not settled: tags by delivery-ids. */
+        /** The tags of unsettled deliveries by delivery-id. */
         final Map<Long, Long> held = new HashMap<>();
     }
 
     private final Lab lab = new Lab();
-    /** Tags of the link's deliveries that its receiver, whichever connection that is, has not settled. */
+    /** The link's unsettled tags across all connections. */
     private final Map<Long, String> unsettled = new HashMap<>();
     private final Set<String> done = new HashSet<>();
 
@@ -78,7 +75,7 @@ class LinkRegistryScheduleTest {
                     client.peer.send(new Detach().setHandle(0).setClosed(true));
                 }
                 case Attach answer -> {
-                    // What the broker does not know any more is settled, or another's.
+                    // Deliveries missing from the broker's map were settled or requeued.
                     Set<Long> known = new HashSet<>();
                     if (answer.getUnsettled() != null) {
                         answer.getUnsettled().keySet().forEach(
@@ -93,7 +90,7 @@ class LinkRegistryScheduleTest {
 
     @ParameterizedTest
     @MethodSource("seeds")
-    void shouldLoseNothingAndKeepNothing(int seed) {
+    void shouldNeitherLoseNorLeakMessages(int seed) {
         SplittableRandom random = new SplittableRandom(seed);
         Peer publisher = Peer.opened(lab, 1, Lab.OPTIONS, Peer.open().setContainerId("publisher"));
         publisher.begin(0);
@@ -129,7 +126,7 @@ class LinkRegistryScheduleTest {
                     if (!client.attached) {
                         client.peer.send(attach(unsettled));
                         client.attached = true;
-                        clients.forEach(this::read); // the one it was stolen from, too
+                        clients.forEach(this::read); // including the previous owner
                     }
                 }
                 case 3 -> {

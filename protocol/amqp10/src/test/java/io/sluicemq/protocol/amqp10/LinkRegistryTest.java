@@ -42,7 +42,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Links that come back on another connection of their container (1.0 §2.6.1, §2.6.5, §2.6.13). */
+/** Resuming links on another connection of the same container (1.0 §2.6.1, §2.6.5, §2.6.13). */
 class LinkRegistryTest {
 
     private static final long SECOND = TimeUnit.SECONDS.toNanos(1);
@@ -62,7 +62,7 @@ class LinkRegistryTest {
         return new Binary(("tag " + id).getBytes(StandardCharsets.US_ASCII));
     }
 
-    /** An unsettled map by its tags as text. */
+    /** Returns the unsettled map with its tags as text. */
     private static Map<String, DeliveryState> told(Attach attach) {
         Map<String, DeliveryState> told = new HashMap<>();
         if (attach.getUnsettled() != null) {
@@ -99,7 +99,7 @@ class LinkRegistryTest {
 
     @ParameterizedTest
     @ValueSource(ints = {0, 1})
-    void shouldTellASenderOnAnotherConnectionWhatHasBecomeOfItsDeliveries(int loop) {
+    void shouldReportOutcomesToSenderOnAnotherConnection(int loop) {
         tenSent(sender("q")).cutSocket();
         Peer again = Peer.connected(lab, loop);
         again.send(sender("q").setUnsettled(sendersMap(0, 11)));
@@ -121,7 +121,7 @@ class LinkRegistryTest {
     }
 
     @Test
-    void shouldForgetWhatASenderHasClosed() {
+    void shouldDiscardStateOfClosedSender() {
         Peer peer = tenSent(sender("q"));
         peer.send(new Detach().setHandle(0).setClosed(true));
         peer.cutSocket();
@@ -131,7 +131,7 @@ class LinkRegistryTest {
     }
 
     @Test
-    void shouldKeepNothingOfOrdinaryLinksOverConnections() {
+    void shouldNotRetainOrdinaryLinksAcrossConnections() {
         tenSent(sender("q").setTarget(new Target().setAddress("q"))).cutSocket();
         Peer again = Peer.connected(lab, 0);
         again.send(sender("q").setUnsettled(sendersMap(0, 9)));
@@ -139,7 +139,7 @@ class LinkRegistryTest {
     }
 
     @Test
-    void shouldKeepASendersDeliveriesAsLongAsItsTimeoutSays() {
+    void shouldRetainSenderStateUntilTimeout() {
         for (boolean late : new boolean[] {false, true}) {
             Attach attach = sender("q").setTarget(new Target()
                     .setAddress("q")
@@ -161,9 +161,8 @@ class LinkRegistryTest {
         }
     }
 
-    /** Others of the same container id, but not the same user or virtual host, have nothing to do with it. */
     @Test
-    void shouldTellContainersAndVirtualHostsApart() {
+    void shouldIsolateContainersAndVirtualHosts() {
         tenSent(sender("q")).cutSocket();
         for (var open : List.of(
                 Peer.open().setContainerId("another"), Peer.open().setHostname("vhost:other"))) {
@@ -192,10 +191,10 @@ class LinkRegistryTest {
         return peer;
     }
 
-    /** What waits for room is not stored when its connection is lost: the sender learns that, and may send it anew. */
+    /** The released outcome tells the sender that the message was not stored. */
     @ParameterizedTest
     @ValueSource(ints = {0, 1})
-    void shouldReleaseWhatWaitedForRoomOnALostConnection(int loop) {
+    void shouldReleaseBlockedMessageOnConnectionLoss(int loop) {
         oneWaitsForRoom().cutSocket();
         Peer again = Peer.connected(lab, loop);
         again.send(sender(null).setUnsettled(sendersMap(0, 1)));
@@ -207,10 +206,9 @@ class LinkRegistryTest {
         assertThat(again.expect(Disposition.class).getState()).isEqualTo(Released.getInstance());
     }
 
-    /** An outcome finds its sender, on whatever connection and loop that is by now. */
     @ParameterizedTest
     @ValueSource(ints = {0, 1})
-    void shouldTellAnOutcomeThatComesWhenTheLinkIsOnAnotherConnection(int loop) {
+    void shouldForwardLateOutcomeToNewConnection(int loop) {
         Peer peer = oneWaitsForRoom();
         peer.send(new Detach().setHandle(0));
         peer.expect(Detach.class);
@@ -272,7 +270,7 @@ class LinkRegistryTest {
 
     @ParameterizedTest
     @ValueSource(ints = {0, 1})
-    void shouldResumeWhatAReceiverHasNotSettledOnAnotherConnection(int loop) {
+    void shouldResumeReceiverOnAnotherConnection(int loop) {
         received(1, 5).cutSocket();
         assertThat(lab.counters().readyMessages()).as("kept for the receiver").isZero();
         assertThat(lab.counters().unsettledMessages()).isEqualTo(5);
@@ -293,7 +291,7 @@ class LinkRegistryTest {
         assertThat(told).containsOnlyKeys(0L, 1L, 2L, 3L);
         assertThat(told.get(1L)).isEqualTo(Accepted.getInstance());
         assertThat(told.get(0L)).isNull();
-        // What it doesn't know is its queue's again; what it has dealt with has left.
+        // Unlisted deliveries are requeued; those with an outcome are removed.
         assertThat(lab.counters().readyMessages()).isEqualTo(1);
         assertThat(lab.counters().unsettledMessages()).isEqualTo(2);
 
@@ -324,10 +322,10 @@ class LinkRegistryTest {
         assertThat(lab.counters().readyMessages() + lab.counters().unsettledMessages()).isZero();
     }
 
-    /** A link that comes back without an unsettled map has forgotten all. */
+    /** An attach without an unsettled map resumes nothing. */
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void shouldDeliverAnewWhatAReceiverHasForgotten(boolean orderly) {
+    void shouldRedeliverUnlistedDeliveries(boolean orderly) {
         Peer peer = received(1, 3);
         if (orderly) {
             peer.send(new Detach().setHandle(0));
@@ -345,10 +343,10 @@ class LinkRegistryTest {
         assertThat(header.getDeliveryCount()).isEqualTo(orderly ? 0 : 1);
     }
 
-    /** §3.4.5: it is the link that the outcome's undeliverable-here is about, on whichever connection that is by then. */
+    /** §3.4.5: undeliverable-here applies to the link, whichever connection it is on. */
     @ParameterizedTest
     @ValueSource(ints = {0, 1})
-    void shouldNotDeliverAgainWhatAResumedLinkCannotUse(int loop) {
+    void shouldHonourUndeliverableHereAfterResume(int loop) {
         received(1, 4).cutSocket();
         Peer again = Peer.connected(lab, loop);
         Map<Binary, DeliveryState> map = new HashMap<>();
@@ -374,9 +372,9 @@ class LinkRegistryTest {
         assertThat(texts(other.frames())).containsExactly("0", "1", "2");
     }
 
-    /** On a link whose deliveries are settled nothing can be resumed; what there is comes as new. */
+    /** A pre-settled link cannot resume deliveries. */
     @Test
-    void shouldDeliverAnewOnALinkThatSendsSettled() {
+    void shouldRedeliverOnPresettledLink() {
         received(1, 3).cutSocket();
         Peer again = Peer.connected(lab, 0);
         Map<Binary, DeliveryState> map = new HashMap<>();
@@ -393,7 +391,7 @@ class LinkRegistryTest {
     }
 
     @Test
-    void shouldGiveBackWhatAReceiverHasClosed() {
+    void shouldRequeueWhenReceiverCloses() {
         Peer peer = received(1, 3);
         peer.send(new Detach().setHandle(0).setClosed(true));
         peer.expect(Detach.class);
@@ -401,7 +399,7 @@ class LinkRegistryTest {
     }
 
     @Test
-    void shouldGiveBackWhatNobodyComesForInTime() {
+    void shouldRequeueWhenSuspendedLinkExpires() {
         publish(3);
         Peer peer = Peer.connected(lab, 1);
         peer.send(receiver().setSource(new Source()
@@ -418,9 +416,9 @@ class LinkRegistryTest {
         assertThat(lab.counters().readyMessages()).isEqualTo(3);
     }
 
-    /** What was only resumed, and not all of it sent, is kept when that connection is lost as well. */
+    /** The second connection is lost before all resumed deliveries are sent. */
     @Test
-    void shouldKeepWhatIsResumedOverFurtherConnections() {
+    void shouldRetainStateAcrossRepeatedResumes() {
         received(1, 5).cutSocket();
         Map<Binary, DeliveryState> map = new HashMap<>();
         for (int i = 0; i < 5; i++) {
@@ -476,10 +474,9 @@ class LinkRegistryTest {
         assertThat(Peer.data(whole)).isEqualTo(large);
     }
 
-    /** What becomes of deliveries whose queue has gone matters to nobody, and harms nobody. */
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void shouldLetGoOfDeliveriesWhoseQueueIsDeleted(boolean comesBack) {
+    void shouldReleaseDeliveriesOfDeletedQueue(boolean comesBack) {
         publish(3);
         Attach attach = receiver();
         attach.getSource().setExpiryPolicy(TerminusExpiryPolicy.CONNECTION_CLOSE)
@@ -509,7 +506,6 @@ class LinkRegistryTest {
         assertThat(lab.counters().messageBytes()).isZero();
     }
 
-    /** The state of a durable subscription's deliveries is kept as well. */
     @Test
     void shouldResumeADurableSubscription() {
         Attach attach = receiver().setSource(new Source()
@@ -536,9 +532,9 @@ class LinkRegistryTest {
         assertThat(lab.counters().queues()).isZero();
     }
 
-    /** What one link of a shared subscription has not settled is for the others. */
+    /** Unsettled deliveries go to the subscription's other links. */
     @Test
-    void shouldKeepNothingOfASharedSubscription() {
+    void shouldNotRetainSharedSubscriptionDeliveries() {
         Attach attach = receiver().setSource(new Source()
                 .setAddress("t").setCapabilities(Symbol.valueOf("topic"), Symbol.valueOf("shared"))
                 .setDurable(TerminusDurability.UNSETTLED_STATE).setExpiryPolicy(TerminusExpiryPolicy.NEVER));
@@ -560,10 +556,10 @@ class LinkRegistryTest {
 
     // ---- stealing
 
-    /** §2.6.1: who attaches a link that another connection has takes it over, with what is not settled. */
+    /** §2.6.1: the new link takes over the unsettled deliveries. */
     @ParameterizedTest
     @ValueSource(ints = {0, 1})
-    void shouldTakeAReceivingLinkFromAnotherConnection(int loop) {
+    void shouldStealReceivingLinkFromAnotherConnection(int loop) {
         Peer peer = received(1, 3);
         Peer thief = Peer.connected(lab, loop);
         Map<Binary, DeliveryState> map = new HashMap<>();
@@ -581,7 +577,6 @@ class LinkRegistryTest {
         assertThat(lab.counters().consumers()).isEqualTo(1);
         thief.send(Peer.settle(Role.RECEIVER, 0, 2, Accepted.getInstance()));
         assertThat(lab.counters().unsettledMessages()).isZero();
-        // And back again.
         peer.send(receiver());
         thief.expectDetach(LinkError.STOLEN);
         assertThat(peer.expect(Attach.class).getSource()).isNotNull();
@@ -589,7 +584,7 @@ class LinkRegistryTest {
 
     @ParameterizedTest
     @ValueSource(ints = {0, 1})
-    void shouldTakeASendingLinkFromAnotherConnection(int loop) {
+    void shouldStealSendingLinkFromAnotherConnection(int loop) {
         Peer peer = tenSent(sender("q"));
         Peer thief = Peer.connected(lab, loop);
         thief.send(sender("q").setUnsettled(sendersMap(0, 9)));
@@ -603,9 +598,9 @@ class LinkRegistryTest {
         assertThat(lab.counters().readyMessages()).isEqualTo(10);
     }
 
-    /** Of many who want a name at a time the last one gets it, and each of the others is told. */
+    /** Every other claimant is notified. */
     @Test
-    void shouldGiveANameToTheLastOfManyConnections() {
+    void shouldGrantNameToLastConnection() {
         List<Peer> peers = new ArrayList<>();
         for (int i = 0; i < 6; i++) {
             peers.add(Peer.connected(lab, 1));
@@ -627,9 +622,8 @@ class LinkRegistryTest {
         assertThat(lab.counters().connections()).isZero();
     }
 
-    /** A name is free again whatever its link was doing when it ended. */
     @Test
-    void shouldFreeANameThatIsDetachedBeforeItsAttachIsAnswered() {
+    void shouldFreeNameWhenDetachedBeforeAttachResponse() {
         for (boolean closed : new boolean[] {false, true}) {
             Peer peer = Peer.connected(lab, 1);
             peer.send(
@@ -648,7 +642,7 @@ class LinkRegistryTest {
         }
     }
 
-    // ---- how much
+    // ---- limits
 
     @Test
     void shouldKeepALimitedNumberOfDeliveriesOfALink() {
@@ -675,7 +669,7 @@ class LinkRegistryTest {
 
     private final List<String> dropped = new ArrayList<>();
 
-    /** A link of that name ends and leaves so many deliveries, each of which says the name when it is given back. */
+    /** Suspends a link with deliveries that record its name when they are requeued. */
     private void leave(String name, int deliveries) {
         leave("guest", new Ceiling(), name, deliveries);
     }
@@ -778,9 +772,9 @@ class LinkRegistryTest {
         assertThat(lab.counters().keptDeliveries()).isEqualTo(LinkRegistry.MOST_LINKS + 1);
     }
 
-    /** Those of other users are not touched. */
+    /** Other users' links are unaffected. */
     @Test
-    void shouldKeepNoMoreLinksOfAUserThanTheyMayHave() {
+    void shouldEnforceSuspendedLinkLimitPerUser() {
         Ceiling most = new Ceiling();
         most.set(2);
         leave("other", new Ceiling(), "other's", 1);
@@ -790,7 +784,7 @@ class LinkRegistryTest {
         leave("user", most, "third", 1);
         assertThat(dropped).containsExactly("first");
         most.set(0);
-        assertThat(lab.counters().keptLinks()).as("what is there stays").isEqualTo(3);
+        assertThat(lab.counters().keptLinks()).as("existing messages are kept").isEqualTo(3);
         leave("user", most, "fourth", 1);
         assertThat(dropped).containsExactly("first", "second", "third", "fourth");
         assertThat(lab.counters().keptLinks()).isEqualTo(1);

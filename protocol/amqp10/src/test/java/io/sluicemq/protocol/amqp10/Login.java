@@ -12,7 +12,7 @@ import io.sluicemq.base.Published;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 
-/** Accepts guest with a password that may be very long, and anybody by ANONYMOUS. */
+/** Accepts ANONYMOUS and the user guest, whose password may be very long. */
 final class Login implements Authenticator {
 
     private final Principal guest = Principal.named("guest", Access.ALL);

@@ -9,9 +9,8 @@ import org.junit.jupiter.api.Test;
 
 class MovedDeliveryTest {
 
-    /** A transaction is one record with all that it accepts, for which it has to know the queue's own deliveries. */
     @Test
-    void shouldStandForTheQueuesOwn() {
+    void shouldExposeOriginalDeliveryToTransactions() {
         Delivery own = (Delivery) Proxy.newProxyInstance(
                 Delivery.class.getClassLoader(), new Class<?>[] {Delivery.class},
                 (proxy, method, arguments) -> method.getName().equals("origin") ? proxy : null);

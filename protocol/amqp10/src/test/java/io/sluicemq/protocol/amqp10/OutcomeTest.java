@@ -36,7 +36,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What receivers say of deliveries (1.0 §2.6.12, §2.7.6, §3.4). */
+/** Dispositions sent by receivers (1.0 §2.6.12, §2.7.6, §3.4). */
 class OutcomeTest {
 
     private final Lab lab = new Lab();
@@ -67,7 +67,6 @@ class OutcomeTest {
 
     // ---- ranges
 
-    /** One disposition may speak of deliveries of several links of its session. */
     @Test
     void shouldSettleARangeOverSeveralLinks() {
         publish("a", 5);
@@ -82,7 +81,7 @@ class OutcomeTest {
     }
 
     @Test
-    void shouldNotStumbleOverHugeRanges() {
+    void shouldHandleHugeRanges() {
         publish("q", 3);
         receiver(0, "q", 3);
         peer.send(Peer.settle(Role.RECEIVER, 0, 0xFFFF_FFFFL, Accepted.getInstance()));
@@ -95,7 +94,7 @@ class OutcomeTest {
     }
 
     @Test
-    void shouldIgnoreWhatItDoesNotKnow() {
+    void shouldIgnoreUnknownDeliveryIds() {
         publish("q", 1);
         receiver(0, "q", 1);
         peer.send(Peer.settle(Role.RECEIVER, 77, 99, Accepted.getInstance()));
@@ -118,7 +117,7 @@ class OutcomeTest {
     }
 
     @Test
-    void shouldDeliverAgainWhatWasReleased() {
+    void shouldRedeliverReleasedMessage() {
         assertThat(redelivered(Released.getInstance()).getDeliveryCount()).isZero();
     }
 
@@ -132,9 +131,9 @@ class OutcomeTest {
         assertThat(redelivered(new Modified()).getDeliveryCount()).isZero();
     }
 
-    /** §3.2.1, first-acquirer: what another link has had is not told to be new, whether or not its delivery has failed. */
+    /** §3.2.1: first-acquirer is false after another link acquired the message, even if that delivery did not fail. */
     @Test
-    void shouldTellThatAnotherLinkHasHadWhatWasGivenBack() {
+    void shouldClearFirstAcquirerAfterRequeue() {
         for (DeliveryState state : new DeliveryState[] {
             Released.getInstance(), new Modified(), new Modified().setUndeliverableHere(true), null}) {
             publish("q", 1);
@@ -150,7 +149,7 @@ class OutcomeTest {
     }
 
     @Test
-    void shouldTellThatAnotherLinkHasHadWhatItHeldWhenItEnded() {
+    void shouldClearFirstAcquirerAfterLinkEnd() {
         publish("q", 1);
         receiver(0, "q", 1);
         deliveries++;
@@ -158,9 +157,9 @@ class OutcomeTest {
         assertAnotherLinkReads(false);
     }
 
-    /** What its credit had brought here and it took back before anything was sent never was with that link. */
+    /** The message was dispatched to the link, but its credit was revoked before the transfer. */
     @Test
-    void shouldTellThatWhatWasNeverSentIsNew() {
+    void shouldKeepFirstAcquirerForUnsentMessage() {
         publish("q", 1);
         peer.wire.writable = false;
         peer.send(Peer.receiver(0, "r", "q"));
@@ -198,7 +197,7 @@ class OutcomeTest {
     }
 
     @Test
-    void shouldDropWhatIsRejected() {
+    void shouldDropRejectedMessage() {
         publish("q", 1);
         receiver(0, "q", 1);
         peer.send(Peer.settle(Role.RECEIVER, 0, 0, new Rejected()));
@@ -208,7 +207,7 @@ class OutcomeTest {
 
     /** C051. */
     @Test
-    void shouldGiveWhatIsUndeliverableHereToOthersOnly() {
+    void shouldDispatchUndeliverableHereOnlyToOtherLinks() {
         for (boolean failed : new boolean[] {false, true}) {
             Lab own = new Lab();
             Peer one = Peer.connected(own);
@@ -229,9 +228,9 @@ class OutcomeTest {
         }
     }
 
-    /** A state that is no outcome settles nothing by itself. */
+    /** The received state is not terminal. */
     @Test
-    void shouldKeepWhatIsOnlyReceived() {
+    void shouldNotSettleOnReceivedState() {
         publish("q", 1);
         receiver(0, "q", 1);
         peer.send(new Disposition().setRole(Role.RECEIVER).setFirst(0)
@@ -242,9 +241,9 @@ class OutcomeTest {
         assertThat(unsettled()).isZero();
     }
 
-    /** §3.5.3, default-outcome: what becomes of a delivery that is settled without one. */
+    /** §3.5.3: default-outcome applies to a delivery that is settled without an outcome. */
     @Test
-    void shouldTakeTheDefaultOutcomeWhereNoneIsTold() {
+    void shouldApplyDefaultOutcomeWhenNoneIsGiven() {
         publish("q", 1);
         peer.send(Peer.receiver(0, "r", "q").setSource(new Source()
                 .setAddress("q").setDefaultOutcome(new Modified().setDeliveryFailed(true))));
@@ -258,9 +257,8 @@ class OutcomeTest {
         assertThat(header.getDeliveryCount()).isEqualTo(1);
     }
 
-    /** The receiver waits for our settlement; it comes when the outcome is final. */
     @Test
-    void shouldSettleWhatTheReceiverDoesNotSettle() {
+    void shouldSettleOnceReceiversOutcomeIsFinal() {
         publish("q", 4);
         peer.send(Peer.receiver(0, "r", "q").setReceiverSettleMode(ReceiverSettleMode.SECOND));
         peer.expect(Attach.class);
@@ -280,10 +278,10 @@ class OutcomeTest {
         assertThat(ready() + unsettled()).isZero();
     }
 
-    // ---- what is left at the end
+    // ---- unsettled deliveries at link end
 
     @Test
-    void shouldReturnWhatIsNotSettledAtADetach() {
+    void shouldRequeueUnsettledOnDetach() {
         publish("q", 10);
         receiver(0, "q", 10);
         peer.send(Peer.settle(Role.RECEIVER, 0, 4, Accepted.getInstance()));
@@ -291,14 +289,14 @@ class OutcomeTest {
         peer.expect(Detach.class);
         assertThat(ready()).isEqualTo(5);
         assertThat(unsettled()).isZero();
-        // Too late, as they are ready again.
+        // Too late: the messages are already requeued.
         peer.send(Peer.settle(Role.RECEIVER, 5, 9, Accepted.getInstance()));
         assertThat(ready()).isEqualTo(5);
     }
 
-    /** C063, receiver: no state of a link is kept that is not attached, and the answer says so; nothing is lost. */
+    /** C063, receiver: an ordinary link retains no state after a detach, and no message is lost. */
     @Test
-    void shouldSayThatNothingIsUnsettledWhenAReceiverComesBack() {
+    void shouldReportEmptyUnsettledMapOnReattach() {
         publish("q", 10);
         receiver(0, "q", 10);
         peer.send(new Disposition().setRole(Role.RECEIVER).setFirst(0).setLast(4).setState(Accepted.getInstance()));
@@ -323,9 +321,8 @@ class OutcomeTest {
         assertThat(texts).containsExactly("5", "6", "7", "8", "9");
     }
 
-    /** A receiver need not have all of a delivery to say what becomes of it. */
     @Test
-    void shouldTakeTheOutcomeOfADeliveryThatIsUnderWay() {
+    void shouldAcceptOutcomeOfPartlySentDelivery() {
         Peer sender = Peer.connected(lab, 1);
         sender.attachSender(0, "q");
         sender.send(Peer.inFrames(0, 0, Peer.message(new byte[400_000]), 60_000));
@@ -347,9 +344,9 @@ class OutcomeTest {
 
     // ---- in transactions
 
-    /** What the receiver leaves to be settled is settled at the commit as it has said (part 4, §4.4.4.2). */
+    /** The commit settles the delivery with the receiver's outcome (part 4, §4.4.4.2). */
     @Test
-    void shouldSettleAtTheCommitAsTheReceiverHasSaid() {
+    void shouldSettleAtCommitWithReceiversOutcome() {
         publish("q", 2);
         receiver(0, "q", 2);
         peer.send(new Attach().setName("coordinator").setHandle(1).setRole(Role.SENDER).setInitialDeliveryCount(0)
@@ -380,10 +377,10 @@ class OutcomeTest {
 
     // ---- the default outcome at the end
 
-    /** §3.5.3: the default outcome is that of deliveries, too, whose source is destroyed before they have come to one. */
+    /** §3.5.3: the default outcome also applies when the source is destroyed. */
     @ParameterizedTest
     @ValueSource(strings = {"detach", "close", "end", "disconnect", "cut", "error"})
-    void shouldTakeTheDefaultOutcomeWhenTheSourceEnds(String how) {
+    void shouldApplyDefaultOutcomeWhenSourceEnds(String how) {
         publish("q", 2);
         peer.send(Peer.receiver(0, "r", "q").setSource(new Source()
                 .setAddress("q").setExpiryPolicy(TerminusExpiryPolicy.LINK_DETACH).setDefaultOutcome(new Rejected())));
@@ -404,7 +401,7 @@ class OutcomeTest {
         assertThat(ready()).isEqualTo(1);
     }
 
-    /** Qpid JMS asks for this one always: what it has only prefetched when a consumer is closed has not failed. */
+    /** Qpid JMS always requests this default, but closing a consumer must not fail its prefetched messages. */
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void shouldCountADeliveryAsFailedOnlyIfItsReceiverIsLost(boolean lost) {
@@ -427,9 +424,8 @@ class OutcomeTest {
         assertThat(header.getDeliveryCount()).isEqualTo(lost ? 1 : 0);
     }
 
-    /** What was not sent has come to no outcome, and needs none. */
     @Test
-    void shouldNotTakeTheDefaultOutcomeForWhatWasNotSent() {
+    void shouldNotApplyDefaultOutcomeToUnsentMessages() {
         publish("q", 3);
         peer.send(Peer.receiver(0, "r", "q").setSource(new Source()
                 .setAddress("q").setDefaultOutcome(new Rejected())));

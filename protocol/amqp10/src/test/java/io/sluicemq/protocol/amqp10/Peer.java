@@ -36,11 +36,11 @@ import org.apache.qpid.protonj2.types.transport.Role;
 import org.apache.qpid.protonj2.types.transport.Transfer;
 import org.slf4j.LoggerFactory;
 
-/** A client that writes frames to a session and reads its frames, on one hand-driven loop. */
+/** A frame-level client on a manually driven event loop. */
 final class Peer {
 
     static {
-        // What these peers do wrong would fill the log of the build.
+        // Deliberate protocol errors would flood the build log.
         ((Logger) LoggerFactory.getLogger(ConnectionSession.class)).setLevel(Level.OFF);
     }
 
@@ -76,7 +76,7 @@ final class Peer {
         send(Frames.frame(channel, performative));
     }
 
-    /** Takes what was written, as a socket does that is free. */
+    /** Consumes all output, like a writable socket. */
     private void read() {
         byte[] bytes = wire.writtenBytes();
         inbox.addAll(Frames.read(bytes));
@@ -87,7 +87,7 @@ final class Peer {
         }
     }
 
-    /** All frames since the last look. */
+    /** Returns the frames received since the last call. */
     List<Frame> frames() {
         read();
         List<Frame> all = new ArrayList<>(inbox);
@@ -107,7 +107,7 @@ final class Peer {
         return expect(0, type);
     }
 
-    /** The next frame, past new credit, which may come at any time, unless it is a flow that is expected. */
+    /** Returns the next frame, skipping credit updates unless a flow is expected. */
     <T> T expect(int channel, Class<T> type) {
         Frame frame = type == Flow.class ? next() : nextButCredit();
         assertThat(frame.performative()).isInstanceOf(type);
@@ -131,7 +131,7 @@ final class Peer {
         return frame.performative() instanceof Flow flow && flow.hasHandle() && !flow.getDrain();
     }
 
-    /** Nothing but new credit. */
+    /** Expects no frames other than credit updates. */
     void expectNothing() {
         assertThat(frames().stream().filter(frame -> !isCredit(frame))).isEmpty();
     }
@@ -158,7 +158,7 @@ final class Peer {
         return peer;
     }
 
-    /** Up to the AMQP header's answer. */
+    /** Runs the handshake up to the broker's AMQP header. */
     void login() {
         send(Frames.SASL, Frames.plain("guest", "guest"), Frames.AMQP);
         expectHeader(Frames.SASL);
@@ -234,7 +234,7 @@ final class Peer {
         assertThat(expect(Attach.class).getSource()).isNotNull();
     }
 
-    /** A flow with the session's numbers as they are before anything was transferred. */
+    /** Returns a flow with the session's initial counters. */
     static Flow flow() {
         return new Flow().setNextIncomingId(0).setIncomingWindow(100_000).setNextOutgoingId(0)
                 .setOutgoingWindow(100_000);
@@ -255,7 +255,7 @@ final class Peer {
         return message(text.getBytes(StandardCharsets.UTF_8));
     }
 
-    /** A delivery in as many frames as it takes. */
+    /** Splits a delivery into frames. */
     static byte[] inFrames(int handle, long id, byte[] message, int most) {
         ByteArrayOutputStream frames = new ByteArrayOutputStream();
         for (int at = 0; at < message.length; at += most) {
@@ -284,7 +284,7 @@ final class Peer {
         return text(frame.payload());
     }
 
-    /** What stands in the data of a message without properties: the text behind the broker's header. */
+    /** Returns the body text of a message without properties. */
     static String text(byte[] message) {
         return new String(data(message), StandardCharsets.UTF_8);
     }

@@ -24,7 +24,7 @@ import org.apache.qpid.protonj2.types.transport.Role;
 import org.apache.qpid.protonj2.types.transport.Transfer;
 import org.junit.jupiter.api.Test;
 
-/** Links that come back with deliveries that are not settled (1.0 §2.6.5, §2.6.13; C063). */
+/** Resuming links with unsettled deliveries on the same connection (1.0 §2.6.5, §2.6.13; C063). */
 class ResumeTest {
 
     private final Lab lab = new Lab(new AddressSettings(List.of(new AddressSettings.Rule(
@@ -54,7 +54,7 @@ class ResumeTest {
         return attach.setReceiverSettleMode(ReceiverSettleMode.SECOND);
     }
 
-    /** Ten deliveries that the peer has not settled, whose link is then detached. */
+    /** Sends ten unsettled deliveries, then detaches. */
     private void tenUnsettled() {
         peer.send(second(Peer.sender(0, "s", "q")));
         peer.expect(Attach.class);
@@ -73,7 +73,7 @@ class ResumeTest {
     }
 
     @Test
-    void shouldStoreNothingTwiceThatIsResumed() {
+    void shouldNotDuplicateResumedDeliveries() {
         tenUnsettled();
         peer.send(second(Peer.sender(0, "s", "q")).setUnsettled(unsettled(0, 11)));
         Attach attach = peer.expect(Attach.class);
@@ -93,7 +93,7 @@ class ResumeTest {
     }
 
     @Test
-    void shouldIgnoreWhatIsResumedAndNotKnown() {
+    void shouldIgnoreUnknownResumedDelivery() {
         tenUnsettled();
         peer.send(second(Peer.sender(0, "s", "q")).setUnsettled(unsettled(0, 11)));
         peer.expect(Attach.class);
@@ -110,7 +110,7 @@ class ResumeTest {
     }
 
     @Test
-    void shouldForgetWhatThePeerHasForgotten() {
+    void shouldForgetDeliveriesMissingFromPeersMap() {
         tenUnsettled();
         peer.send(Peer.sender(0, "s", "q"));
         assertThat(peer.expect(Attach.class).getUnsettled()).isNullOrEmpty();
@@ -120,7 +120,7 @@ class ResumeTest {
     }
 
     @Test
-    void shouldForgetWhatIsResumedAsSettled() {
+    void shouldForgetDeliveryResumedAsSettled() {
         tenUnsettled();
         peer.send(second(Peer.sender(0, "s", "q")).setUnsettled(unsettled(0, 9)));
         peer.expect(Attach.class);
@@ -136,7 +136,7 @@ class ResumeTest {
     }
 
     @Test
-    void shouldForgetWhatAClosedLinkHad() {
+    void shouldDiscardStateOfClosedLink() {
         tenUnsettled();
         peer.send(second(Peer.sender(0, "s", "q")).setUnsettled(unsettled(0, 9)));
         peer.expect(Attach.class);
@@ -157,9 +157,8 @@ class ResumeTest {
         assertThat(peer.expect(1, Attach.class).getUnsettled()).hasSize(10);
     }
 
-    /** Its outcome comes when there is room, on the link that has come back. */
     @Test
-    void shouldTellTheOutcomeThatComesAfterTheResumption() {
+    void shouldSendLateOutcomeOnResumedLink() {
         peer.send(Peer.sender(0, "s", null));
         peer.expect(Attach.class);
         byte[] to = Frames.encode(new org.apache.qpid.protonj2.types.messaging.Properties().setTo("full"));
@@ -183,9 +182,8 @@ class ResumeTest {
         assertThat(receiver.receive(0, 1)).isEqualTo("1");
     }
 
-    /** What does not fit into the peer's frames is not told, but known. */
     @Test
-    void shouldSayThatItsUnsettledMapIsIncomplete() {
+    void shouldFlagIncompleteUnsettledMap() {
         Peer small = Peer.opened(lab, 0, Lab.OPTIONS, Peer.open().setMaxFrameSize(512));
         small.begin(0);
         small.send(second(Peer.sender(0, "s", "q")));
@@ -203,7 +201,7 @@ class ResumeTest {
         small.expect(Flow.class);
     }
 
-    /** What is kept is bounded over all links, and seen as memory that is in use. */
+    /** The limit applies across links, and retained deliveries count as message memory. */
     @Test
     void shouldKeepALimitedNumberOfDeliveries() {
         int each = 800;

@@ -51,12 +51,11 @@ import org.apache.qpid.protonj2.types.transport.Transfer;
 import org.slf4j.LoggerFactory;
 
 /**
- * A seeded fuzz of all that reads a client's bytes, up to the broker: peers send frames that are right, senseless or broken, in
- * random order, read or don't, and leave. Whatever they do, nothing throws, what they are sent is well formed and fits into their
- * frames, and nothing is left when they have gone.
+ * A seeded fuzzer for the whole input path. Peers send valid, meaningless and malformed frames in random order, may
+ * stop reading, and disconnect. The broker must not throw, send invalid or oversized frames, or leak resources.
  *
- * <p>As a program it runs for as long as it is told: {@code SessionFuzz [seconds [first seed]]}. It prints the seed of a failure;
- * {@code SessionFuzz 0 SEED} repeats exactly that one.
+ * <p>Run it as {@code Amqp10SessionFuzzer [seconds [first seed]]}. A failure prints its seed, which
+ * {@code Amqp10SessionFuzzer 0 SEED} reproduces.
  */
 public final class SessionFuzz {
 
@@ -78,7 +77,7 @@ public final class SessionFuzz {
         random = new Random(seed);
     }
 
-    /** Runs for {@code args[0]} seconds (default 60) from seed {@code args[1]} (default: of the time) on. */
+    /** Runs for {@code args[0]} seconds (default 60), starting at seed {@code args[1]} (default: time-based). */
     public static void main(String[] args) {
         ((Logger) LoggerFactory.getLogger("io.sluicemq")).setLevel(Level.OFF);
         ((Logger) LoggerFactory.getLogger("io.netty")).setLevel(Level.OFF);
@@ -101,7 +100,7 @@ public final class SessionFuzz {
                         + " transfers and " + outcomes + " outcomes");
     }
 
-    /** What some peers do to one broker. */
+    /** Runs one scenario against a new broker. */
     static void run(long seed) {
         try {
             new SessionFuzz(seed).run();
@@ -135,7 +134,7 @@ public final class SessionFuzz {
 
     private void nothingIsLeft() {
         BrokerCounters now = lab.counters();
-        // What links of subscriptions that never end have left is kept for those that come back.
+        // Links of non-expiring subscriptions legitimately retain deliveries.
         long unsettled = Math.max(0, now.unsettledMessages() - now.keptDeliveries());
         long left = now.connections() + now.channels() + now.consumers() + unsettled + now.parkedMessages();
         if (left > 0 || now.readyMessages() == 0 && now.messageBytes() > 0) {
@@ -143,14 +142,14 @@ public final class SessionFuzz {
         }
     }
 
-    /** A peer that does as it likes. */
+    /** A peer that behaves randomly. */
     private final class Stranger {
 
         private final FakeWire wire;
         private final ConnectionSession session;
         private final int frameMax = random.nextBoolean() ? 512 : 64 * 1024;
         private long nextDelivery;
-        /** What it has attached on channel 0, as far as it knows: attaches by handle, and by the broker's handle. */
+        /** The links attached on channel 0, by local handle and by the broker's handle. */
         private final Map<Integer, Attach> attached = new HashMap<>();
         private final Map<Long, Integer> brokersHandles = new HashMap<>();
         private boolean ended;
@@ -260,7 +259,7 @@ public final class SessionFuzz {
             return random.nextInt(6);
         }
 
-        /** A frame that makes sense, mostly. */
+        /** Generates a mostly valid frame. */
         private byte[] frame() {
             if (random.nextInt(40) == 0) {
                 return frame(random.nextInt(3));

@@ -14,7 +14,7 @@ class SessionFuzzProperties {
     }
 
     @Property(tries = 150)
-    void shouldComeToNoHarmByHostilePeers(@ForAll long seed) {
+    void shouldSurviveHostilePeers(@ForAll long seed) {
         SessionFuzz.run(seed);
     }
 }

@@ -28,7 +28,7 @@ class SessionTest {
     // ---- begin and end
 
     @Test
-    void shouldAnswerABeginWithItsChannel() {
+    void shouldRespondToBeginWithRemoteChannel() {
         peer.send(7, Peer.begin());
         Begin begin = peer.expect(7, Begin.class);
         assertThat(begin.getRemoteChannel()).isEqualTo(7);
@@ -44,7 +44,7 @@ class SessionTest {
     }
 
     @Test
-    void shouldCloseForABeginThatAnswersNone() {
+    void shouldCloseForUnsolicitedBeginResponse() {
         peer.send(0, Peer.begin().setRemoteChannel(0));
         peer.expectClose(AmqpError.NOT_ALLOWED);
     }
@@ -66,9 +66,9 @@ class SessionTest {
         assertThat(lab.counters().readyMessages()).isEqualTo(1);
     }
 
-    /** With its end the peer frees the channel (§2.5.5), whether it is answered or not. */
+    /** The peer's end frees its channel immediately (§2.5.5). */
     @Test
-    void shouldBeginWhereAnEndIsNotAnsweredYet() {
+    void shouldReuseChannelBeforeEndResponse() {
         peer.begin(0);
         peer.attachReceiver(0, "q");
         peer.send(
@@ -86,9 +86,9 @@ class SessionTest {
         assertThat(lab.counters().consumers()).isEqualTo(1);
     }
 
-    /** After an end of ours the peer may still be sending for a while (§2.5.6, discarding). */
+    /** Frames may still be in flight after the broker's end (§2.5.6, discarding). */
     @Test
-    void shouldDiscardWhatComesBehindAnEndOfOurs() {
+    void shouldDiscardFramesAfterBrokerEnd() {
         peer.begin(0);
         peer.begin(1);
         peer.send(new org.apache.qpid.protonj2.types.transport.Detach().setHandle(9));
@@ -105,10 +105,9 @@ class SessionTest {
         peer.expect(1, Attach.class);
     }
 
-    /** What links have left that goes with the session has gone when its end is answered. */
     @Test
-    void shouldEndAfterWhatDetachedLinksHaveLeft() {
-        // Not on the loop that makes and deletes queues.
+    void shouldExpireDetachedTerminiBeforeEndResponse() {
+        // Use a loop other than the topology loop, so that deletion is asynchronous.
         Peer far = Peer.connected(lab, 1);
         for (int i = 0; i < 8; i++) {
             far.send(Peer.receiver(i, "r " + i, null).setSource(new Source().setDynamic(true)));
@@ -135,10 +134,10 @@ class SessionTest {
         assertThat(lab.counters().channels()).isZero();
     }
 
-    // ---- the window for what comes
+    // ---- incoming window
 
     @Test
-    void shouldOpenItsWindowAgain() {
+    void shouldReplenishIncomingWindow() {
         int window = (int) peer.begin(0).getIncomingWindow();
         peer.attachSender(0, "q");
         long told = window;
@@ -154,7 +153,7 @@ class SessionTest {
     }
 
     @Test
-    void shouldOpenItsWindowForThoseWhoDoNotReadThatItIsOpen() {
+    void shouldReplenishWindowEvenIfPeerDoesNotRead() {
         int window = (int) peer.begin(0).getIncomingWindow();
         peer.attachSender(0, "q");
         List<byte[]> frames = new ArrayList<>();
@@ -162,13 +161,13 @@ class SessionTest {
         for (int i = 0; i < window * 2; i++) {
             frames.add(Frames.frame(0, new Transfer().setHandle(0).setMore(true)));
         }
-        // It is opened as frames come, so that nobody who reads the answers gets this error; and nobody who doesn't.
+        // The window is replenished as frames arrive, whether or not the peer reads the flows.
         peer.send(frames.toArray(byte[][]::new));
         assertThat(peer.frames()).isNotEmpty().allMatch(frame -> frame.performative() instanceof Flow);
     }
 
     @Test
-    void shouldAnswerAnEchoOfASession() {
+    void shouldRespondToSessionEcho() {
         peer.begin(0);
         peer.send(Peer.flow().setEcho(true));
         Flow flow = peer.expect(Flow.class);
@@ -178,7 +177,7 @@ class SessionTest {
         peer.expectNothing();
     }
 
-    // ---- the window for what goes
+    // ---- outgoing window
 
     private void fill(String queue, int messages) {
         Peer sender = Peer.connected(lab, 1);
@@ -207,7 +206,7 @@ class SessionTest {
     }
 
     @Test
-    void shouldGoOnWithAMessageWhenTheWindowOpens() {
+    void shouldContinueMessageWhenWindowOpens() {
         Peer sender = Peer.connected(lab, 1);
         sender.attachSender(0, "q");
         sender.send(Peer.send(0, 0, "x".repeat(5_000)));
@@ -229,9 +228,9 @@ class SessionTest {
         assertThat(frames).isGreaterThan(10);
     }
 
-    /** C055: transfer numbers wrap, and delivery numbers. */
+    /** C055: transfer IDs and delivery IDs wrap around. */
     @Test
-    void shouldGoOnWhenThePeersNumbersWrap() {
+    void shouldHandleSerialNumberWraparound() {
         long start = 0xFFFF_FFFFL - 9;
         peer.send(0, Peer.begin().setNextOutgoingId(start));
         peer.expect(Begin.class);
@@ -284,7 +283,7 @@ class SessionTest {
     }
 
     @Test
-    void shouldNotLetOneSessionsErrorTouchAnother() {
+    void shouldIsolateSessionErrors() {
         peer.begin(0);
         peer.begin(1);
         peer.send(1, Peer.sender(0, "s", "q"));
@@ -296,7 +295,7 @@ class SessionTest {
         assertThat(peer.expect(1, Disposition.class).getState()).isEqualTo(Accepted.getInstance());
     }
 
-    /** What attaches say is kept as long as their links are: the connection may have so much of it. */
+    /** Attach frames are retained for the link's lifetime and count against the connection's limit. */
     @Test
     void shouldRefuseLinksThatTakeTooMuchMemory() {
         peer.begin(0);

@@ -15,7 +15,7 @@ import org.apache.qpid.protonj2.types.transport.Detach;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** A shared subscription that goes with its last link while others come: none of these is refused, whoever is faster. */
+/** An attach must succeed even if it races with the deletion of the shared non-durable subscription. */
 class SharedVolatileScheduleTest {
 
     static List<Integer> seeds() {
@@ -31,7 +31,7 @@ class SharedVolatileScheduleTest {
 
     @ParameterizedTest
     @MethodSource("seeds")
-    void shouldAttachWhileTheLastOfTheOthersLeaves(int seed) {
+    void shouldAttachWhileLastLinkDetaches(int seed) {
         SplittableRandom random = new SplittableRandom(seed);
         Lab lab = new Lab();
         List<Peer> peers = List.of(

@@ -15,7 +15,7 @@ import org.apache.qpid.protonj2.types.transport.Detach;
 import org.apache.qpid.protonj2.types.transport.Transfer;
 import org.junit.jupiter.api.Test;
 
-/** What a receiver is told that is too slow: its link is detached (1.0 §2.6.5, §2.8.15), and nothing else. */
+/** A slow receiver's link is detached without affecting its session (1.0 §2.6.5, §2.8.15). */
 class SlowConsumerTest {
 
     private static final long PERIOD = TimeUnit.SECONDS.toNanos(1);
@@ -45,7 +45,7 @@ class SlowConsumerTest {
     }
 
     @Test
-    void shouldDetachALinkThatHoldsTooMuchAndReleaseThat() {
+    void shouldDetachSlowLinkAndRequeue() {
         publish("q", 4);
         peer.attachReceiver(0, "q");
         peer.attachReceiver(1, "other");
@@ -67,7 +67,7 @@ class SlowConsumerTest {
     }
 
     @Test
-    void shouldLeaveAlonePeersWithoutCredit() {
+    void shouldNotDetachPeersWithoutCredit() {
         publish("q", 10);
         peer.attachReceiver(0, "q");
         periods(5);
@@ -81,7 +81,7 @@ class SlowConsumerTest {
     }
 
     @Test
-    void shouldDeleteASubscriptionThatIsItsOwnAndReleaseItsMessages() {
+    void shouldDeletePrivateSubscriptionAndReleaseMessages() {
         peer.attachReceiver(0, "topic://stocks.us");
         peer.send(Peer.credit(0, 0, 1));
         publish("topic://stocks.us", 5);

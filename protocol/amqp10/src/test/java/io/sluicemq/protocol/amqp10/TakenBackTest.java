@@ -10,13 +10,12 @@ import net.jqwik.api.constraints.LongRange;
 import net.jqwik.api.constraints.Size;
 import org.junit.jupiter.api.Test;
 
-/** The numbers of deliveries that were taken back, in runs. */
 class TakenBackTest {
 
     private final TakenBack taken = new TakenBack();
 
     @Property
-    void shouldKnowWhatASetKnows(
+    void shouldBehaveLikeASet(
             @ForAll @Size(max = 60) List<@LongRange(min = 0, max = 80) Long> numbers,
             @ForAll @LongRange(min = -2, max = 82) long first, @ForAll @LongRange(min = -2, max = 82) long last) {
         TakenBack runs = new TakenBack();
@@ -31,7 +30,7 @@ class TakenBackTest {
     }
 
     @Test
-    void shouldTakeNoMoreMemoryForManyThatFollowEachOther() {
+    void shouldMergeConsecutiveNumbers() {
         for (long i = 0; i < 100_000; i++) {
             taken.add(i);
         }
@@ -41,7 +40,7 @@ class TakenBackTest {
     }
 
     @Test
-    void shouldForgetTheFirstWhenThereAreTooMany() {
+    void shouldEvictLowestRangeAtLimit() {
         for (long i = 0; i <= TakenBack.MOST_RUNS; i++) {
             taken.add(2 * i);
         }

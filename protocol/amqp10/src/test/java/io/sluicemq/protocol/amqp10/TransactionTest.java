@@ -36,11 +36,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Local transactions (1.0 §4), as a client sees them that does not wait for one answer before it sends the next frame. */
+/** Local transactions (1.0 §4) with a client that pipelines its frames. */
 class TransactionTest {
 
     private final Lab lab = new Lab();
-    /** Not on the loop that makes queues: what it asks for takes a while. */
+    /** Not on the topology loop, so queue creation is asynchronous. */
     private final Peer peer = Peer.connected(lab, 1);
     private final Controller controller = new Controller(peer);
 
@@ -82,7 +82,7 @@ class TransactionTest {
         return lab.counters().unsettledMessages();
     }
 
-    /** Where a message's queue has to be made first, its discharge may come before that is done. */
+    /** The discharge may arrive before the message's queue has been auto-created. */
     @Test
     void shouldCommitMessagesWhoseAddressesAreBeingLookedUp() {
         Binary transaction = declare();
@@ -99,7 +99,7 @@ class TransactionTest {
     }
 
     @Test
-    void shouldNotPublishWhatIsRolledBackBeforeItsAddressIsFound() {
+    void shouldNotPublishWhenRolledBackDuringLookup() {
         Binary transaction = declare();
         attachRelay();
         for (int i = 0; i < 8; i++) {
@@ -110,21 +110,21 @@ class TransactionTest {
         assertThat(ready()).isZero();
     }
 
-    // ---- what is refused
+    // ---- rejected messages
 
     private void shouldBeRolledBack(Binary transaction, Symbol reason) {
         DeliveryState answer = controller.discharge(transaction, false);
         assertThat(answer).isInstanceOfSatisfying(Rejected.class, rejected -> {
             assertThat(rejected.getError().getCondition()).isEqualTo(TransactionErrors.TRANSACTION_ROLLBACK);
-            assertThat(rejected.getError().getDescription()).startsWith(reason + ": a message of it is refused: ");
+            assertThat(rejected.getError().getDescription()).startsWith(reason + ": a message in the transaction was rejected: ");
         });
         assertThat(ready()).isZero();
     }
 
-    /** Clients need not look at outcomes before they commit, and of what was sent settled there is none. */
+    /** Clients need not check outcomes before committing, and pre-settled messages have none. */
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void shouldNotCommitWithoutAMessageThatIsRefused(boolean settled) {
+    void shouldFailCommitAfterRejectedMessage(boolean settled) {
         Binary transaction = declare();
         attachRelay();
         peer.send(
@@ -136,7 +136,7 @@ class TransactionTest {
         shouldBeRolledBack(transaction, AmqpError.NOT_FOUND);
     }
 
-    /** The outcome that it would have at the discharge is told as the transaction's (§4.4.1). */
+    /** Expects a provisional outcome in a transactional state (§4.4.1). */
     private void shouldHaveOutcome(Binary transaction, Class<? extends Outcome> outcome) {
         Disposition answer = peer.expect(Disposition.class);
         assertThat(answer.getSettled()).isTrue();
@@ -147,7 +147,7 @@ class TransactionTest {
     }
 
     @Test
-    void shouldRollBackAsIsAskedForWhatCouldNotBeCommitted() {
+    void shouldAcceptRollbackOfRollbackOnlyTransaction() {
         Binary transaction = declare();
         attachRelay();
         peer.send(Frames.frame(0, transfer(transaction), message("/exchanges/missing/key")));
@@ -157,7 +157,7 @@ class TransactionTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void shouldNotCommitWithoutAMessageThatNoQueueGets(boolean settled) {
+    void shouldFailCommitAfterUnroutableMessage(boolean settled) {
         Binary transaction = declare();
         peer.attachSender(0, "/exchanges/amq.fanout");
         peer.send(Frames.frame(0, transfer(transaction).setSettled(settled), Peer.message("m")));
@@ -167,9 +167,9 @@ class TransactionTest {
         shouldBeRolledBack(transaction, AmqpError.NOT_FOUND);
     }
 
-    /** What makes its link end has no outcome. */
+    /** A message that causes a link error has no outcome. */
     @Test
-    void shouldNotCommitWithoutAMessageThatEndsItsLink() {
+    void shouldFailCommitAfterLinkError() {
         Binary transaction = declare();
         peer.attachSender(0, "q");
         Transfer first = transfer(transaction);
@@ -182,7 +182,7 @@ class TransactionTest {
     }
 
     @Test
-    void shouldNotCommitWithoutWhatHasComeInPart() {
+    void shouldFailCommitAfterErrorInPartialDelivery() {
         Binary transaction = declare();
         peer.attachSender(0, "q");
         peer.send(
@@ -193,7 +193,7 @@ class TransactionTest {
     }
 
     @Test
-    void shouldNotCommitWithoutWhatWasBegunOnALinkThatAnotherTakesTheNameOf() {
+    void shouldFailCommitWhenLinkIsStolenMidDelivery() {
         Binary transaction = declare();
         peer.send(Peer.sender(0, "same", "q"));
         peer.frames();
@@ -203,9 +203,9 @@ class TransactionTest {
         shouldBeRolledBack(transaction, LinkError.DETACH_FORCED);
     }
 
-    /** What was on its way when its link was detached belongs to its transaction as well. */
+    /** The transfer was in flight when the broker detached the link. */
     @Test
-    void shouldNotCommitWithoutWhatComesForALinkThatWasDetached() {
+    void shouldFailCommitAfterTransferOnDetachedLink() {
         Binary before = declare();
         Binary transaction = controller.declare();
         peer.attachSender(0, "q");
@@ -217,7 +217,7 @@ class TransactionTest {
     }
 
     @Test
-    void shouldNotCommitWithoutWhatComesForASessionThatWasEnded() {
+    void shouldFailCommitAfterTransferOnEndedSession() {
         Binary transaction = declare();
         Binary other = controller.declare();
         peer.begin(1);
@@ -230,9 +230,9 @@ class TransactionTest {
         shouldBeRolledBack(other, LinkError.DETACH_FORCED);
     }
 
-    /** Its sender knows what has not come. */
+    /** The sender knows that the delivery is incomplete. */
     @Test
-    void shouldCommitWithoutWhatTheSenderHasLeftIncomplete() {
+    void shouldCommitWhenSenderAbandonsDelivery() {
         Binary transaction = declare();
         peer.attachSender(0, "q");
         peer.send(
@@ -245,7 +245,7 @@ class TransactionTest {
     }
 
     @Test
-    void shouldCommitWhatIsDeclaredAfterwards() {
+    void shouldCommitNextTransactionAfterFailure() {
         Binary transaction = declare();
         attachRelay();
         peer.send(Frames.frame(0, transfer(transaction).setSettled(true), message("/exchanges/missing/key")));
@@ -257,7 +257,7 @@ class TransactionTest {
     }
 
     @Test
-    void shouldPublishWhatWasSentSettledBeforeItsLinkWasDetached() {
+    void shouldPublishPresettledMessageSentBeforeDetach() {
         attachRelay();
         for (int i = 0; i < 8; i++) {
             peer.wire.arrive(Frames.frame(0, transfer(null).setSettled(true), message("fresh " + i)));
@@ -280,9 +280,8 @@ class TransactionTest {
         return Controller.accept(transaction, 0, 0, settled);
     }
 
-    /** A delivery that its receiver has settled is not left to it when its transaction fails. */
     @Test
-    void shouldGiveBackWhatTheReceiverSettledWhileItsOutcomeWasOpen() {
+    void shouldRequeueDeliverySettledBeforeRollback() {
         Binary transaction = declare();
         receiveOne();
         peer.send(outcome(transaction, false));
@@ -292,9 +291,9 @@ class TransactionTest {
         assertThat(unsettled()).isZero();
     }
 
-    /** Its link has been ended from here, and the delivery is another's: it would be dealt with twice. */
+    /** The delivery was requeued, so a commit would process the message twice. */
     @Test
-    void shouldNotCommitAnOutcomeOfWhatWasTakenBack() {
+    void shouldFailCommitOfRevokedDelivery() {
         Binary transaction = declare();
         receiveOne();
         peer.send(outcome(new Binary(new byte[] {9}), false));
@@ -304,12 +303,12 @@ class TransactionTest {
         assertThat(controller.discharge(transaction, false)).isInstanceOfSatisfying(
                 Rejected.class,
                 rejected -> assertThat(rejected.getError().getDescription())
-                        .startsWith(LinkError.DETACH_FORCED + ": the link of a delivery"));
+                        .startsWith(LinkError.DETACH_FORCED + ": a delivery acknowledged in this transaction"));
         assertThat(ready()).isEqualTo(1);
     }
 
     @Test
-    void shouldEndWhatIsSettledInATransactionWithoutAnOutcome() {
+    void shouldRetireDeliverySettledWithoutOutcome() {
         Binary transaction = declare();
         receiveOne();
         Disposition settled = outcome(transaction, true);
@@ -320,11 +319,11 @@ class TransactionTest {
         assertThat(unsettled()).isZero();
     }
 
-    // ---- how many
+    // ---- limits
 
-    /** A commit waits as long as its address is full; however many wait, there is an end to them. */
+    /** Commits block while the address is full. */
     @Test
-    void shouldBoundTheTransactionsWhoseCommitsWait() {
+    void shouldLimitBlockedCommits() {
         Lab full = new Lab(new AddressSettings(List.of(new AddressSettings.Rule(
                 "full", null, 1L, FullPolicy.BLOCK, null, null, null, null))));
         Peer client = Peer.connected(full);
@@ -354,9 +353,8 @@ class TransactionTest {
         client.expectNothing();
     }
 
-    /** What a transaction remembers of outcomes counts as what the broker holds of messages. */
     @Test
-    void shouldCountTheOutcomesThatATransactionHolds() {
+    void shouldCountUncommittedOutcomesAsMemory() {
         Binary transaction = declare();
         receiveOne();
         long before = lab.counters().messageBytes();
@@ -367,7 +365,7 @@ class TransactionTest {
     }
 
     @Test
-    void shouldNotCountTheOutcomesOfATransactionThatIsCommitted() {
+    void shouldReleaseOutcomeMemoryOnCommit() {
         Binary transaction = declare();
         receiveOne();
         peer.send(outcome(transaction, true));

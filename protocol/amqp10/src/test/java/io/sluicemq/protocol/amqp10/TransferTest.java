@@ -54,7 +54,7 @@ class TransferTest {
         return Frames.join(parts.toArray(byte[][]::new));
     }
 
-    /** What is wrong on a link detaches it, and no message of it is stored. */
+    /** Expects a link error and no stored message. */
     private void shouldDetach(org.apache.qpid.protonj2.types.Symbol condition) {
         peer.expectDetach(condition);
         peer.send(new Detach().setHandle(0).setClosed(true));
@@ -67,7 +67,7 @@ class TransferTest {
     // ---- in several frames
 
     @Test
-    void shouldPutAMessageTogetherWhereverItIsCut() {
+    void shouldReassembleMessageSplitAtAnyOffset() {
         peer.attachSender(0, "q");
         peer.attachReceiver(1, "q");
         peer.send(Peer.credit(1, 0, 100_000));
@@ -109,7 +109,7 @@ class TransferTest {
     }
 
     @Test
-    void shouldTakeEmptyFramesWithinAMessage() {
+    void shouldAcceptEmptyFramesWithinMessage() {
         peer.attachSender(0, "q");
         peer.attachReceiver(1, "q");
         peer.send(Peer.credit(1, 0, 10));
@@ -122,7 +122,7 @@ class TransferTest {
     }
 
     @Test
-    void shouldPutMessagesOfTwoLinksTogetherAtATime() {
+    void shouldReassembleInterleavedMessages() {
         peer.attachSender(0, "q");
         peer.attachSender(2, "q");
         byte[] message = Peer.message("0123456789");
@@ -137,7 +137,7 @@ class TransferTest {
     }
 
     @Test
-    void shouldTakeTheIdOfTheDeliveryAgain() {
+    void shouldAcceptRepeatedDeliveryIdInContinuation() {
         peer.attachSender(0, "q");
         byte[] message = Peer.message("hello");
         peer.send(
@@ -147,7 +147,7 @@ class TransferTest {
     }
 
     @Test
-    void shouldEndForAnotherIdWithinADelivery() {
+    void shouldEndSessionWhenDeliveryIdChanges() {
         peer.attachSender(0, "q");
         peer.send(
                 Frames.frame(0, Peer.transfer(0, 0).setMore(true), Peer.message("hello")),
@@ -157,7 +157,7 @@ class TransferTest {
     }
 
     @Test
-    void shouldTakeADeliveryThatIsSettledInItsLastFrame() {
+    void shouldAcceptDeliverySettledInLastFrame() {
         peer.attachSender(0, "q");
         peer.send(
                 Frames.frame(0, Peer.transfer(0, 0).setMore(true), Peer.message("hello")),
@@ -176,14 +176,14 @@ class TransferTest {
                 .isEqualTo(AmqpError.NOT_IMPLEMENTED);
     }
 
-    /** Its bytes would be delivered as if they were something else. The link goes on. */
+    /** Accepting it would misinterpret its bytes. The link stays attached. */
     @Test
-    void shouldRejectAMessageOfAFormatThatItDoesNotKnow() {
+    void shouldRejectUnknownMessageFormat() {
         peer.attachSender(0, "q");
         byte[] message = Peer.message("x");
         peer.send(Frames.frame(0, Peer.transfer(0, 0).setMessageFormat(17), message));
         expectNotImplemented(0);
-        // Also a later version of this one (the lowest octet), one that no section of this one is in, and the highest.
+        // Also covers a later format version (lowest octet), a non-AMQP payload and the highest format number.
         peer.send(Frames.frame(0, Peer.transfer(0, 1).setMessageFormat(1), new byte[] {1, 2, 3}));
         expectNotImplemented(1);
         peer.send(Frames.frame(0, Peer.transfer(0, 2).setMessageFormat(0xFFFF_FFFFL).setMore(true), message));
@@ -225,17 +225,17 @@ class TransferTest {
         assertThat(peer.frames()).anyMatch(frame -> frame.performative() instanceof Disposition);
     }
 
-    // ---- what is wrong
+    // ---- errors
 
     @Test
-    void shouldEndForADeliveryWithoutId() {
+    void shouldEndSessionForMissingDeliveryId() {
         peer.attachSender(0, "q");
         peer.send(Frames.frame(0, new Transfer().setHandle(0).setDeliveryTag(new byte[] {1}), Peer.message("x")));
         peer.expectEnd(AmqpError.INVALID_FIELD);
     }
 
     @Test
-    void shouldEndForAnIdThatGoesBackwards() {
+    void shouldEndSessionForDecreasingDeliveryId() {
         peer.attachSender(0, "q");
         peer.send(Peer.send(0, 5, "x"));
         peer.expectOutcome(5, 5, Accepted.class);
@@ -252,7 +252,7 @@ class TransferTest {
 
     /** C049. */
     @Test
-    void shouldDetachForATagThatIsNotSettled() {
+    void shouldDetachForDuplicateUnsettledTag() {
         peer.send(Peer.sender(0, "s", "q").setReceiverSettleMode(ReceiverSettleMode.SECOND));
         peer.expect(Attach.class);
         peer.expect(Flow.class);
@@ -266,7 +266,7 @@ class TransferTest {
 
     /** C049. */
     @Test
-    void shouldTakeATagAgainThatWasSettled() {
+    void shouldAllowReuseOfSettledTag() {
         peer.attachSender(0, "q");
         for (int i = 0; i < 3; i++) {
             peer.send(Frames.frame(0, Peer.transfer(0, i).setDeliveryTag(new byte[] {7}), Peer.message("a")));
@@ -297,14 +297,14 @@ class TransferTest {
     }
 
     @Test
-    void shouldEndForATransferOnAReceiver() {
+    void shouldEndSessionForTransferOnReceivingLink() {
         peer.attachReceiver(0, "q");
         peer.send(Peer.send(0, 0, "x"));
         peer.expectEnd(AmqpError.NOT_ALLOWED);
     }
 
     @Test
-    void shouldRejectWhatIsNoMessage() {
+    void shouldRejectMalformedMessage() {
         peer.attachSender(0, "q");
         long id = 0;
         for (byte[] bad : List.of(
@@ -319,9 +319,9 @@ class TransferTest {
         assertThat(lab.counters().messageBytes()).isZero();
     }
 
-    /** C077, as far as it concerns bytes: they are passed on as they came. */
+    /** C077: message bytes are forwarded unchanged. */
     @Test
-    void shouldPassOnMessagesWithOddBodies() {
+    void shouldForwardUnusualBodies() {
         peer.attachSender(0, "q");
         peer.attachReceiver(1, "q");
         peer.send(Peer.credit(1, 0, 100));
@@ -353,7 +353,7 @@ class TransferTest {
     // ---- settling
 
     @Test
-    void shouldSayNothingOfWhatIsSentSettled() {
+    void shouldSendNoOutcomeForPresettledDelivery() {
         peer.send(Peer.sender(0, "s", "q").setSenderSettleMode(SenderSettleMode.SETTLED));
         peer.expect(Attach.class);
         peer.expect(Flow.class);
@@ -364,7 +364,7 @@ class TransferTest {
     }
 
     @Test
-    void shouldTakeBothOnAMixedLink() {
+    void shouldAcceptBothSettleModesOnMixedLink() {
         peer.attachSender(0, "q");
         peer.send(
                 Frames.frame(0, Peer.transfer(0, 0).setSettled(true), Peer.message("a")),
@@ -375,7 +375,7 @@ class TransferTest {
         peer.expectOutcome(3, 3, Accepted.class);
     }
 
-    /** The receiver settles second: it tells the outcome, and settles when the sender has. */
+    /** The broker sends the outcome but settles only after the sender. */
     @Test
     void shouldSettleSecond() {
         peer.send(Peer.sender(0, "s", "q").setReceiverSettleMode(ReceiverSettleMode.SECOND));
@@ -393,9 +393,9 @@ class TransferTest {
         assertThat(peer.expect(Disposition.class).getFirst()).isEqualTo(1);
     }
 
-    /** §2.7.5, rcv-settle-mode: a delivery may be settled first although its link says second. */
+    /** §2.7.5, rcv-settle-mode: a transfer may override the link's mode second with first. */
     @Test
-    void shouldSettleADeliveryFirstIfItSaysSo() {
+    void shouldHonourPerTransferSettleMode() {
         peer.send(Peer.sender(0, "s", "q").setReceiverSettleMode(ReceiverSettleMode.SECOND));
         peer.expect(Attach.class);
         peer.expect(Flow.class);
@@ -405,7 +405,7 @@ class TransferTest {
     }
 
     @Test
-    void shouldForgetWhatNobodySettlesSecondWhenTheLinkCloses() {
+    void shouldDiscardUnsettledDeliveriesOnClose() {
         for (int round = 0; round < 3; round++) {
             peer.send(Peer.sender(0, "s", "q").setReceiverSettleMode(ReceiverSettleMode.SECOND));
             peer.expect(Attach.class);
@@ -425,7 +425,7 @@ class TransferTest {
 
     /** §2.6.12: the sender may settle a delivery before all of it was sent. */
     @Test
-    void shouldTakeADeliveryThatIsSettledWhileItArrives() {
+    void shouldAcceptDeliverySettledMidTransfer() {
         peer.attachSender(0, "q");
         for (int settled = 0; settled < 2; settled++) {
             peer.send(Frames.frame(0, Peer.transfer(0, settled).setMore(true), Peer.message("x")));
@@ -441,7 +441,7 @@ class TransferTest {
 
     /** §2.6.12: a tag is in use from its delivery's first transfer on. */
     @Test
-    void shouldKnowDeliveriesThatAreCompleteInAnotherOrderThanTheyBegan() {
+    void shouldTrackDeliveriesCompletedOutOfOrder() {
         peer.send(
                 Frames.frame(0, second(Peer.sender(1, "second", "q"))),
                 Frames.frame(0, second(Peer.sender(2, "third", "q"))));
@@ -466,7 +466,7 @@ class TransferTest {
         return attach.setReceiverSettleMode(ReceiverSettleMode.SECOND);
     }
 
-    /** §2.7.5: what a continuation says of its delivery is what its first transfer has said. */
+    /** §2.7.5: a continuation transfer must match the first transfer. */
     @Test
     void shouldDetachForAnotherTagWithinADelivery() {
         peer.attachSender(0, "q");
@@ -477,9 +477,8 @@ class TransferTest {
 
     // ---- the relay
 
-    /** As at its first use, a queue that is named and isn't there is made. */
     @Test
-    void shouldMakeAQueueOfTheRelayAgainThatWasDeleted() {
+    void shouldRecreateDeletedQueueOnRelay() {
         for (int loop = 0; loop < 2; loop++) {
             Peer sender = Peer.connected(lab, loop);
             sender.send(Peer.sender(3, "relay", null).setTarget(new Target()));

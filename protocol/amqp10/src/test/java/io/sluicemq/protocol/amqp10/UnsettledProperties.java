@@ -12,7 +12,7 @@ import net.jqwik.api.Property;
 import net.jqwik.api.constraints.IntRange;
 import net.jqwik.api.constraints.Size;
 
-/** Deliveries by serial numbers (1.0 §2.8.10), against a sorted map. */
+/** Compares the serial-number map (1.0 §2.8.10) with a sorted map. */
 class UnsettledProperties {
 
     private Unsettled<Integer> unsettled;
@@ -27,9 +27,9 @@ class UnsettledProperties {
         assertThat(unsettled.remove(offset + number)).isEqualTo(model.remove(number));
     }
 
-    /** What settles a delivery may have others sent at once, which get the room that it leaves. */
+    /** Settling a delivery may synchronously add new ones. */
     @Property
-    void shouldVisitEachOfARangeOnceThoughOthersComeMeanwhile(
+    void shouldVisitRangeOnceDespiteReentrantAdds(
             @ForAll int offset,
             @ForAll @Size(min = 1, max = 100) List<@IntRange(min = 0, max = 3) Integer> before,
             @ForAll @Size(max = 100) List<@IntRange(min = 0, max = 3) Integer> meanwhile,

@@ -3,20 +3,19 @@ package io.sluicemq.campaign.full;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 
-/** Waits for what becomes true by others. */
 final class Condition {
 
     private static final long LIMIT_NANOS = TimeUnit.SECONDS.toNanos(60);
 
     private Condition() {}
 
-    /** Returns when {@code condition} holds; looks again every millisecond, for a minute. */
+    /** Polls {@code condition} every millisecond, for at most a minute. */
     static void await(String what, Callable<Boolean> condition) throws InterruptedException {
         long start = System.nanoTime();
         try {
             while (!condition.call()) {
                 if (System.nanoTime() - start > LIMIT_NANOS) {
-                    throw new IllegalStateException("waited a minute in vain until " + what);
+                    throw new IllegalStateException("timed out waiting until " + what);
                 }
                 Thread.sleep(1);
             }

@@ -8,30 +8,28 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** All of it, one after the other, and what came out. */
+/** Runs the full-address scenarios in sequence. */
 @Command(name = "full-addresses", mixinStandardHelpOptions = true, sortOptions = false,
-        description = "Fills addresses by many connections and checks that limits hold, that whoever waits is woken, and that"
-                + " nobody else is slowed.",
-        footer = {"", "Exit code: 0 if all was right, 1 if not, 2 for wrong usage."})
+        description = "Fills addresses and checks that limits hold, blocked producers resume and others keep their rate.",
+        footer = {"", "Exit codes: 0 passed, 1 failed, 2 usage error."})
 public final class FullAddresses implements Callable<Integer> {
 
     @Option(names = "--connections", defaultValue = "50",
-            description = "How many publish to the full address (default: ${DEFAULT-VALUE}).")
+            description = "Connections publishing to the full address (default: ${DEFAULT-VALUE}).")
     private int connections;
 
     @Option(names = "--rounds", defaultValue = "10000",
-            description = "How many random rounds of filling and making room (default: ${DEFAULT-VALUE}).")
+            description = "Random fill-and-drain rounds (default: ${DEFAULT-VALUE}).")
     private int rounds;
 
     @Option(names = "--pairs", defaultValue = "7",
-            description = "How often rates are measured, alone and beside a full queue (default: ${DEFAULT-VALUE}).")
+            description = "Pairs of rate measurements, with and without a full queue (default: ${DEFAULT-VALUE}).")
     private int pairs;
 
     @Option(names = "--seconds", defaultValue = "5",
-            description = "How long rates are measured, each (default: ${DEFAULT-VALUE}).")
+            description = "Duration of each rate measurement (default: ${DEFAULT-VALUE}).")
     private int seconds;
 
-    /** What it consists of. */
     enum Part {
         LIMITS,
         WAKES,
@@ -41,21 +39,19 @@ public final class FullAddresses implements Callable<Integer> {
     }
 
     @Option(names = "--parts", split = ",", defaultValue = "LIMITS,WAKES,ROUNDS,RATES,AMQP10_RATES",
-            description = "What of it is done, of ${COMPLETION-CANDIDATES} (default: all).")
+            description = "Scenarios to run: ${COMPLETION-CANDIDATES} (default: all).")
     private Set<Part> parts;
 
     @Option(names = "--seed", defaultValue = "1",
-            description = "What the rounds are made of (default: ${DEFAULT-VALUE}).")
+            description = "Random seed (default: ${DEFAULT-VALUE}).")
     private long seed;
 
     private final PrintStream out;
 
-    /** Prints to a stream. */
     public FullAddresses(PrintStream out) {
         this.out = out;
     }
 
-    /** The command line's entry. */
     public static void main(String[] arguments) {
         System.exit(new CommandLine(new FullAddresses(System.out))
                 .setCaseInsensitiveEnumValuesAllowed(true)
@@ -72,7 +68,7 @@ public final class FullAddresses implements Callable<Integer> {
                 }
             }
         }
-        out.println(right ? "All was right." : "Something was wrong.");
+        out.println(right ? "All checks passed." : "Some checks failed.");
         return right ? 0 : 1;
     }
 

@@ -15,9 +15,8 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Over AMQP 1.0, on one connection of Qpid JMS, a session sends to a queue with a consumer on the same connection; its rate alone, and
- * while another session of it waits for a full queue, and what that queue holds at most. In one session of this client a producer
- * that waits for credit keeps all others from sending, as the client locks its session meanwhile.
+ * Measures a Qpid JMS session's throughput with and without a blocked session on the same connection, and the full
+ * queue's peak size. It uses separate sessions because the client locks a session while a producer waits for credit.
  */
 final class JmsNeighbours {
 
@@ -43,7 +42,7 @@ final class JmsNeighbours {
         for (Mode mode : Mode.values()) {
             right &= rates.enough("AMQP 1.0, ", mode, besideFull -> rate(mode, besideFull));
         }
-        out.printf("AMQP 1.0: %,d bytes at most in the full queue, whose limit is %,d; %d messages at most beside it%n",
+        out.printf("AMQP 1.0: full queue peaked at %,d bytes (limit %,d), with at most %d parked messages%n",
                 mostBytes, LIMIT_BYTES, mostParked);
         return right && mostBytes <= LIMIT_BYTES;
     }
@@ -56,7 +55,7 @@ final class JmsNeighbours {
             if (withFull) {
                 JmsPublisher blocked = JmsPublisher.start(connection, "full", BODY_BYTES, mode);
                 publishers.add(blocked);
-                Condition.await("it waits", () -> {
+                Condition.await("the producer is blocked", () -> {
                     long before = blocked.sent();
                     return before > 0 && !broker.address("full").waiting().isEmpty() && before == blocked.sent();
                 });
@@ -74,7 +73,7 @@ final class JmsNeighbours {
             }
             return rate;
         } finally {
-            // This client doesn't close while a commit of its waits, and that one waits for room.
+            // The client cannot close while a commit is blocked, so unblock it first.
             deleteQueues();
             connection.close();
             for (JmsPublisher each : publishers) {

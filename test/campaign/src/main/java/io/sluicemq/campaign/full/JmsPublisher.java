@@ -13,31 +13,24 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.qpid.jms.JmsConnectionFactory;
 
-/**
- * A session of Qpid JMS that sends by a thread of its own, as fast as it may, until its connection is closed. Other threads read
- * what it counts.
- */
+/** Sends on a Qpid JMS session at full speed, on its own thread, until the connection closes. */
 final class JmsPublisher {
 
-    /** Messages on their way that completion is awaited for. */
+    /** Maximum incomplete asynchronous sends. */
     private static final int WINDOW = 500;
 
-    /** Messages in a transaction. */
+    /** Messages per transaction. */
     private static final int BATCH = 20;
 
     private final Session session;
     private final Thread thread;
     private final AtomicLong sent = new AtomicLong();
 
-    /** How it sends. */
     enum Mode {
-        /** Transient, not waiting. */
         TRANSIENT(DeliveryMode.NON_PERSISTENT, false),
         /** Persistent, with completion listeners and a window. */
         PERSISTENT(DeliveryMode.PERSISTENT, false),
-        /** Transient, in transactions. */
         TRANSIENT_TRANSACTED(DeliveryMode.NON_PERSISTENT, true),
-        /** Persistent, in transactions. */
         PERSISTENT_TRANSACTED(DeliveryMode.PERSISTENT, true);
 
         private final int deliveryMode;
@@ -61,7 +54,7 @@ final class JmsPublisher {
         return connection;
     }
 
-    /** Begins to send to a queue over a session of its own. */
+    /** Starts sending on a new session. */
     static JmsPublisher start(Connection connection, String queue, int bytes, Mode mode) throws JMSException {
         Session session = connection.createSession(
                 mode.transacted ? Session.SESSION_TRANSACTED : Session.AUTO_ACKNOWLEDGE);
@@ -99,16 +92,15 @@ final class JmsPublisher {
                 }
             }
         } catch (JMSException | InterruptedException e) {
-            // its connection was closed, which ends it
+            // the connection was closed
         }
     }
 
-    /** How many have left. */
     long sent() {
         return sent.get();
     }
 
-    /** Waits until its thread has ended; its connection is to be closed before. */
+    /** Close the connection first. */
     void awaitEnd() throws InterruptedException {
         thread.interrupt();
         thread.join();

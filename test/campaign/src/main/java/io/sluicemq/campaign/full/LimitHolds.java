@@ -14,7 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeoutException;
 
-/** Many connections publish to an address that nobody reads: what it holds at most, and what waits beside it. */
+/** Measures the peak size and parked bytes when many connections publish to an address without consumers. */
 final class LimitHolds {
 
     private static final long LIMIT = 1_000_000;
@@ -44,14 +44,13 @@ final class LimitHolds {
             for (int i = 0; i < connections; i++) {
                 publishers.add(Publisher.start(broker, queue, BODY_BYTES, mode));
             }
-            Condition.await("everybody waits", () -> {
+            Condition.await("all producers are blocked", () -> {
                 AddressState state = broker.address(queue);
                 return state.waiting().size() == connections && isStill(queue, publishers);
             });
             AddressState state = broker.address(queue);
             BrokerCounters counters = broker.counters();
-            out.printf("%d connections x %d bytes to a limit of %,d, %s: %,d bytes at most in the address, %,d waiting"
-                    + " beside it (%,d a connection)%n",
+            out.printf("%d connections x %d bytes, limit %,d, %s: peak %,d bytes, %,d parked (%,d per connection)%n",
                     connections, BODY_BYTES, LIMIT, mode.name().toLowerCase(java.util.Locale.ROOT),
                     state.highestBytes(), counters.parkedBytes(), counters.parkedBytes() / connections);
             channel.queueDelete(queue);
@@ -63,7 +62,7 @@ final class LimitHolds {
 
     private boolean isStill(String queue, List<Publisher> publishers) {
         long before = publishers.stream().mapToLong(Publisher::published).sum();
-        broker.address(queue); // which takes a quarter of a second
+        broker.address(queue); // takes 250 ms
         return before == publishers.stream().mapToLong(Publisher::published).sum();
     }
 }

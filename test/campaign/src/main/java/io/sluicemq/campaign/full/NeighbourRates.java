@@ -7,45 +7,36 @@ import java.util.Locale;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
 
-/**
- * Measures how fast messages flow alone and beside a full queue, by turns, as a machine is not equally fast all the time, and holds
- * the one against the other. The campaign's thread uses it.
- */
+/** Compares throughput with and without a full queue, in alternating pairs to cancel out machine noise. */
 final class NeighbourRates {
 
-    /** What has to be left of the rate. */
     private static final double LEAST = 0.9;
 
-    /** So many messages have arrived when the rate begins to be measured. */
     private static final int GOING = 5_000;
 
     private final int pairs;
     private final int seconds;
     private final PrintStream out;
 
-    /** A flow of messages that is set up, measured by {@link #of} and taken down again. */
+    /** Sets up a workload, measures it with {@link #of} and tears it down. */
     interface Flow {
         double perSecond(boolean besideFull) throws Exception;
     }
 
-    /**
-     * @param pairs how often both are measured, one after the other
-     * @param seconds how long each
-     */
     NeighbourRates(int pairs, int seconds, PrintStream out) {
         this.pairs = pairs;
         this.seconds = seconds;
         this.out = out;
     }
 
-    /** Whether enough of a flow's rate is left beside a full queue, in the median of the pairs; prints what there was. */
+    /** Prints the measurements and returns whether the median ratio is acceptable. */
     boolean enough(String prefix, Enum<?> mode, Flow flow) throws Exception {
-        flow.perSecond(false); // compiles it
+        flow.perSecond(false); // JIT warm-up
         double alone = 0;
         double beside = 0;
         List<Double> ratios = new ArrayList<>();
         for (int i = 0; i < pairs; i++) {
-            // By turns the one or the other first: the JVM gets better at it, and the machine tired.
+            // Alternate the order so that drift in JVM or machine speed affects both equally.
             boolean aloneFirst = i % 2 == 0;
             double first = flow.perSecond(!aloneFirst);
             double second = flow.perSecond(aloneFirst);
@@ -58,15 +49,15 @@ final class NeighbourRates {
         ratios.sort(null);
         double ratio = (ratios.get((pairs - 1) / 2) + ratios.get(pairs / 2)) / 2;
         out.printf(
-                "%s%s: %,.0f messages a second alone, %,.0f beside a full queue of the same connection: %.2f in the median of %s%n",
+                "%s%s: %,.0f msg/s alone, %,.0f with a full queue on the same connection: ratio %.2f, median of %s%n",
                 prefix, mode.name().toLowerCase(Locale.ROOT).replace('_', ' '), alone / pairs, beside / pairs, ratio,
                 ratios.stream().map("%.2f"::formatted).collect(Collectors.joining(", ")));
         return ratio >= LEAST;
     }
 
-    /** Messages a second of a flow that counts those that have arrived. */
+    /** Returns the counter's rate per second, after warm-up. */
     double of(AtomicLong arrived) throws InterruptedException {
-        Condition.await("it is going", () -> arrived.get() > GOING);
+        Condition.await("warm-up completes", () -> arrived.get() > GOING);
         long before = arrived.get();
         long start = System.nanoTime();
         Thread.sleep(seconds * 1_000L);

@@ -11,10 +11,7 @@ import java.util.List;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
 
-/**
- * On one connection a channel publishes to a queue with a consumer on the same connection; its rate alone, and while another
- * channel of it waits for a full queue.
- */
+/** Measures a channel's throughput with and without a blocked channel on the same connection. */
 final class Neighbours {
 
     private static final int BODY_BYTES = 1024;
@@ -48,10 +45,10 @@ final class Neighbours {
             if (withFull) {
                 blocked = Publisher.start(connection, "full", BODY_BYTES, mode);
                 Publisher full = blocked;
-                Condition.await("it waits", () -> broker.counters().parkedMessages() > 0);
-                Condition.await("it waits", () -> {
+                Condition.await("the producer is blocked", () -> broker.counters().parkedMessages() > 0);
+                Condition.await("the producer is blocked", () -> {
                     long before = full.published();
-                    broker.address("full"); // which takes a quarter of a second
+                    broker.address("full"); // takes 250 ms
                     return before == full.published();
                 });
             }

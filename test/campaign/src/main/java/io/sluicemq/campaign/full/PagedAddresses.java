@@ -21,13 +21,10 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/**
- * Many messages come to an address with the policy page that nobody reads: what memory the broker takes for them, how they are
- * drained, and how fast another address is meanwhile.
- */
+/** Fills a paging address and measures broker memory, drain rate and the throughput of another address. */
 @Command(name = "paged-addresses", mixinStandardHelpOptions = true, sortOptions = false,
         description = "Fills an address far beyond its memory, drains it in order, and measures memory and rates.",
-        footer = {"", "Exit code: 0 if all was right, 1 if not, 2 for wrong usage."})
+        footer = {"", "Exit codes: 0 passed, 1 failed, 2 usage error."})
 public final class PagedAddresses implements Callable<Integer> {
 
     private static final long MIB = 1 << 20;
@@ -37,28 +34,26 @@ public final class PagedAddresses implements Callable<Integer> {
     private static final String PLAIN = "plain";
     private static final String OTHER = "other";
 
-    @Option(names = "--messages", defaultValue = "1000000", description = "How many (default: ${DEFAULT-VALUE}).")
+    @Option(names = "--messages", defaultValue = "1000000", description = "Messages (default: ${DEFAULT-VALUE}).")
     private int messages;
 
-    @Option(names = "--bytes", defaultValue = "1024", description = "Of each body (default: ${DEFAULT-VALUE}).")
+    @Option(names = "--bytes", defaultValue = "1024", description = "Body size (default: ${DEFAULT-VALUE}).")
     private int bytes;
 
     @Option(names = "--limit-mib", defaultValue = "10",
-            description = "What the address may have in memory (default: ${DEFAULT-VALUE}).")
+            description = "Memory limit of the address (default: ${DEFAULT-VALUE}).")
     private int limitMib;
 
     @Option(names = "--max-heap-growth-mib", defaultValue = "64",
-            description = "By how much the heap may grow, after garbage collection (default: ${DEFAULT-VALUE}).")
+            description = "Maximum heap growth after garbage collection (default: ${DEFAULT-VALUE}).")
     private int maxHeapGrowthMib;
 
     private final PrintStream out;
 
-    /** Prints to a stream. */
     public PagedAddresses(PrintStream out) {
         this.out = out;
     }
 
-    /** The command line's entry. */
     public static void main(String[] arguments) {
         System.exit(new CommandLine(new PagedAddresses(System.out)).execute(arguments));
     }
@@ -66,7 +61,7 @@ public final class PagedAddresses implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         boolean right = run(false) & run(true);
-        out.println(right ? "Within the limits." : "Above a limit.");
+        out.println(right ? "Within the limits." : "Limit exceeded.");
         return right ? 0 : 1;
     }
 
@@ -77,7 +72,7 @@ public final class PagedAddresses implements Callable<Integer> {
             for (String queue : new String[] {PAGED, PLAIN, OTHER}) {
                 channel.queueDeclare(queue, true, false, false, null);
             }
-            // What fits into memory, as what to compare with; it also warms the broker up.
+            // The in-memory baseline, which also warms up the broker.
             int few = messages / 10;
             publish(connection, PLAIN, few, persistent);
             double plainDrain = drain(connection, PLAIN, few);
@@ -95,7 +90,7 @@ public final class PagedAddresses implements Callable<Integer> {
                     persistent ? "persistent" : "transient", bytes, limitMib, published);
             out.printf("  heap after GC: %.1f MiB before, %.1f MiB with them; resident memory: %.0f MiB, %.0f MiB%n",
                     mib(heapBefore), mib(heapAfter), mib(residentBefore), mib(residentAfter));
-            out.printf("  drained in order at %,.0f/s, %.2f of %,.0f/s for what is in memory%n", drain,
+            out.printf("  drained in order at %,.0f/s, %.2f of %,.0f/s from memory%n", drain,
                     drain / plainDrain, plainDrain);
             out.printf("  another address: %,.0f/s alone, %,.0f/s beside it, %.2f%n", otherAlone, otherBeside,
                     otherBeside / otherAlone);
@@ -112,7 +107,7 @@ public final class PagedAddresses implements Callable<Integer> {
         return factory.newConnection();
     }
 
-    /** Publishes numbered messages with confirms, up to a window ahead; returns how many a second. */
+    /** Publishes numbered messages with windowed confirms; returns messages per second. */
     private double publish(Connection connection, String queue, int count, boolean persistent)
             throws IOException, TimeoutException, InterruptedException {
         BasicProperties properties =
@@ -131,7 +126,7 @@ public final class PagedAddresses implements Callable<Integer> {
         }
     }
 
-    /** Consumes numbered messages and checks their order; returns how many a second. */
+    /** Consumes numbered messages and checks their order; returns messages per second. */
     private double drain(Connection connection, String queue, int count)
             throws IOException, TimeoutException, InterruptedException {
         try (Channel channel = connection.createChannel()) {
@@ -158,13 +153,13 @@ public final class PagedAddresses implements Callable<Integer> {
             });
             done.await();
             if (wrong.get() >= 0) {
-                throw new IllegalStateException("message " + wrong.get() + " was not in its place");
+                throw new IllegalStateException("message " + wrong.get() + " arrived out of order");
             }
             return count * 1e9 / (System.nanoTime() - start);
         }
     }
 
-    /** Publishes to another address, and consumes there, for so long; returns how many a second. */
+    /** Returns the throughput of another address in messages per second. */
     private double otherRate(Connection connection, long nanos)
             throws IOException, TimeoutException, InterruptedException {
         try (Channel consumer = connection.createChannel(); Channel publisher = connection.createChannel()) {

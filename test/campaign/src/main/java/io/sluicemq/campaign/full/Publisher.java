@@ -11,10 +11,7 @@ import java.io.IOException;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
 
-/**
- * A connection with the RabbitMQ client that publishes by a thread of its own, as fast as it may, until it is closed. Other
- * threads read what it counts.
- */
+/** Publishes with the RabbitMQ client at full speed, on its own thread, until closed. */
 final class Publisher implements AutoCloseable {
 
     private final Connection connection;
@@ -32,7 +29,6 @@ final class Publisher implements AutoCloseable {
         this.thread = Thread.ofPlatform().name("publisher to " + queue).unstarted(() -> run(queue, bytes, mode));
     }
 
-    /** How it publishes. */
     enum Mode {
         /** One at a time, each confirmed. */
         CONFIRMED,
@@ -50,13 +46,13 @@ final class Publisher implements AutoCloseable {
         return factory.newConnection();
     }
 
-    /** Begins to publish to a queue over a connection of its own. */
+    /** Starts publishing on a new connection. */
     static Publisher start(EmbeddedBroker broker, String queue, int bytes, Mode mode)
             throws IOException, TimeoutException {
         return start(connect(broker), queue, bytes, mode);
     }
 
-    /** Begins to publish to a queue over a channel of its own. */
+    /** Starts publishing on a new channel. */
     static Publisher start(Connection connection, String queue, int bytes, Mode mode) throws IOException {
         Publisher publisher = new Publisher(connection, connection.createChannel(), queue, bytes, mode);
         publisher.thread.start();
@@ -87,27 +83,26 @@ final class Publisher implements AutoCloseable {
         }
     }
 
-    /** How many have left. */
     long published() {
         return published.get();
     }
 
-    /** How many were confirmed, or refused. */
+    /** Counts both acks and nacks. */
     long answered() {
         return answered.get();
     }
 
-    /** When the last was confirmed, by {@link System#nanoTime}. */
+    /** The {@link System#nanoTime} of the last confirm. */
     long answeredAtNanos() {
         return answeredAtNanos;
     }
 
-    /** Why it has ended by itself; null if it has not. */
+    /** The exception that stopped the publisher, or null. */
     Exception failure() {
         return failure;
     }
 
-    /** Ends it, with its connection, whatever it waits for. */
+    /** Aborts the connection, even if it is blocked. */
     @Override
     public void close() {
         closing = true;

@@ -15,7 +15,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.TimeoutException;
 
-/** An address is filled by several producers and given room in random ways, again and again: nobody is left waiting. */
+/** Repeatedly fills an address and frees capacity in random ways; no producer may stay blocked. */
 final class Rounds {
 
     private static final int PRODUCERS = 4;
@@ -44,19 +44,19 @@ final class Rounds {
                 publishers.add(Publisher.start(broker, "rounds", 10, Mode.CONFIRMED));
             }
             for (int round = 0; round < rounds; round++) {
-                Condition.await("everybody waits in round " + round, this::isFull);
+                Condition.await("all producers are blocked in round " + round, this::isFull);
                 makeRoom(channel);
             }
-            // The last room was made: everybody goes on, and waits again.
-            Condition.await("everybody waits in the end", this::isFull);
+            // After the last round all producers resume and block again.
+            Condition.await("all producers are blocked in the end", this::isFull);
             channel.queueDelete("rounds");
-            Condition.await("nobody waits", () -> broker.counters().parkedMessages() == 0);
+            Condition.await("no producer is blocked", () -> broker.counters().parkedMessages() == 0);
         } finally {
             publishers.forEach(Publisher::close);
         }
         long published = publishers.stream().mapToLong(Publisher::answered).sum();
         out.printf(
-                "%,d random rounds of %d producers at a limit of %d messages: nobody was left waiting (%,d confirmed)%n",
+                "%,d random rounds, %d producers, limit %d messages: no producer stayed blocked (%,d confirmed)%n",
                 rounds, PRODUCERS, MESSAGES, published);
         return publishers.stream().allMatch(each -> each.failure() == null);
     }
@@ -66,13 +66,12 @@ final class Rounds {
         return now.parkedMessages() == PRODUCERS && now.readyMessages() == MESSAGES && now.unsettledMessages() == 0;
     }
 
-    /** Takes some messages or all of them out, in one way or another. */
     private void makeRoom(Channel channel) throws IOException {
         if (random.nextInt(4) == 0) {
             channel.queuePurge("rounds");
             return;
         }
-        // At least down to the low-water mark: above it nobody is served.
+        // Drain at least to the resume threshold; above it no producer resumes.
         int count = MESSAGES / 5 + random.nextInt(MESSAGES - MESSAGES / 5 + 1);
         GetResponse last = null;
         for (int i = 0; i < count; i++) {

@@ -16,7 +16,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
-/** Whatever makes room in a full address, all who wait for it go on, and soon. */
+/** Checks that blocked producers resume promptly for every way of freeing capacity. */
 final class Wakes {
 
     private static final int PRODUCERS = 10;
@@ -28,12 +28,11 @@ final class Wakes {
     private final PrintStream out;
     private boolean right = true;
 
-    /** Makes room. */
     private interface Release {
         void make() throws IOException;
     }
 
-    /** Prepares to make room. */
+    /** Prepares an action that frees capacity. */
     private interface Cause {
         Release prepare(Channel channel, String queue) throws IOException;
     }
@@ -93,12 +92,12 @@ final class Wakes {
             for (int i = 0; i < PRODUCERS; i++) {
                 publishers.add(Publisher.start(broker, "wake", 100, Mode.CONFIRMED));
             }
-            Condition.await("everybody waits", () -> broker.counters().parkedMessages() == PRODUCERS);
+            Condition.await("all producers are blocked", () -> broker.counters().parkedMessages() == PRODUCERS);
             long[] before = publishers.stream().mapToLong(Publisher::answered).toArray();
             Release release = cause == null ? () -> {} : cause.prepare(channel, "wake");
             long start = System.nanoTime();
             release.make();
-            Condition.await("everybody goes on after " + name, () -> {
+            Condition.await("all producers resume after " + name, () -> {
                 for (int i = 0; i < PRODUCERS; i++) {
                     if (publishers.get(i).answered() == before[i]) {
                         return false;
@@ -108,10 +107,10 @@ final class Wakes {
             });
             long millis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start);
             if (cause == null) {
-                out.printf("  %-36s all %d go on%n", name, PRODUCERS);
+                out.printf("  %-36s all %d resumed%n", name, PRODUCERS);
             } else {
                 right &= millis <= LIMIT_MILLIS;
-                out.printf("  %-36s all %d go on after %d ms%s%n", name, PRODUCERS, millis,
+                out.printf("  %-36s all %d resumed after %d ms%s%n", name, PRODUCERS, millis,
                         millis <= LIMIT_MILLIS ? "" : ": too late");
             }
             right &= publishers.stream().allMatch(each -> each.failure() == null);

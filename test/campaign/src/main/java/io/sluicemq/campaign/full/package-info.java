@@ -1,2 +1,2 @@
-/** Full addresses, with real clients: whether limits hold, whoever waits is woken, and nobody else is slowed. */
+/** Full-address campaigns with real clients: limit enforcement, resumption and isolation. */
 package io.sluicemq.campaign.full;

@@ -8,10 +8,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
 
-/**
- * One producer and one consumer of one queue, as fast as they can with so many messages under way. The producer has a thread of its own; any
- * thread asks how many have arrived.
- */
+/** One producer thread and one consumer on a queue, at full speed with a bounded number of messages in flight. */
 final class Flow implements AutoCloseable {
 
     private static final String QUEUE = "flow";
@@ -56,7 +53,6 @@ final class Flow implements AutoCloseable {
         }
     }
 
-    /** How many messages have arrived so far. */
     long received() {
         return received.get();
     }

@@ -24,43 +24,41 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * A broker with many queues, a flow of messages through one of them, and somebody who lists queues over HTTP: how long lists take, and
- * what is left of the flow's rate. Rounds with lists and without follow each other, since a machine is not always as fast. The main thread asks and
- * prints.
+ * Measures the latency of HTTP queue listings on a broker with many queues, and their effect on throughput. Rounds with
+ * and without listings alternate to cancel out machine noise.
  */
 @Command(name = "many-queues", mixinStandardHelpOptions = true, sortOptions = false,
-        description = "Lists the queues of a broker that has many, over HTTP, while messages flow: how long that takes, and what it"
-                + " costs the flow.",
-        footer = {"", "Exit code: 0 if all was right, 1 if not, 2 for wrong usage."})
+        description = "Measures the latency of listing many queues over HTTP and its effect on throughput.",
+        footer = {"", "Exit codes: 0 passed, 1 failed, 2 usage error."})
 public final class ManyQueues implements Callable<Integer> {
 
-    @Option(names = "--queues", defaultValue = "10000", description = "How many (default: ${DEFAULT-VALUE}).")
+    @Option(names = "--queues", defaultValue = "10000", description = "Queues (default: ${DEFAULT-VALUE}).")
     private int queues;
 
     @Option(names = "--rounds", defaultValue = "5", description = "Pairs of rounds (default: ${DEFAULT-VALUE}).")
     private int rounds;
 
     @Option(names = "--seconds", defaultValue = "6",
-            description = "How long a round takes (default: ${DEFAULT-VALUE}).")
+            description = "Duration of a round (default: ${DEFAULT-VALUE}).")
     private int seconds;
 
     @Option(names = "--every-millis", defaultValue = "1000",
-            description = "How often a list is asked for (default: ${DEFAULT-VALUE}).")
+            description = "Interval between listings (default: ${DEFAULT-VALUE}).")
     private int everyMillis;
 
-    @Option(names = "--bytes", defaultValue = "1024", description = "Of each body (default: ${DEFAULT-VALUE}).")
+    @Option(names = "--bytes", defaultValue = "1024", description = "Body size (default: ${DEFAULT-VALUE}).")
     private int bytes;
 
-    @Option(names = "--under-way", defaultValue = "2000",
-            description = "Messages of the flow under way at most (default: ${DEFAULT-VALUE}).")
+    @Option(names = "--in-flight", defaultValue = "2000",
+            description = "Maximum messages in flight (default: ${DEFAULT-VALUE}).")
     private int underWay;
 
-    @Option(names = "--most-millis", defaultValue = "300",
-            description = "What the median list of each kind may take (default: ${DEFAULT-VALUE}).")
+    @Option(names = "--max-millis", defaultValue = "300",
+            description = "Maximum median latency of each kind of listing (default: ${DEFAULT-VALUE}).")
     private long mostMillis;
 
-    @Option(names = "--least-ratio", defaultValue = "0.95",
-            description = "What must be left of the flow's rate (default: ${DEFAULT-VALUE}).")
+    @Option(names = "--min-ratio", defaultValue = "0.95",
+            description = "Minimum throughput relative to the baseline (default: ${DEFAULT-VALUE}).")
     private double leastRatio;
 
     private int asked;
@@ -73,17 +71,15 @@ public final class ManyQueues implements Callable<Integer> {
         this.out = out;
     }
 
-    /** A command line that prints to a stream. */
     public static CommandLine commandLine(PrintStream out) {
         return new CommandLine(new ManyQueues(out));
     }
 
-    /** The command line's entry. */
     public static void main(String[] arguments) {
         System.exit(commandLine(System.out).execute(arguments));
     }
 
-    /** What is asked for: what consoles and command lines ask for. */
+    /** Typical requests of consoles and command-line tools. */
     private static final List<String> LISTS = List.of(
             "/api/queues?page=1&page_size=100",
             "/api/queues?page=1&page_size=100&sort=messages&sort_reverse=true",
@@ -97,18 +93,18 @@ public final class ManyQueues implements Callable<Integer> {
             factory.setHost("127.0.0.1");
             factory.setPort(broker.broker().port());
             declare(factory);
-            out.printf("%,d queues; a flow of %,d bytes a message%n", queues, bytes);
+            out.printf("%,d queues; %,d bytes per message%n", queues, bytes);
             URI base = URI.create("http://127.0.0.1:" + broker.httpPort());
             List<Double> ratios = new ArrayList<>();
             try (Flow flow = new Flow(factory, bytes, underWay)) {
                 round(flow, base, false);
-                round(flow, base, true); // both to warm up
+                round(flow, base, true); // warm-up
                 millis.clear();
                 for (int i = 0; i < rounds; i++) {
                     double alone = round(flow, base, false);
                     double listed = round(flow, base, true);
                     ratios.add(listed / alone);
-                    out.printf("round %d: %,.0f messages a second, with lists %,.0f: %.3f%n", i + 1, alone, listed,
+                    out.printf("round %d: %,.0f messages per second, with lists %,.0f: %.3f%n", i + 1, alone, listed,
                             listed / alone);
                 }
             }
@@ -119,15 +115,15 @@ public final class ManyQueues implements Callable<Integer> {
     private int judged(List<Double> ratios) {
         double ratio = ratios.stream().sorted().skip(ratios.size() / 2).findFirst().orElse(0.0);
         boolean right = ratio >= leastRatio;
-        out.printf("the median of what is left of the rate: %.3f%n", ratio);
+        out.printf("median throughput ratio: %.3f%n", ratio);
         for (Map.Entry<String, List<Long>> each : millis.entrySet()) {
             List<Long> sorted = each.getValue().stream().sorted().toList();
             long median = sorted.get(sorted.size() / 2);
-            out.printf("%-70s median %,d ms, most %,d ms of %d%n", each.getKey(), median, sorted.getLast(),
+            out.printf("%-70s median %,d ms, max %,d ms of %d%n", each.getKey(), median, sorted.getLast(),
                     sorted.size());
             right &= median <= mostMillis;
         }
-        out.println(right ? "All was right." : "Something was wrong.");
+        out.println(right ? "All checks passed." : "Some checks failed.");
         return right ? 0 : 1;
     }
 
@@ -143,7 +139,7 @@ public final class ManyQueues implements Callable<Integer> {
         }
     }
 
-    /** The flow's messages a second, during a round. */
+    /** Returns the throughput of one round in messages per second. */
     private double round(Flow flow, URI base, boolean lists) throws IOException, InterruptedException {
         long begun = System.nanoTime();
         long before = flow.received();
@@ -169,7 +165,7 @@ public final class ManyQueues implements Callable<Integer> {
         long begun = System.nanoTime();
         HttpResponse<byte[]> response = http.send(request, HttpResponse.BodyHandlers.ofByteArray());
         if (response.statusCode() != 200) {
-            throw new IOException(path + " was answered with " + response.statusCode());
+            throw new IOException(path + " returned HTTP " + response.statusCode());
         }
         millis.computeIfAbsent(path, key -> new ArrayList<>())
                 .add(TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - begun));

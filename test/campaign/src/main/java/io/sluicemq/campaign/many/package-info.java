@@ -1,2 +1,2 @@
-/** A broker with many queues, and operators who look at them while messages flow. */
+/** The campaign that lists many queues under load. */
 package io.sluicemq.campaign.many;

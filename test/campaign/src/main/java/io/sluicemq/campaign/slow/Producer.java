@@ -9,10 +9,7 @@ import java.nio.ByteBuffer;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
-/**
- * Publishes numbered messages at a steady rate by a thread of its own, until it is closed; what it can't publish in time, since it is
- * held, it leaves out. Other threads read what it counts.
- */
+/** Publishes numbered messages at a fixed rate, on its own thread, until closed. */
 final class Producer implements AutoCloseable {
 
     private static final long STEP_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
@@ -46,22 +43,21 @@ final class Producer implements AutoCloseable {
                 if (ahead > 0) {
                     LockSupport.parkNanos(ahead);
                 } else if (-ahead > TimeUnit.SECONDS.toNanos(1)) {
-                    start -= ahead; // it was held: what it did not publish meanwhile is not made up for
+                    start -= ahead; // was blocked: do not catch up
                 }
             }
         } catch (IOException | AlreadyClosedException e) {
             if (!closing) {
-                throw new IllegalStateException("the producer was not to notice anything", e);
+                throw new IllegalStateException("the producer failed unexpectedly", e);
             }
         }
     }
 
-    /** How many have left. */
     long published() {
         return published;
     }
 
-    /** Ends it, whatever it waits for. */
+    /** Aborts the connection, even if it is blocked. */
     @Override
     public void close() {
         closing = true;

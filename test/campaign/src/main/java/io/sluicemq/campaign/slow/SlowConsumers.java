@@ -21,14 +21,12 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * For each policy a broker that is configured for {@code stocks.us.*}, a producer and a fast subscriber of {@code stocks.us.acme}, and
- * a slow one that comes later and leaves again; what each experiences, and what memory the broker takes for messages. The main thread
- * looks and prints.
+ * For each slow-consumer policy, runs a producer and a fast subscriber, adds and removes a slow subscriber, and reports
+ * the effect on each client and on message memory.
  */
 @Command(name = "slow-consumers", mixinStandardHelpOptions = true, sortOptions = false,
-        description = "Shows what a producer, a fast and a slow subscriber of stocks.us.acme experience under each policy for slow"
-                + " consumers (delete, cycle, flow, notify), and what memory the broker takes for messages meanwhile.",
-        footer = {"", "Exit code: 0 if all was right, 1 if not, 2 for wrong usage."})
+        description = "Shows how each slow-consumer policy affects a producer, a fast and a slow subscriber, and memory.",
+        footer = {"", "Exit codes: 0 passed, 1 failed, 2 usage error."})
 public final class SlowConsumers implements Callable<Integer> {
 
     private static final String PATTERN = "stocks.us.*";
@@ -39,34 +37,34 @@ public final class SlowConsumers implements Callable<Integer> {
     private static final long LONGEST_MILLIS = 30_000;
 
     @Option(names = "--policies", split = ",", defaultValue = "delete,cycle,flow,notify",
-            description = "Which are shown (default: ${DEFAULT-VALUE}).")
+            description = "Policies to run (default: ${DEFAULT-VALUE}).")
     private List<ConsumerPolicy> policies;
 
     @Option(names = "--seconds", defaultValue = "8",
-            description = "How long each part takes: without the slow subscriber, and with it (default: ${DEFAULT-VALUE}).")
+            description = "Duration of each phase, without and with the slow subscriber (default: ${DEFAULT-VALUE}).")
     private int seconds;
 
     @Option(names = "--rate", defaultValue = "2000",
-            description = "Messages a second that the producer publishes (default: ${DEFAULT-VALUE}).")
+            description = "Messages published per second (default: ${DEFAULT-VALUE}).")
     private int rate;
 
-    @Option(names = "--bytes", defaultValue = "1024", description = "Of each body (default: ${DEFAULT-VALUE}).")
+    @Option(names = "--bytes", defaultValue = "1024", description = "Body size (default: ${DEFAULT-VALUE}).")
     private int bytes;
 
     @Option(names = "--slow-millis", defaultValue = "100",
-            description = "What the slow subscriber takes for a message (default: ${DEFAULT-VALUE}).")
+            description = "The slow subscriber's processing time per message (default: ${DEFAULT-VALUE}).")
     private int slowMillis;
 
     @Option(names = "--message-count", defaultValue = "1000",
-            description = "The threshold (default: ${DEFAULT-VALUE}).")
+            description = "Slow-consumer threshold (default: ${DEFAULT-VALUE}).")
     private int messageCount;
 
     @Option(names = "--check-period-millis", defaultValue = "1000",
-            description = "How often consumers are looked at (default: ${DEFAULT-VALUE}).")
+            description = "Interval between slow-consumer checks (default: ${DEFAULT-VALUE}).")
     private int checkPeriodMillis;
 
-    @Option(names = "--least-ratio", defaultValue = "0.9",
-            description = "What must be left of the rates of the producer and the fast subscriber, but with flow (default:"
+    @Option(names = "--min-ratio", defaultValue = "0.9",
+            description = "Minimum relative rate of the producer and the fast subscriber, except with flow (default:"
                     + " ${DEFAULT-VALUE}).")
     private double leastRatio;
 
@@ -76,12 +74,10 @@ public final class SlowConsumers implements Callable<Integer> {
         this.out = out;
     }
 
-    /** A command line that prints to a stream. */
     public static CommandLine commandLine(PrintStream out) {
         return new CommandLine(new SlowConsumers(out)).setCaseInsensitiveEnumValuesAllowed(true);
     }
 
-    /** The command line's entry. */
     public static void main(String[] arguments) {
         System.exit(commandLine(System.out).execute(arguments));
     }
@@ -97,8 +93,8 @@ public final class SlowConsumers implements Callable<Integer> {
                 new Run(broker, policy, wrong).run();
             }
         }
-        wrong.forEach(each -> out.println("Wrong: " + each));
-        out.println(wrong.isEmpty() ? "All was right." : "Something was wrong.");
+        wrong.forEach(each -> out.println("Failed: " + each));
+        out.println(wrong.isEmpty() ? "All checks passed." : "Some checks failed.");
         return wrong.isEmpty() ? 0 : 1;
     }
 
@@ -110,10 +106,9 @@ public final class SlowConsumers implements Callable<Integer> {
         return factory.newConnection();
     }
 
-    /** How a part went: messages a second that were published, and that the fast subscriber got. */
+    /** Rates are in messages per second. */
     private record Part(double published, double fast, long mostBytes, boolean held) {}
 
-    /** One policy. */
     private final class Run {
         private final EmbeddedBroker broker;
         private final String policy;
@@ -130,14 +125,14 @@ public final class SlowConsumers implements Callable<Integer> {
 
         void run() throws IOException, TimeoutException, InterruptedException {
             out.printf(
-                    "%n%s: %s, message-count %,d, check-period %d ms; %,d messages of %,d bytes a second, the slow one takes"
+                    "%n%s: %s, message-count %,d, check-period %d ms; %,d messages of %,d bytes per second, the slow subscriber takes"
                             + " %d ms for each%n",
                     policy, PATTERN, messageCount, checkPeriodMillis, rate, bytes, slowMillis);
             out.printf("  %8s %10s %10s %8s %9s %12s %s%n", "seconds", "published", "fast got", "slow got", "messages",
                     "memory, KiB", "");
             try (Subscriber fast = new Subscriber(connect(broker), KEY, FAST_PREFETCH, 0);
                     Producer producer = new Producer(connect(broker), KEY, rate, bytes)) {
-                await("the fast one gets messages", () -> fast.got() > rate / 4);
+                await("the fast subscriber gets messages", () -> fast.got() > rate / 4);
                 Part alone = part(producer, fast, null);
                 Part beside;
                 try (Subscriber slow = new Subscriber(connect(broker), KEY, SLOW_PREFETCH, slowMillis)) {
@@ -147,8 +142,8 @@ public final class SlowConsumers implements Callable<Integer> {
                 shouldEnd(producer, fast);
             }
             await("the memory is free", () -> broker.counters().messageBytes() == 0);
-            out.printf("  all have gone: %,d bytes of messages are left%n", broker.counters().messageBytes());
-            expect(broker.failedTasks() == 0 && broker.counters().failedChecks() == 0, "the broker has no defect");
+            out.printf("  all clients closed: %,d bytes of messages are left%n", broker.counters().messageBytes());
+            expect(broker.failedTasks() == 0 && broker.counters().failedChecks() == 0, "the broker has no internal errors");
         }
 
         private Part part(Producer producer, Subscriber fast, Subscriber slow) throws InterruptedException {
@@ -176,13 +171,13 @@ public final class SlowConsumers implements Callable<Integer> {
                 notes.add("a consumer is too slow");
             }
             if (counters.parkedMessages() > 0) {
-                notes.add("the producer is held");
+                notes.add("the producer is blocked");
             }
             if (counters.droppedByPolicy() > 0) {
                 notes.add("%,d dropped".formatted(counters.droppedByPolicy()));
             }
             if (counters.consumersCut() > 0) {
-                notes.add("the slow one was cut");
+                notes.add("the slow subscriber was disconnected");
             }
             out.printf("  %8.1f %,10d %,10d %8s %,9d %,12d %s%n", (System.nanoTime() - startNanos) / 1e9,
                     producer.published(), fast.got(), slow == null ? "-" : "%,d".formatted(slow.got()),
@@ -192,52 +187,52 @@ public final class SlowConsumers implements Callable<Integer> {
 
         private void judge(Part alone, Part beside, Subscriber slow) throws InterruptedException {
             if (kind == ConsumerPolicy.DELETE) {
-                // Its client tells it when it has dealt with what is in its hands.
-                await("it is told", () -> slow.end() != null);
+                // The client reports the close only after processing its prefetched messages.
+                await("the channel is closed", () -> slow.end() != null);
             }
             double producerRatio = beside.published() / alone.published();
             double fastRatio = beside.fast() / alone.fast();
-            out.printf("  producer: %,.0f/s before, %,.0f/s with the slow one, %.2f%s%n", alone.published(),
-                    beside.published(), producerRatio, beside.held() ? "; it was held" : "");
-            out.printf("  fast one: %,.0f/s before, %,.0f/s with the slow one, %.2f%n", alone.fast(), beside.fast(),
+            out.printf("  producer: %,.0f/s before, %,.0f/s with the slow subscriber, %.2f%s%n", alone.published(),
+                    beside.published(), producerRatio, beside.held() ? "; blocked" : "");
+            out.printf("  fast subscriber: %,.0f/s before, %,.0f/s with the slow subscriber, %.2f%n", alone.fast(), beside.fast(),
                     fastRatio);
-            out.printf("  slow one: got %,d, missed %,d between them; %s%n", slow.got(), slow.missed(),
+            out.printf("  slow subscriber: got %,d, missed %,d between them; %s%n", slow.got(), slow.missed(),
                     slow.end() == null
-                            ? "was told nothing"
-                            : "was told '%s' after %,d ms".formatted(slow.end(), slow.endMillis()));
-            out.printf("  memory for messages: %,d KiB at most before, %,d KiB with the slow one%n",
+                            ? "not closed"
+                            : "closed with '%s' after %,d ms".formatted(slow.end(), slow.endMillis()));
+            out.printf("  memory for messages: %,d KiB at most before, %,d KiB with the slow subscriber%n",
                     alone.mostBytes() / 1024, beside.mostBytes() / 1024);
             BrokerCounters counters = broker.counters();
             boolean ends = kind == ConsumerPolicy.DELETE;
             expect(ends == (slow.end() != null) && counters.consumersCut() == (ends ? 1 : 0),
-                    ends ? "the slow one is cut, and nobody else" : "nobody is cut");
+                    ends ? "the slow subscriber alone is disconnected" : "no subscriber is disconnected");
             switch (kind) {
                 case DELETE -> {
-                    expect("506 Consuming too slow.".equals(slow.end()), "it is told so");
+                    expect("506 Consuming too slow.".equals(slow.end()), "the reply code is 506");
                     expect(counters.queues() == 1, "its queue is deleted");
                 }
                 case CYCLE -> expect(counters.droppedByPolicy() > 0 && counters.slowConsumersFound() == 0,
-                        "its oldest messages make room");
-                case FLOW -> expect(beside.held() && counters.slowConsumers() == 1, "the producer is held");
-                case NOTIFY -> expect(counters.slowConsumers() == 1, "it is found");
+                        "its oldest messages are dropped");
+                case FLOW -> expect(beside.held() && counters.slowConsumers() == 1, "the producer is blocked");
+                case NOTIFY -> expect(counters.slowConsumers() == 1, "the slow subscriber is detected");
             }
             if (kind != ConsumerPolicy.FLOW) {
                 expect(producerRatio >= leastRatio, "the producer keeps its rate");
-                expect(fastRatio >= leastRatio, "the fast one keeps its rate");
+                expect(fastRatio >= leastRatio, "the fast subscriber keeps its rate");
             }
         }
 
-        /** The slow one has gone: whoever was held goes on, and the fast one has missed nothing. */
+        /** After the slow subscriber leaves, the producer must resume and the fast subscriber have no gaps. */
         private void shouldEnd(Producer producer, Subscriber fast) throws InterruptedException {
             long published = producer.published();
-            await("the producer goes on", () -> producer.published() > published + rate / 4);
-            await("the fast one gets what is published", () -> fast.got() > published + rate / 4);
-            expect(fast.missed() == 0 && fast.end() == null, "the fast one misses nothing");
+            await("the producer resumes", () -> producer.published() > published + rate / 4);
+            await("the fast subscriber gets what is published", () -> fast.got() > published + rate / 4);
+            expect(fast.missed() == 0 && fast.end() == null, "the fast subscriber misses nothing");
         }
 
         private void expect(boolean right, String what) {
             if (!right) {
-                wrong.add(policy + ": not so: " + what);
+                wrong.add(policy + ": expected: " + what);
             }
         }
 

@@ -11,10 +11,7 @@ import java.nio.ByteBuffer;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
-/**
- * A transient subscription whose application takes some time for each message. The client's thread runs it; other threads read
- * what it has experienced.
- */
+/** A transient subscriber with a fixed processing time per message. Any thread may read its counters. */
 final class Subscriber extends DefaultConsumer implements AutoCloseable {
 
     private final Connection connection;
@@ -26,7 +23,6 @@ final class Subscriber extends DefaultConsumer implements AutoCloseable {
     private volatile long endMillis;
     private long last = -1;
 
-    /** @param millisEach how long a message takes */
     Subscriber(Connection connection, String key, int prefetch, long millisEach) throws IOException {
         super(connection.createChannel());
         this.connection = connection;
@@ -64,22 +60,21 @@ final class Subscriber extends DefaultConsumer implements AutoCloseable {
         }
     }
 
-    /** How many messages it has got. */
     long got() {
         return got;
     }
 
-    /** How many were left out between those. */
+    /** The number of messages missing from the received sequence. */
     long missed() {
         return missed;
     }
 
-    /** Code and text with which the broker has closed its channel; null if it has not. */
+    /** The reply code and text with which the broker closed the channel, or null. */
     String end() {
         return end;
     }
 
-    /** When that was, in milliseconds since it subscribed. */
+    /** Milliseconds from subscribing to the channel close. */
     long endMillis() {
         return endMillis;
     }

@@ -1,2 +1,2 @@
-/** A slow subscriber beside a fast one, under each policy: the campaign of {@code bin/slow-consumers}. */
+/** The campaign that compares the slow-consumer policies. */
 package io.sluicemq.campaign.slow;

@@ -39,7 +39,7 @@ import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
-/** The console in a browser, against a whole broker with clients that publish, consume, and are held. */
+/** Tests the console in a browser against a broker with active, blocked and slow clients. */
 class ConsoleTest {
 
     private static final JsonMapper JSON = new JsonMapper();
@@ -95,7 +95,7 @@ class ConsoleTest {
         browser = Browser.start(program.get());
     }
 
-    /** A consumer that holds two messages, and a producer that finds the queue full. */
+    /** Starts a stalled consumer with two unacknowledged messages, and a blocked producer. */
     private static void haveSomebodyHeld() throws IOException {
         Channel channel = held.createChannel();
         channel.queueDeclare("orders", false, false, false, null);
@@ -124,7 +124,7 @@ class ConsoleTest {
         clock.scheduleAtFixedRate(() -> publish(channel), 0, 20, TimeUnit.MILLISECONDS);
     }
 
-    /** By AMQP 1.0: it has two messages and acknowledges none, so that the rule about its queue finds it too slow. */
+    /** Starts an AMQP 1.0 consumer that never acknowledges and is therefore detected as slow. */
     private static void haveASlowConsumer() throws Exception {
         office = new JmsConnectionFactory(
                 "guest", "guest", broker.amqpUri() + "?jms.clientID=the-office&jms.prefetchPolicy.all=2")
@@ -145,7 +145,7 @@ class ConsoleTest {
         try {
             channel.basicPublish("stocks", "eu.x", null, new byte[100]);
         } catch (IOException e) {
-            throw new AssertionError(e); // ends the flow, which a test then misses
+            throw new AssertionError(e); // stops publishing, which fails the rate tests
         }
     }
 
@@ -157,7 +157,7 @@ class ConsoleTest {
         try {
             clock.shutdown();
             clock.awaitTermination(10, TimeUnit.SECONDS);
-            held.abort(1000); // it is not read from, and would wait for an answer
+            held.abort(1000); // reads are paused, so close() would hang
             busy.close();
             office.close();
         } finally {
@@ -178,7 +178,7 @@ class ConsoleTest {
         untilTextHas("Overview");
     }
 
-    /** Whatever a test does, the page has nothing to complain of: no error, no warning, no violation of its policy. */
+    /** No test may cause a browser error, warning or CSP violation. */
     @AfterEach
     void nothingIsWrong() {
         if (browser != null) {
@@ -195,7 +195,7 @@ class ConsoleTest {
         browser.press("Enter");
     }
 
-    // ---- the page
+    // ---- page helpers
 
     private static boolean is(String condition) {
         return browser.eval("Boolean(" + condition + ")").asBoolean();
@@ -217,7 +217,7 @@ class ConsoleTest {
         return JSON.writeValueAsString(text);
     }
 
-    /** Goes to a page, and waits until what it shows has come. */
+    /** Navigates to a page and waits for its data. */
     private static void go(String page) {
         browser.eval("location.hash = " + quoted("#/" + page));
         until("document.querySelector('main h1') && !document.querySelector('main').innerText.includes('Loading…')");
@@ -237,7 +237,7 @@ class ConsoleTest {
         browser.eval(field + ".value = " + quoted(value));
     }
 
-    /** What the dialog says, which stays open. */
+    /** Waits for an error in the open dialog. */
     private static void untilErrorIs(String text) {
         await().atMost(SOON).untilAsserted(() -> assertThat(
                 browser.eval("document.querySelector('dialog[open] .error')?.textContent").asString())
@@ -248,10 +248,10 @@ class ConsoleTest {
         browser.eval("document.querySelector('dialog [type=submit]').click()");
     }
 
-    // ---- who
+    // ---- authentication
 
     @Test
-    void shouldRefuseAWrongPasswordAndKeepNothingOfIt() {
+    void shouldRejectAWrongPasswordWithoutStoringIt() {
         click("Log out");
         logIn("guest", "a-wrong-password");
         untilTextHas("The name or the password is not right.");
@@ -275,11 +275,11 @@ class ConsoleTest {
         assertThat(browser.text()).doesNotContain("prices");
     }
 
-    // ---- by its address
+    // ---- navigation
 
-    /** No page needs another to have been opened before: each is the first one that is loaded, as with F5, and some after a login. */
+    /** Each page must work as the first page loaded, also after a login. */
     @Test
-    void shouldShowEachPageByItsAddressAlone() {
+    void shouldOpenEveryPageByDeepLink() {
         List<String> pages = pages();
         browser.eval("[...document.querySelectorAll('#menu nav a')].map(each => each.hash)").valueStream()
                 .map(each -> each.asString().substring(2))
@@ -296,7 +296,7 @@ class ConsoleTest {
         }
     }
 
-    /** Only another question has the browser load it anew. */
+    /** A unique query string forces a full reload. */
     private static void openAlone(String page) {
         browser.open(broker.httpUri().orElseThrow() + "/?" + browser.requests().size() + "#/" + page);
     }
@@ -313,10 +313,10 @@ class ConsoleTest {
     }
 
     @Test
-    void shouldSayThatAFaultOfItsOwnIsNotTheBrokers() {
+    void shouldDistinguishConsoleBugsFromBrokerFailures() {
         browser.eval("window.asIs = fetch; window.fetch = (url, how) => /^.api.(queues|flow)/.test(url)"
                 + " ? Promise.resolve(new Response('{}')) : asIs(url, how); true");
-        for (String page : List.of("queues", "flow")) { // one can't be drawn, the other not even be read
+        for (String page : List.of("queues", "flow")) { // one fails in view, the other in load
             go(page);
             untilTextHas("This is a defect of the console, not of the broker");
             assertThat(browser.text()).as(page).doesNotContainIgnoringCase("not reachable").doesNotContain("next try");
@@ -329,7 +329,7 @@ class ConsoleTest {
     }
 
     @Test
-    void shouldCloseADialogWithThePageThatItBelongsTo() {
+    void shouldCloseDialogsOnNavigation() {
         go("queues");
         go("queues/%2F/notes");
         click("Purge…");
@@ -340,10 +340,10 @@ class ConsoleTest {
         assertThat(browser.eval("document.querySelectorAll('dialog').length").asInt()).isZero();
     }
 
-    // ---- what is there
+    // ---- views
 
     @Test
-    void shouldShowRatesOfWhatPasses() {
+    void shouldShowMessageRates() {
         await().atMost(SOON).untilAsserted(() -> assertThat(
                 Double.parseDouble(
                         browser.eval("document.querySelector('.tiles b').textContent").asString().replace("/s", "")))
@@ -358,7 +358,7 @@ class ConsoleTest {
     }
 
     @Test
-    void shouldShowOnTheFlowMapWhoWaitsAndWhy() {
+    void shouldExplainBlockedProducersOnTheFlowMap() {
         go("flow");
 
         untilThereIs(".map a.held[aria-label^='Producer'][aria-label*='the shop']");
@@ -373,11 +373,11 @@ class ConsoleTest {
                 .contains("consumer the stuck one of")
                 .contains("must move first. It holds 2 messages and acknowledges none")
                 .contains("sluicemq limit orders max-size-bytes=…");
-        // The same in the table, for whoever can't see the map.
+        // The accessible table shows the same data.
         assertThat(browser.eval("[...document.querySelectorAll('tbody tr')].find(row => row.cells[0].innerText"
                 + ".startsWith('orders')).innerText").asString()).contains("the shop").contains("1 producer waits");
         until("[...document.querySelectorAll('.map .flowing')].some(each => /^[1-9].*\\/s$/.test(each.textContent))");
-        // What a consumer gets that acknowledges nothing is not known, and is marked.
+        // The rate of an auto-ack consumer is marked as an estimate.
         until("[...document.querySelectorAll('.map .flowing')].some(each => /^≈ [1-9].*\\/s$/.test(each.textContent))");
         assertThat(browser.eval("document.querySelector('.map a[aria-label^=Consumer][aria-label*=\"the feed\"]')"
                 + ".getAttribute('aria-label')").asString()).contains("≈ is an estimate: it acknowledges nothing");
@@ -385,7 +385,7 @@ class ConsoleTest {
     }
 
     @Test
-    void shouldShowAMonitorWhatThereIsAndNoActs() {
+    void shouldHideActionsFromMonitors() {
         click("Log out");
         logIn("moni", "look");
         untilTextHas("Overview");
@@ -411,7 +411,7 @@ class ConsoleTest {
     }
 
     @Test
-    void shouldTellOfASlowConsumer() {
+    void shouldShowSlowConsumers() {
         go("events?kind=slow_consumer");
         untilTextHas("reports");
         go("queues/%2F/reports");
@@ -469,7 +469,7 @@ class ConsoleTest {
     }
 
     @Test
-    void shouldShowWhateverANameHolds() {
+    void shouldEscapeAndTruncateNames() {
         go("queues");
         untilTextHas(NASTY);
         click(NASTY);
@@ -505,7 +505,7 @@ class ConsoleTest {
         untilTextHas("no queues (of 6)");
     }
 
-    // ---- what can be done
+    // ---- actions
 
     @Test
     void shouldPublishBrowseAndPurge() {
@@ -527,7 +527,7 @@ class ConsoleTest {
     }
 
     @Test
-    void shouldPauseMoveAndSayWhyItIsRefused() throws Exception {
+    void shouldPauseResumeAndReportARejectedMove() throws Exception {
         Channel channel = busy.createChannel();
         channel.queueDeclare("letters", false, false, false, null);
         go("queues/%2F/letters");
@@ -546,15 +546,15 @@ class ConsoleTest {
         fill("to", "no such queue");
         browser.eval("document.querySelector('dialog [name=where]').value = 'queue'");
         submit();
-        untilErrorIs("Refused: queue 'letters' in vhost '/': no queue is reached by its messages (400)");
+        untilErrorIs("Refused: queue 'letters' in vhost '/': cannot move messages: the destination routes to no queue (400)");
         browser.eval("document.querySelector('dialog')?.close()");
-        browser.complaints(); // the browser reports an answer of 400 or 404
-        channel.queueDelete("letters"); // others count queues
+        browser.complaints(); // discard the expected HTTP 400
+        channel.queueDelete("letters"); // other tests count the queues
         channel.close();
     }
 
     @Test
-    void shouldTakeMessagesSendDeadLettersBackAndDelete() throws Exception {
+    void shouldGetRetryAndDelete() throws Exception {
         Channel channel = busy.createChannel();
         channel.queueDeclare("dead", false, false, false, null);
         channel.queueDeclare("work", false, false, false, Map.of(
@@ -617,9 +617,9 @@ class ConsoleTest {
         assertThat(browser.eval("location.hash").asString()).isEqualTo("#/connections");
     }
 
-    // ---- for everybody
+    // ---- accessibility and layout
 
-    /** Those of each kind, with connections by both protocols. */
+    /** Returns one page of each kind, including connections of both protocols. */
     private static List<String> pages() {
         go("connections");
         untilTextHas("the shop");
@@ -638,7 +638,7 @@ class ConsoleTest {
             shoot(page, "phone");
             assertThat(browser.eval("document.documentElement.scrollWidth").asInt()).as(page).isLessThanOrEqualTo(360);
         }
-        browser.complaints(); // of the page that isn't there
+        browser.complaints(); // discard errors from the missing page
         click("Menu");
         click("Queues");
         untilTextHas("prices");
@@ -655,7 +655,7 @@ class ConsoleTest {
             shoot(page, "dark");
             browser.dark(false);
         }
-        browser.complaints(); // of the page that isn't there
+        browser.complaints(); // discard errors from the missing page
         go("queues/%2F/notes");
         untilTextHas("Publish…");
         browser.eval("[...document.querySelectorAll('button')].find(each => each.textContent === 'Publish…').focus()");
@@ -670,7 +670,7 @@ class ConsoleTest {
         assertThat(violations(ALL)).as("login").isEmpty();
     }
 
-    /** What axe finds against WCAG 2.2 AA, or some of its rules. */
+    /** Returns the violations of the given axe rules. */
     private static List<String> violations(String rules) {
         if (!is("window.axe")) {
             browser.eval(axe + "; true");
@@ -681,7 +681,7 @@ class ConsoleTest {
         return found.valueStream().map(JsonNode::asString).toList();
     }
 
-    /** Into the folder that {@code console.shots} names, if it does. */
+    /** Saves a screenshot if {@code console.shots} names a directory. */
     private static void shoot(String page, String how) throws IOException {
         String folder = System.getProperty("console.shots", "");
         if (!folder.isEmpty()) {
@@ -691,7 +691,7 @@ class ConsoleTest {
     }
 
     @Test
-    void shouldBeUsedByKeyboard() {
+    void shouldSupportKeyboardNavigation() {
         browser.eval("document.activeElement.blur()");
         browser.press("Tab");
         assertThat(browser.eval("document.activeElement.textContent").asString()).isEqualTo("Skip to the content");
@@ -706,7 +706,7 @@ class ConsoleTest {
     }
 
     @Test
-    void shouldKeepFocusAndWhatWasTypedWhileItIsUpdated() {
+    void shouldPreserveFocusAcrossUpdates() {
         go("queues/%2F/prices");
         browser.eval(
                 "[...document.querySelectorAll('summary, a, button')].find(each => each.textContent === 'Move…').focus()");
@@ -718,7 +718,7 @@ class ConsoleTest {
     }
 
     @Test
-    void shouldSayWhenTheBrokerIsNotReachableAndComeBack() {
+    void shouldReportAnUnreachableBrokerAndRecover() {
         browser.offline(true);
         untilTextHas("Not reachable since");
         assertThat(browser.eval("document.getElementById('said').getAttribute('aria-live')").asString())
@@ -731,7 +731,7 @@ class ConsoleTest {
     }
 
     @Test
-    void shouldTurnDarkAndLightByASwitch() {
+    void shouldSwitchThemes() {
         String ground = "getComputedStyle(document.body).backgroundColor";
         String light = browser.eval(ground).asString();
         browser.eval(
@@ -746,7 +746,7 @@ class ConsoleTest {
     }
 
     @Test
-    void shouldAskNobodyButTheBroker() {
+    void shouldLoadNoExternalResources() {
         go("flow");
 
         assertThat(browser.requests()).isNotEmpty()

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
-/** The files of the console, and what the flow map is drawn from, over HTTP. */
+/** Tests the flow map endpoint and the console's static files over HTTP. */
 class FlowMapTest {
 
     private static final JsonMapper JSON = new JsonMapper();
@@ -63,7 +63,7 @@ class FlowMapTest {
 
     @AfterAll
     static void stop() {
-        connection.abort(1000); // it is not read from, and would wait for an answer
+        connection.abort(1000); // reads are paused, so close() would hang
         HTTP.close();
         broker.close();
     }
@@ -101,7 +101,7 @@ class FlowMapTest {
     // ---- the map
 
     @Test
-    void shouldShowThoseThatSomebodyWaitsForFirstAndSumUpWhatIsIdle() {
+    void shouldListBlockingQueuesFirstAndSummarizeIdleOnes() {
         JsonNode flow = flow("");
 
         assertThat(names(flow.path("queues"), "name")).containsExactly("full", "sport");
@@ -140,7 +140,7 @@ class FlowMapTest {
     }
 
     @Test
-    void shouldShowTheNeighbourhoodOfOne() {
+    void shouldFocusOnOneQueueOrExchange() {
         assertThat(names(flow("?vhost=%2F&name=idle").path("queues"), "name")).containsExactly("idle");
         JsonNode ofExchange = flow("?vhost=%2F&kind=exchange&name=news");
         assertThat(names(ofExchange.path("queues"), "name")).containsExactly("sport");
@@ -152,7 +152,7 @@ class FlowMapTest {
     }
 
     @Test
-    void shouldRefuseWhatMakesNoSense() {
+    void shouldRejectInvalidRequests() {
         assertThat(asked("?name=full").statusCode()).isEqualTo(400);
         assertThat(asked("?vhost=%2F&name=nobody").statusCode()).isEqualTo(404);
         assertThat(asked("?vhost=%2F&kind=exchange&name=nobody").statusCode()).isEqualTo(404);
@@ -181,7 +181,7 @@ class FlowMapTest {
     }
 
     @Test
-    void shouldSendAFileOnceUntilItChanges() {
+    void shouldSupportConditionalRequests() {
         HttpResponse<String> first = get("/console/console.css");
         String tag = first.headers().firstValue("ETag").orElseThrow();
         HttpResponse<String> again = get("/console/console.css", "If-None-Match", "\"another\", W/" + tag);

@@ -8,7 +8,7 @@ import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.function.LongConsumer;
 
-/** By AMQP 0-9-1: a channel for small messages, one for large ones. */
+/** Sends small and large messages on separate AMQP 0-9-1 channels. */
 final class Amqp091Conversation implements Conversation {
 
     private static final int SMALL = 1;
@@ -60,14 +60,14 @@ final class Amqp091Conversation implements Conversation {
                     handle(frame);
                 }
             } catch (IOException e) {
-                // Who waits for something will not get it, and says so.
+                // The waiting thread reports the failure as a timeout.
             }
         });
     }
 
     private void handle(RawFrame frame) throws IOException {
         if (frame.closeCode() > 0) {
-            throw new IOException("the broker closes with " + frame.closeCode());
+            throw new IOException("the broker sent close with reply code " + frame.closeCode());
         }
         if (frame.channel() == LARGE) {
             large.add(frame);
@@ -122,7 +122,7 @@ final class Amqp091Conversation implements Conversation {
             if (frame.type() == BODY) {
                 arrivedBytes += frame.payload().length;
             } else if (frame.type() != HEADER) {
-                throw new IOException("a method within a message: " + frame);
+                throw new IOException("unexpected method frame inside message content: " + frame);
             }
         }
         send(RawFrames.ack(LARGE, tag, false), RawFrames.cancel(LARGE, "large", false));

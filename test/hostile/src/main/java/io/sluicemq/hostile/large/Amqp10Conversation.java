@@ -22,7 +22,7 @@ import org.apache.qpid.protonj2.types.transport.Flow;
 import org.apache.qpid.protonj2.types.transport.Role;
 import org.apache.qpid.protonj2.types.transport.Transfer;
 
-/** By AMQP 1.0: a session for small messages, one for large ones. */
+/** Sends small and large messages on separate AMQP 1.0 sessions. */
 final class Amqp10Conversation implements Conversation {
 
     private static final int SMALL = 0;
@@ -41,11 +41,11 @@ final class Amqp10Conversation implements Conversation {
     private final Inbox<Frame> large = new Inbox<>();
     private final Semaphore credit = new Semaphore(0);
     private LongConsumer arrived;
-    /** The broker's number of the session for large messages. */
+    /** The broker's channel number for the large-message session. */
     private int largeChannel = -1;
-    /** The broker's number of the link that small messages are sent on. */
+    /** The broker's handle for the small-message sender link. */
     private long smallHandle = -1;
-    /** Up to which delivery of that link there was credit. */
+    /** The delivery count up to which that link has credit. */
     private long limit;
 
     private long smallSent;
@@ -100,18 +100,18 @@ final class Amqp10Conversation implements Conversation {
                     handle(frame);
                 }
             } catch (IOException e) {
-                // Who waits for something will not get it, and says so.
+                // The waiting thread reports the failure as a timeout.
             }
         });
     }
 
     private void handle(Frame frame) throws IOException {
         switch (frame.performative()) {
-            case Detach detach -> throw new IOException("a link has ended: " + detach.getError());
-            case End end -> throw new IOException("a session has ended: " + end.getError());
-            case Close close -> throw new IOException("the connection has ended: " + close.getError());
+            case Detach detach -> throw new IOException("the broker detached a link: " + detach.getError());
+            case End end -> throw new IOException("the broker ended a session: " + end.getError());
+            case Close close -> throw new IOException("the broker closed the connection: " + close.getError());
             case null -> {
-                // a sign of life
+                // heartbeat
             }
             default -> {
                 if (frame.channel() == largeChannel) {
@@ -125,7 +125,7 @@ final class Amqp10Conversation implements Conversation {
 
     private void handleSmall(Frame frame) throws IOException {
         if (frame.performative() instanceof Flow flow && flow.hasHandle() && flow.getHandle() == smallHandle) {
-            // None is on its way unseen: the limit is what the broker says last.
+            // The limit is absolute, so it accounts for transfers in flight.
             long told = flow.getDeliveryCount() + flow.getLinkCredit();
             if (told > limit) {
                 credit.release(Math.toIntExact(told - limit));
@@ -198,7 +198,7 @@ final class Amqp10Conversation implements Conversation {
             }
         }
         if (arrivedBytes < bytes) {
-            throw new IOException("a large message came with no more than " + arrivedBytes + " bytes");
+            throw new IOException("large message truncated to " + arrivedBytes + " bytes");
         }
         send(Frames.frame(LARGE, accepted(id)));
     }

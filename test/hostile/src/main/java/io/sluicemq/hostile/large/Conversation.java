@@ -4,29 +4,23 @@ import java.io.IOException;
 import java.util.function.LongConsumer;
 
 /**
- * One connection on which small messages go to a queue and come back, or large ones, or both, each kind on a session or channel of its
- * own. What is opened is opened before anything is sent. Then one thread may send small messages while another works with large
- * ones; a thread of the connection's own reads, and tells of small ones.
+ * A connection that sends and receives small and large messages on separate channels or sessions. Open them before
+ * sending. One thread may then send small messages while another handles large ones; a third thread reads.
  */
 sealed interface Conversation extends AutoCloseable permits Amqp10Conversation, Amqp091Conversation {
 
-    /**
-     * Opens what small messages need.
-     *
-     * @param arrived gets the number that a message was sent with
-     */
+    /** Opens the small-message channel. The listener receives the number carried by each message. */
     void openSmall(LongConsumer arrived) throws IOException;
 
-    /** Opens what large messages need. */
     void openLarge() throws IOException;
 
-    /** All is open: reads from now on. */
+    /** Starts the reader thread. Call after opening the channels. */
     void begin();
 
-    /** Sends a small transient message with a number in it; waits first if the broker has given no credit for it. */
+    /** Sends a small transient message that carries {@code number}, waiting for credit if necessary. */
     void sendSmall(long number) throws IOException, InterruptedException;
 
-    /** Sends a large message, and waits until the broker has said that it has it. */
+    /** Sends a large message and waits for its confirm. */
     void sendLarge(int bytes, boolean durable) throws IOException, InterruptedException;
 
     /** Receives a large message and acknowledges it. */
@@ -35,7 +29,6 @@ sealed interface Conversation extends AutoCloseable permits Amqp10Conversation, 
     @Override
     void close() throws IOException;
 
-    /** The protocol of one. */
     enum Protocol {
         AMQP_1_0("AMQP 1.0"),
         AMQP_0_9_1("AMQP 0-9-1");

@@ -7,7 +7,7 @@ import java.util.Locale;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
-/** What arrived in all stretches of one kind: how many small messages in a second, and how late. For one thread. */
+/** The throughput and latency of small messages over all intervals of one scenario. Not thread-safe. */
 final class Figures {
 
     private static final double NANOS = 1e9;
@@ -15,7 +15,6 @@ final class Figures {
 
     private final List<List<Stretch>> rounds = new ArrayList<>();
 
-    /** What is added from now on belongs to another round. */
     void beginRound() {
         rounds.add(new ArrayList<>());
     }
@@ -36,24 +35,24 @@ final class Figures {
         return stretches.stream().mapToLong(each -> each.lateMicros().length).sum() / seconds(stretches);
     }
 
-    /** How long all stretches took together. */
+    /** Returns the total duration of all intervals. */
     double seconds() {
         return seconds(all());
     }
 
-    /** Messages a second. */
+    /** Returns messages per second. */
     double rate() {
         return rate(all());
     }
 
-    /** The rate of each round by the other's, for people. */
+    /** Formats each round's rate relative to {@code other}. */
     String ratios(Figures other) {
         return IntStream.range(0, rounds.size())
                 .mapToObj(i -> String.format(Locale.ROOT, "%.2f", rate(rounds.get(i)) / rate(other.rounds.get(i))))
                 .collect(Collectors.joining(", "));
     }
 
-    /** By how many milliseconds at most all but the latest messages were late; {@code part} of 1 for all of them. */
+    /** Returns the latency at a quantile, where 1 is the maximum. */
     double lateMillis(double part) {
         int[] all = all().stream().flatMapToInt(each -> IntStream.of(each.lateMicros())).sorted().toArray();
         return all.length == 0 ? Double.NaN : all[(int) Math.ceil(part * all.length) - 1] / MICROS_PER_MILLI;

@@ -5,7 +5,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 
-/** What a connection's reader has for the thread that works with large messages. For one thread at each end. */
+/** Passes frames from a connection's reader thread to the thread that handles large messages. */
 final class Inbox<F> {
 
     private static final int LIMIT_SECONDS = 60;
@@ -16,11 +16,10 @@ final class Inbox<F> {
         frames.add(frame);
     }
 
-    /** The next; fails if there is none for a minute. */
     F take() throws IOException, InterruptedException {
         F frame = frames.poll(LIMIT_SECONDS, TimeUnit.SECONDS);
         if (frame == null) {
-            throw new IOException("nothing has come for " + LIMIT_SECONDS + " s");
+            throw new IOException("no frame received within " + LIMIT_SECONDS + " s");
         }
         return frame;
     }

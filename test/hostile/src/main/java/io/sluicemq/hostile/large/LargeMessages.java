@@ -15,11 +15,11 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Whether small messages keep their rate while a large one comes in and goes out, on the same connection or on another. */
+/** Checks that large messages do not reduce the throughput of small ones on the same or another connection. */
 @Command(name = "large-messages", mixinStandardHelpOptions = true, sortOptions = false,
-        description = "Sends small messages at a steady rate to a broker with a small heap, alone and while large ones go in and out, on"
-                + " the same connection and on another, and compares what arrives in a second and how late.",
-        footer = {"", "Exit code: 0 if all kept their rate, 1 if not, 2 for wrong usage."})
+        description = "Measure the throughput and latency of small messages on a broker with a small heap, alone and"
+                + " while large messages are transferred on the same or another connection.",
+        footer = {"", "Exit code: 0 if throughput was maintained, 1 if not, 2 for a usage error."})
 public final class LargeMessages implements Callable<Integer> {
 
     private static final double LEAST = 0.9;
@@ -29,32 +29,30 @@ public final class LargeMessages implements Callable<Integer> {
     private String heap;
 
     @Option(names = "--mib", defaultValue = "100",
-            description = "How many MiB a large message has (default: ${DEFAULT-VALUE}).")
+            description = "Size of a large message in MiB (default: ${DEFAULT-VALUE}).")
     private int mib;
 
     @Option(names = "--rate", defaultValue = "1000",
-            description = "How many small messages are sent in a second (default: ${DEFAULT-VALUE}).")
+            description = "Small messages per second (default: ${DEFAULT-VALUE}).")
     private int rate;
 
     @Option(names = "--rounds", defaultValue = "5",
-            description = "How often it is measured, alone and beside in turn (default: ${DEFAULT-VALUE}).")
+            description = "Number of measurement rounds (default: ${DEFAULT-VALUE}).")
     private int rounds;
 
     @Option(names = "--seconds", defaultValue = "2",
-            description = "How long it is measured alone each time, and beside at least (default: ${DEFAULT-VALUE}).")
+            description = "Minimum duration of each measurement (default: ${DEFAULT-VALUE}).")
     private int seconds;
 
-    @Option(names = "--jvm", description = "A further flag of the broker's JVM, such as -XX:+UseSerialGC.")
+    @Option(names = "--jvm", description = "Additional broker JVM flag, such as -XX:+UseSerialGC.")
     private List<String> flags = List.of();
 
     private final PrintStream output;
 
-    /** Prints to a stream. */
     public LargeMessages(PrintStream output) {
         this.output = output;
     }
 
-    /** The command line's entry. */
     public static void main(String[] arguments) {
         System.exit(new CommandLine(new LargeMessages(System.out)).execute(arguments));
     }
@@ -69,7 +67,7 @@ public final class LargeMessages implements Callable<Integer> {
                 }
             }
         }
-        output.println(right ? "All kept their rate." : "Not all kept their rate.");
+        output.println(right ? "Passed: throughput was maintained." : "Failed: small-message throughput dropped.");
         return right ? 0 : 1;
     }
 
@@ -95,7 +93,7 @@ public final class LargeMessages implements Callable<Integer> {
             Figures alone = new Figures();
             Figures in = new Figures();
             Figures out = new Figures();
-            round(small, second, durable, new Figures(), new Figures(), new Figures()); // for the JVMs to get warm
+            round(small, second, durable, new Figures(), new Figures(), new Figures()); // warm-up
             int passed = 0;
             for (int i = 0; i < rounds; i++) {
                 passed += round(small, second, durable, alone, in, out);
@@ -110,7 +108,7 @@ public final class LargeMessages implements Callable<Integer> {
         }
     }
 
-    /** Measures alone, then beside large messages, which go in and out one after the other; returns how many did. */
+    /** Measures without and then with large messages, and returns the number of large messages transferred. */
     private int round(SmallMessages small, Conversation large, boolean durable, Figures alone, Figures in, Figures out)
             throws IOException, InterruptedException {
         small.nextStretch();
@@ -136,13 +134,13 @@ public final class LargeMessages implements Callable<Integer> {
         output.printf("%s: %d large messages, %.0f MiB/s in, %.0f MiB/s out%n", what, passed,
                 passed * mib / in.seconds(), passed * mib / out.seconds());
         print("alone", alone, alone);
-        print("while one comes in", in, alone);
-        print("while one goes out", out, alone);
+        print("during publish", in, alone);
+        print("during delivery", out, alone);
         return in.rate() >= LEAST * alone.rate() && out.rate() >= LEAST * alone.rate();
     }
 
     private void print(String when, Figures figures, Figures alone) {
-        output.printf("  %-18s %,7.0f a second: %.2f (%s); late by %.1f ms in the median, %.1f at p99, %.1f at worst%n",
+        output.printf("  %-18s %,7.0f msg/s: %.2f (%s); latency p50 %.1f ms, p99 %.1f ms, max %.1f ms%n",
                 when,
                 figures.rate(), figures.rate() / alone.rate(), figures.ratios(alone), figures.lateMillis(0.5),
                 figures.lateMillis(0.99), figures.lateMillis(1));

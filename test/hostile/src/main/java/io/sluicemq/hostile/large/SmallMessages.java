@@ -5,10 +5,7 @@ import java.util.Arrays;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
-/**
- * Sends small messages at a steady rate, whether those before have arrived or not, by a thread of its own, and notes when they arrive.
- * How late one is counts from when it was due to be sent.
- */
+/** Sends small messages at a fixed rate (open loop) and measures latency from their scheduled send times. */
 final class SmallMessages implements AutoCloseable {
 
     private final long intervalNanos;
@@ -16,24 +13,20 @@ final class SmallMessages implements AutoCloseable {
     private Thread thread;
     private volatile boolean over;
     private volatile Exception failure;
-    /** Of the stretch at hand, in the order of arrival: how late each was, in microseconds. Guarded by this. */
+    /** The latencies of the current interval. Guarded by this. */
     private int[] lateMicros = new int[4096];
 
     private int arrived;
     private long stretchNanos;
 
-    /**
-     * What has arrived in one stretch of time.
-     *
-     * @param lateMicros how late each was, in microseconds, in no order
-     */
+    /** The duration of one measurement interval and the latencies of the messages received in it. */
     record Stretch(long nanos, int[] lateMicros) {}
 
     SmallMessages(int perSecond) {
         this.intervalNanos = TimeUnit.SECONDS.toNanos(1) / perSecond;
     }
 
-    /** Opens what they need on a connection; they {@link #begin} when all else is open. */
+    /** Opens the small-message channel. Call {@link #begin} after the connection is fully set up. */
     void open(Conversation on) throws IOException {
         conversation = on;
         on.openSmall(this::arrived);
@@ -66,7 +59,7 @@ final class SmallMessages implements AutoCloseable {
         lateMicros[arrived++] = (int) TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - due);
     }
 
-    /** Ends a stretch, and begins another. */
+    /** Ends the current interval and starts the next. */
     synchronized Stretch nextStretch() {
         long now = System.nanoTime();
         Stretch ended = new Stretch(now - stretchNanos, Arrays.copyOf(lateMicros, arrived));
@@ -75,7 +68,7 @@ final class SmallMessages implements AutoCloseable {
         return ended;
     }
 
-    /** Sends no more; fails if it could not send all that it should have. */
+    /** Stops sending, and throws if the sender thread failed. */
     @Override
     public void close() throws IOException {
         over = true;
@@ -87,7 +80,7 @@ final class SmallMessages implements AutoCloseable {
             Thread.currentThread().interrupt();
         }
         if (failure != null) {
-            throw new IOException("small messages came to an end", failure);
+            throw new IOException("sending small messages failed", failure);
         }
     }
 }

@@ -1,2 +1,2 @@
-/** Large messages beside small ones on a broker with a small heap; what bin/large-messages runs. */
+/** The large-messages campaign: small-message throughput during large transfers on a small heap. */
 package io.sluicemq.hostile.large;

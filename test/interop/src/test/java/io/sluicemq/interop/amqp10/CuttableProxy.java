@@ -9,10 +9,7 @@ import java.net.SocketException;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
-/**
- * A port that leads to the broker, whose connections can be cut in the middle of whatever they do. Each has two threads, one a
- * direction; any thread may cut.
- */
+/** A thread-safe TCP proxy whose connections can be dropped at any time. It uses one thread per direction. */
 final class CuttableProxy implements AutoCloseable {
 
     private final BrokerUnderTest broker;
@@ -53,14 +50,14 @@ final class CuttableProxy implements AutoCloseable {
         try (from; to) {
             from.getInputStream().transferTo(to.getOutputStream());
         } catch (IOException e) {
-            // cut, or closed by the other direction
+            // disconnected, or closed by the other direction
         } finally {
             open.remove(from);
             open.remove(to);
         }
     }
 
-    /** Ends all connections there are, without a word to either side. */
+    /** Drops all connections abruptly. */
     void cut() throws IOException {
         for (Socket each : open) {
             try {

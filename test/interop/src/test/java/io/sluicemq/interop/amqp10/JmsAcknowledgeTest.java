@@ -26,12 +26,12 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** How Qpid JMS receives from queues and acknowledges: by itself, for a session, one by one, and not at all. */
+/** The acknowledgement modes of Qpid JMS. */
 @ExtendWith(LabExtension.class)
 @BeyondRabbitMq("speaks AMQP 1.0 with a plugin only")
 class JmsAcknowledgeTest {
 
-    /** What Qpid JMS adds to the modes of JMS. */
+    /** A Qpid JMS extension. */
     private static final int INDIVIDUAL = 101;
     private static final String DELIVERY_COUNT = "JMSXDeliveryCount";
 
@@ -44,7 +44,7 @@ class JmsAcknowledgeTest {
     @ParameterizedTest
     @ValueSource(ints = {Session.AUTO_ACKNOWLEDGE, Session.CLIENT_ACKNOWLEDGE, Session.DUPS_OK_ACKNOWLEDGE, INDIVIDUAL})
     @Spec({"1.0 §2.6.12", "1.0 §3.4.2"})
-    void shouldRemoveWhatIsAcknowledged(int mode, Lab lab) throws Exception {
+    void shouldRemoveAcknowledgedMessages(int mode, Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         Connection connection = JmsClient.connect(lab);
         Session session = connection.createSession(mode);
@@ -65,7 +65,7 @@ class JmsAcknowledgeTest {
     @ParameterizedTest
     @ValueSource(ints = {Session.AUTO_ACKNOWLEDGE, Session.CLIENT_ACKNOWLEDGE, Session.DUPS_OK_ACKNOWLEDGE, INDIVIDUAL})
     @Spec({"1.0 §2.6.9", "1.0 §2.6.12", "1.0 §3.4.2"})
-    void shouldRemoveWhatAListenerHasTaken(int mode, Lab lab) throws Exception {
+    void shouldRemoveMessagesConsumedByListener(int mode, Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         Connection connection = JmsClient.open(lab, null);
         Session sending = connection.createSession();
@@ -83,7 +83,7 @@ class JmsAcknowledgeTest {
         });
         assertThat(got).as("the connection is not started").isEmpty();
         connection.start();
-        Lab.until("all are there", () -> got.size() == 200);
+        Lab.until("all have arrived", () -> got.size() == 200);
         connection.close();
         assertThat(failures).isEmpty();
         assertThat(got).containsExactly(numbers(1, 200));
@@ -92,7 +92,7 @@ class JmsAcknowledgeTest {
 
     @Test
     @Spec("1.0 §3.4.5")
-    void shouldDeliverAgainWhatASessionRecovers(Lab lab) throws Exception {
+    void shouldRedeliverOnRecover(Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         Connection connection = JmsClient.connect(lab);
         Session session = connection.createSession(Session.CLIENT_ACKNOWLEDGE);
@@ -119,7 +119,7 @@ class JmsAcknowledgeTest {
 
     @Test
     @Spec("1.0 §3.4.4")
-    void shouldDeliverAgainWhatAListenerFailsOn(Lab lab) throws Exception {
+    void shouldRedeliverWhenListenerThrows(Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         Connection connection = JmsClient.connect(lab);
         Session session = connection.createSession();
@@ -128,7 +128,7 @@ class JmsAcknowledgeTest {
         session.createConsumer(queue).setMessageListener(message -> {
             String text;
             try {
-                // The client releases it, which says that it was not delivered (part 3, §3.4.4).
+                // The client releases the message, which does not count as a delivery (part 3, §3.4.4).
                 text = text(message) + (message.getJMSRedelivered() ? " again" : "");
             } catch (jakarta.jms.JMSException e) {
                 text = e.toString();
@@ -138,7 +138,7 @@ class JmsAcknowledgeTest {
                 throw new IllegalStateException("not yet");
             }
         });
-        Lab.until("all are there", () -> got.size() == 5);
+        Lab.until("all have arrived", () -> got.size() == 5);
         connection.close();
         assertThat(got).containsExactlyInAnyOrder("1", "2", "2", "2", "3");
         assertThat(lab.depth(queue.getQueueName())).isZero();
@@ -146,7 +146,7 @@ class JmsAcknowledgeTest {
 
     @Test
     @Spec({"1.0 §2.6.12", "1.0 §3.4.2"})
-    void shouldKeepWhatIsNotAcknowledgedOneByOne(Lab lab) throws Exception {
+    void shouldKeepMessagesNotIndividuallyAcknowledged(Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         Connection connection = JmsClient.connect(lab);
         Session session = connection.createSession(INDIVIDUAL);
@@ -168,7 +168,7 @@ class JmsAcknowledgeTest {
     @ParameterizedTest
     @ValueSource(ints = {Session.CLIENT_ACKNOWLEDGE, INDIVIDUAL, Session.SESSION_TRANSACTED})
     @Spec({"1.0 §2.5.5", "1.0 §2.6.6"})
-    void shouldGiveBackInOrderWhatAClosedSessionHasNotAcknowledged(int mode, Lab lab) throws Exception {
+    void shouldRequeueInOrderOnSessionClose(int mode, Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         Connection connection = JmsClient.connect(lab);
         send(connection.createSession(), queue, numbers(1, 100));
@@ -204,7 +204,7 @@ class JmsAcknowledgeTest {
 
     @Test
     @Spec("1.0 §2.6.6")
-    void shouldGiveBackWhatWasOnlyPrefetched(Lab lab) throws Exception {
+    void shouldRequeuePrefetchedMessages(Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         Connection connection = JmsClient.connect(lab);
         Session session = connection.createSession();
@@ -221,7 +221,7 @@ class JmsAcknowledgeTest {
 
     @Test
     @Spec("1.0 §2.6.6")
-    void shouldTellThatAMessageWasSentToAClientThatHasVanished(Lab lab) throws Exception {
+    void shouldMarkRedeliveredAfterConnectionLoss(Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         Connection connection = JmsClient.connect(lab);
         Session session = connection.createSession(Session.CLIENT_ACKNOWLEDGE);
@@ -253,7 +253,7 @@ class JmsAcknowledgeTest {
         send(session, queue, numbers(1, 40));
         List<String> got = new ArrayList<>();
         if (prefetch == 0) {
-            // Nothing is sent to one that doesn't ask.
+            // A consumer without prefetch receives messages only on request.
             assertThat(text(two.receiveNoWait())).isEqualTo("1");
             for (int i = 2; i <= 40; i++) {
                 got.add(text(i % 3 == 0 ? one.receiveNoWait() : receive(i % 2 == 0 ? one : two)));
@@ -325,7 +325,7 @@ class JmsAcknowledgeTest {
             });
         }
         send(connection.createSession(), queue, numbers(1, 400));
-        Lab.until("all are there", () -> got.stream().mapToInt(BlockingQueue::size).sum() == 400);
+        Lab.until("all have arrived", () -> got.stream().mapToInt(BlockingQueue::size).sum() == 400);
         assertThat(got).allSatisfy(mine -> assertThat(mine.size()).isPositive());
         assertThat(got.stream().flatMap(BlockingQueue::stream)).containsExactlyInAnyOrder(numbers(1, 400));
     }

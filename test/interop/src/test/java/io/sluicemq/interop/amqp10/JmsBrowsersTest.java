@@ -28,7 +28,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Browsers of Qpid JMS: they look and take nothing. */
+/** Queue browsers with Qpid JMS. */
 @ExtendWith(LabExtension.class)
 @BeyondRabbitMq("has no browsers")
 class JmsBrowsersTest {
@@ -44,7 +44,7 @@ class JmsBrowsersTest {
     @ParameterizedTest
     @ValueSource(ints = {0, 1, 1_000})
     @Spec({"1.0 §3.5.7", "1.0 §2.6.7"})
-    void shouldLookAtAllMessagesAndTakeNone(int prefetch, Lab lab) throws Exception {
+    void shouldBrowseWithoutConsuming(int prefetch, Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         Connection connection = JmsClient.connect(lab, "jms.prefetchPolicy.all=" + prefetch);
         Session session = connection.createSession();
@@ -64,7 +64,7 @@ class JmsBrowsersTest {
 
     @Test
     @Spec({"1.0 §3.5.7", "1.0 §3.5.8"})
-    void shouldLookAtWhatASelectorMatches(Lab lab) throws Exception {
+    void shouldBrowseWithSelector(Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         Connection connection = JmsClient.connect(lab);
         Session session = connection.createSession();
@@ -82,7 +82,7 @@ class JmsBrowsersTest {
 
     @Test
     @Spec("1.0 §3.5.7")
-    void shouldLookWhileOthersConsume(Lab lab) throws Exception {
+    void shouldBrowseWhileOthersConsume(Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         Connection connection = JmsClient.connect(lab);
         Session session = connection.createSession();
@@ -111,7 +111,7 @@ class JmsBrowsersTest {
 
     @Test
     @Spec("1.0 §3.5.7")
-    void shouldNotLookAtWhatATransactionHolds(Lab lab) throws Exception {
+    void shouldNotBrowseMessagesInTransaction(Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         Connection connection = JmsClient.connect(lab, "jms.prefetchPolicy.all=1");
         Session session = connection.createSession(Session.SESSION_TRANSACTED);

@@ -23,18 +23,18 @@ import org.apache.qpid.jms.JmsConnectionFactory;
 import org.apache.qpid.jms.JmsQueue;
 import org.apache.qpid.jms.JmsTopic;
 
-/** Opens connections of Qpid JMS to a lab's broker, and does what every test does with them. */
+/** Common Qpid JMS operations for tests. */
 public final class JmsClient {
 
-    /** How long something that comes may take, in milliseconds. */
+    /** The timeout for an expected event, in milliseconds. */
     static final long SOON = 10_000;
 
-    /** How long nothing comes before it is taken for granted that there is nothing, in milliseconds. */
+    /** How long to wait before concluding that no message arrives, in milliseconds. */
     static final long NEVER = 150;
 
     private JmsClient() {}
 
-    /** Where the broker is, with options such as {@code jms.prefetchPolicy.all=1}. */
+    /** Returns the broker URI with options such as {@code jms.prefetchPolicy.all=1}. */
     static String uri(BrokerUnderTest broker, String... options) {
         return "amqp://" + broker.host() + ":" + broker.port()
                 + (options.length == 0 ? "" : "?" + String.join("&", options));
@@ -52,7 +52,7 @@ public final class JmsClient {
         return connection;
     }
 
-    /** A connection with a client id, unless that is null, not started. */
+    /** Opens a connection without starting it. The client ID may be null. */
     public static Connection open(Lab lab, String clientId, String... options) throws JMSException {
         Connection connection = factory(lab, options).createConnection();
         lab.closing(connection::close);
@@ -62,30 +62,30 @@ public final class JmsClient {
         return connection;
     }
 
-    /** A connection through a port of this machine, not started, that is not closed when the test is over. */
+    /** Opens an unstarted connection through a local port. It is not closed automatically. */
     static Connection through(Lab lab, int port, String... options) throws JMSException {
         String uri = "amqp://127.0.0.1:" + port + (options.length == 0 ? "" : "?" + String.join("&", options));
         return new JmsConnectionFactory(lab.broker().user(), lab.broker().password(), uri).createConnection();
     }
 
-    /** What the connection reports to its exception listener, from now on. */
+    /** Starts recording the connection's ExceptionListener calls. */
     public static BlockingQueue<JMSException> problems(Connection connection) throws JMSException {
         BlockingQueue<JMSException> problems = new LinkedBlockingQueue<>();
         connection.setExceptionListener(problems::add);
         return problems;
     }
 
-    /** A queue that is made when it is used, and deleted when the test is over. */
+    /** Returns a queue that is auto-created on use and deleted after the test. */
     static Queue queue(Lab lab) {
         return new JmsQueue(lab.forget(lab.name("queue")));
     }
 
-    /** A topic nobody else uses. */
+    /** Returns a unique topic. */
     static Topic topic(Lab lab) {
         return new JmsTopic(lab.name("topic"));
     }
 
-    /** Sends texts to a destination, on a producer of its own. */
+    /** Sends text messages with a new producer. */
     static void send(Session session, Destination to, String... texts) throws JMSException {
         MessageProducer producer = session.createProducer(to);
         for (String text : texts) {

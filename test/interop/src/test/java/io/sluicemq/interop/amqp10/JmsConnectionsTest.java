@@ -46,7 +46,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Connections of Qpid JMS: who may open them, how much they carry, how they end and how they are made anew. */
+/** Qpid JMS connections: authentication, scale, shutdown and failover. */
 @ExtendWith(LabExtension.class)
 @BeyondRabbitMq("speaks AMQP 1.0 with a plugin only")
 class JmsConnectionsTest {
@@ -82,7 +82,7 @@ class JmsConnectionsTest {
 
     @Test
     @Spec({"1.0 §2.6.3", "1.0 §2.8.15"})
-    void shouldSayThatADestinationIsNotThere(Lab lab) throws Exception {
+    void shouldReportMissingDestination(Lab lab) throws Exception {
         Session session = JmsClient.connect(lab).createSession();
         Queue nowhere = new JmsQueue("/queues/" + lab.name("nowhere"));
         assertThatThrownBy(() -> session.createConsumer(nowhere)).isInstanceOf(InvalidDestinationException.class);
@@ -143,7 +143,7 @@ class JmsConnectionsTest {
             Queue queue = queues.get(i % 200);
             producer.send(queue, session.createTextMessage(queue.getQueueName() + " " + i));
         }
-        Lab.until("all are there", () -> got.get() == 4_000);
+        Lab.until("all have arrived", () -> got.get() == 4_000);
         assertThat(wrong).isEmpty();
     }
 
@@ -181,7 +181,7 @@ class JmsConnectionsTest {
     @Test
     @Spec({"1.0 §2.5.6", "1.0 §2.8.10"})
     @Reported({"rabbitmq/rabbitmq-server#13574", "QPID-7739 (Broker-J)"})
-    void shouldDeliverMoreMessagesThanSixteenBitsCount(Lab lab) throws Exception {
+    void shouldDeliverMoreThan65536Messages(Lab lab) throws Exception {
         Queue queue = new JmsQueue(lab.queue());
         Connection connection = JmsClient.connect(lab, "jms.prefetchPolicy.all=32767",
                 "jms.presettlePolicy.presettleConsumers=true");
@@ -251,11 +251,11 @@ class JmsConnectionsTest {
         }
     }
 
-    // ---- ends
+    // ---- shutdown and failover
 
     @Test
     @Spec({"1.0 §2.8.16", "1.0 §2.4.3"})
-    void shouldTellTheListenerThatTheBrokerHasGone(@TempDir Path data) throws Exception {
+    void shouldNotifyListenerOfShutdown(@TempDir Path data) throws Exception {
         Connection connection;
         BlockingQueue<JMSException> problems;
         try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")))) {
@@ -278,7 +278,7 @@ class JmsConnectionsTest {
         Session session = connection.createSession();
         MessageConsumer consumer = session.createConsumer(queue);
         lab.channel().queueDelete(queue.getQueueName());
-        // Not by a receive: one that this client begins while it closes the consumer waits for an answer that can't come.
+        // Do not call receive: Qpid JMS hangs if a receive starts while it is closing the consumer.
         Lab.until("it is closed", () -> {
             try {
                 consumer.getMessageSelector();
@@ -295,7 +295,7 @@ class JmsConnectionsTest {
 
     @Test
     @Spec({"1.0 §2.8.16", "1.0 §2.4.3"})
-    void shouldBeReconnectedTo(@TempDir Path data) throws Exception {
+    void shouldSupportFailover(@TempDir Path data) throws Exception {
         Queue queue = new JmsQueue("orders");
         EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")));
         int port = broker.port();
@@ -333,7 +333,7 @@ class JmsConnectionsTest {
 
     @Test
     @Spec({"1.0 §2.4.3", "1.0 §4.4.2"})
-    void shouldBeReconnectedToWithinATransaction(Lab lab) throws Exception {
+    void shouldSupportFailoverDuringTransaction(Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         try (CuttableProxy proxy = CuttableProxy.to(lab.broker());
                 Connection connection = new JmsConnectionFactory("guest", "guest",

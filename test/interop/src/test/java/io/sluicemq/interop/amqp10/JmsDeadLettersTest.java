@@ -25,7 +25,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Messages that nobody takes from queues that Qpid JMS has made by naming them, where address-settings say what becomes of them. */
+/** Dead-letter and expiry settings on queues auto-created by Qpid JMS. */
 class JmsDeadLettersTest {
 
     private static final int ATTEMPTS = 3;
@@ -47,7 +47,7 @@ class JmsDeadLettersTest {
         broker.close();
     }
 
-    /** Rolls back what it gets until it gets no more. */
+    /** Rolls back every delivery until redelivery stops. */
     private void takesNothing(Session session, MessageConsumer consumer) throws Exception {
         for (int i = 1; i <= ATTEMPTS; i++) {
             Message message = receive(consumer);
@@ -63,7 +63,7 @@ class JmsDeadLettersTest {
 
     @Test
     @Spec("1.0 §3.2.1")
-    void shouldMoveWhatIsDeliveredTooOftenToTheDeadLetterAddress() throws Exception {
+    void shouldDeadLetterAfterMaxDeliveryAttempts() throws Exception {
         Session session = connection.createSession(true, Session.SESSION_TRANSACTED);
         MessageConsumer consumer = session.createConsumer(new JmsQueue("orders"));
         send(session, new JmsQueue("orders"), "bad");
@@ -77,7 +77,7 @@ class JmsDeadLettersTest {
 
     @Test
     @Spec("1.0 §3.2.1")
-    void shouldMoveWhatASubscriptionIsGivenTooOften() throws Exception {
+    void shouldDeadLetterFromSubscription() throws Exception {
         Topic topic = new JmsTopic("news");
         Session session = connection.createSession(true, Session.SESSION_TRANSACTED);
         MessageConsumer consumer = session.createConsumer(topic);
@@ -91,7 +91,7 @@ class JmsDeadLettersTest {
 
     @Test
     @Spec("1.0 §3.2.1")
-    void shouldMoveWhatHasExpiredToTheExpiryAddress() throws Exception {
+    void shouldMoveExpiredMessageToExpiryAddress() throws Exception {
         Session session = connection.createSession();
         MessageProducer producer = session.createProducer(new JmsQueue("orders"));
         producer.setTimeToLive(1);
@@ -104,7 +104,7 @@ class JmsDeadLettersTest {
 
     @Test
     @Spec("1.0 §3.2.1")
-    void shouldMoveWhatHasExpiredToTheDeadLetterAddressWhereThereIsNoOther() throws Exception {
+    void shouldDeadLetterExpiredMessageWithoutExpiryAddress() throws Exception {
         Session session = connection.createSession();
         MessageProducer producer = session.createProducer(new JmsQueue("invoices"));
         producer.setTimeToLive(1);
@@ -114,7 +114,7 @@ class JmsDeadLettersTest {
     }
 
     @Test
-    void shouldMakeNoQueuesWhereThatIsNotWanted() throws Exception {
+    void shouldNotAutoCreateWhenDisabled() throws Exception {
         try (EmbeddedBroker strict =
                 EmbeddedBroker.start(builder -> builder.amqp10(Amqp10Section.AUTO_CREATE_QUEUES, false));
                 Connection other = JmsClient.connect(Lab.at(strict))) {

@@ -47,10 +47,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/**
- * Producers of Qpid JMS that send to a queue that is full: they wait, nobody else does, nothing is stored beyond the limit, and what
- * waits beside it is little.
- */
+/** A full queue blocks only its own Qpid JMS producers, never exceeds its limit, and parks few messages. */
 @ExtendWith(LabExtension.class)
 @BeyondRabbitMq("has no limit that producers wait for")
 class JmsFullAddressTest {
@@ -61,7 +58,7 @@ class JmsFullAddressTest {
     private static final int BODY_BYTES = 1_024;
     private static final String NUMBER = "n";
 
-    /** Sends numbered messages with a thread of its own, which any other may watch. */
+    /** Sends numbered messages on a background thread. Any thread may read its progress. */
     private static final class Sending {
 
         private final AtomicInteger sent = new AtomicInteger();
@@ -117,13 +114,13 @@ class JmsFullAddressTest {
         Lab.until("it is full", () -> lab.depth(name) >= LIMIT);
     }
 
-    // ---- who waits, and who does not
+    // ---- isolation
 
     @ParameterizedTest
     @CsvSource({"1, false", "2, false", "1, true", "2, true"})
     @Spec({"1.0 §2.6.7", "1.0 §2.5.6", "1.0 §4.4.1"})
     @Reported({"ActiveMQ PFC page", "spring-projects/spring-amqp#673"})
-    void shouldLetTheOtherSessionsOfItsConnectionGoOn(int deliveryMode, boolean transacted, Lab lab)
+    void shouldNotBlockOtherSessions(int deliveryMode, boolean transacted, Lab lab)
             throws Exception {
         Queue full = JmsClient.queue(lab);
         Queue free = JmsClient.queue(lab);
@@ -147,7 +144,7 @@ class JmsFullAddressTest {
     @ParameterizedTest
     @ValueSource(ints = {DeliveryMode.NON_PERSISTENT, DeliveryMode.PERSISTENT})
     @Spec({"1.0 §2.6.7", "1.0 §2.5.6"})
-    void shouldLetTheOtherMessagesOfItsSessionGoOn(int deliveryMode, Lab lab) throws Exception {
+    void shouldNotBlockOtherMessagesOfSession(int deliveryMode, Lab lab) throws Exception {
         Queue full = JmsClient.queue(lab);
         Queue free = JmsClient.queue(lab);
         lab.limit(AddressSetting.match(full.getQueueName()).maxMessages(LIMIT).fullPolicy(FullPolicy.BLOCK));
@@ -178,7 +175,7 @@ class JmsFullAddressTest {
             producer.send(full, session.createTextMessage("full " + i), listener);
             producer.send(free, session.createTextMessage("free " + i), listener);
         }
-        // Completions are told in order, so that those of the free queue are seen at the queue.
+        // The client reports completions in order, so check the unblocked queue directly.
         MessageConsumer consumer = connection.createSession().createConsumer(free);
         for (int i = 0; i < 150; i++) {
             assertThat(text(receive(consumer))).isEqualTo("free " + i);
@@ -221,9 +218,9 @@ class JmsFullAddressTest {
         sending.shouldFinish();
     }
 
-    // ---- how much
+    // ---- limits
 
-    /** The links that wait, be it for credit or with a message. */
+    /** Returns the links that are waiting for credit or have a parked message. */
     private static Set<String> linksOf(AddressState state) {
         return state.waiting().stream().map(each -> each.connection() + each.producer().replace("credit of ", ""))
                 .collect(Collectors.toSet());
@@ -232,7 +229,7 @@ class JmsFullAddressTest {
     @ParameterizedTest
     @CsvSource({"1, 200", "2, 200", "1, 10000", "2, 10000"})
     @Spec("1.0 §2.6.7")
-    void shouldStoreNothingBeyondTheLimitAndHoldAMessageOfEachLink(int deliveryMode, int bytes, Lab lab)
+    void shouldEnforceLimitAndParkOneMessagePerLink(int deliveryMode, int bytes, Lab lab)
             throws Exception {
         Queue queue = JmsClient.queue(lab);
         long limit = 200_000;
@@ -258,7 +255,7 @@ class JmsFullAddressTest {
         for (int i = 0; i < links * each; i++) {
             numbers[receive(consumer).getIntProperty(NUMBER)]++;
             if (i % 50 == 0) {
-                // What was on its way when credit was called back may wait, too: no more than there was room for.
+                // Messages in flight when credit was revoked may also be parked, up to the address capacity.
                 assertThat(lab.counters().parkedMessages()).isLessThanOrEqualTo(links + limit / bytes);
             }
         }
@@ -271,12 +268,12 @@ class JmsFullAddressTest {
         assertThat(state.usedBytes()).isLessThan(limit);
     }
 
-    // ---- refusals
+    // ---- rejections
 
     @Test
     @Spec({"1.0 §3.4.3", "1.0 §2.6.14"})
     @Reported("ARTEMIS-4982")
-    void shouldLeaveNothingOfLargeMessagesThatAreRefused(@TempDir Path data) throws Exception {
+    void shouldNotLeakRejectedLargeMessages(@TempDir Path data) throws Exception {
         Queue queue = new JmsQueue("orders");
         long before;
         try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")))) {
@@ -310,7 +307,7 @@ class JmsFullAddressTest {
 
     @Test
     @Spec("1.0 §2.6.7")
-    void shouldTellAClientOfAMessageThatWillNeverFit(Lab lab) throws Exception {
+    void shouldRejectMessageLargerThanLimit(Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         lab.limit(AddressSetting.match(queue.getQueueName()).maxSizeBytes(20_000).fullPolicy(FullPolicy.BLOCK));
         Session session = JmsClient.connect(lab).createSession();
@@ -325,7 +322,7 @@ class JmsFullAddressTest {
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     @Spec({"1.0 §3.4.3", "1.0 §4.3"})
-    void shouldRefuseWhatHasWaitedAsLongAsItMay(boolean transacted, Lab lab) throws Exception {
+    void shouldRejectAfterBlockTimeout(boolean transacted, Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         lab.limit(AddressSetting.match(queue.getQueueName()).maxMessages(5).fullPolicy(FullPolicy.BLOCK)
                 .holdLimit(Duration.ofSeconds(1)));
@@ -352,7 +349,7 @@ class JmsFullAddressTest {
 
     @Test
     @Spec("1.0 §2.6.7")
-    void shouldTimeOutASendThatWaitsAndLoseNothingElse(Lab lab) throws Exception {
+    void shouldTimeOutBlockedSendWithoutLosingMessages(Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         lab.limit(AddressSetting.match(queue.getQueueName()).maxMessages(5).fullPolicy(FullPolicy.BLOCK));
         Session session = JmsClient.connect(lab, "jms.sendTimeout=300").createSession();
@@ -369,7 +366,7 @@ class JmsFullAddressTest {
 
     @Test
     @Spec({"1.0 §2.6.7", "1.0 §2.4.3"})
-    void shouldEndConnectionsThatWait(Lab lab) throws Exception {
+    void shouldCloseBlockedConnections(Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         lab.limit(AddressSetting.match(queue.getQueueName()).maxMessages(LIMIT).fullPolicy(FullPolicy.BLOCK));
         for (int deliveryMode : new int[] {DeliveryMode.NON_PERSISTENT, DeliveryMode.PERSISTENT}) {
@@ -386,7 +383,7 @@ class JmsFullAddressTest {
 
     @Test
     @Spec("1.0 §2.6.7")
-    void shouldShareWhatIsFreeAmongAllLinks(Lab lab) throws Exception {
+    void shouldShareCapacityAmongLinks(Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         lab.limit(AddressSetting.match(queue.getQueueName()).maxMessages(4).fullPolicy(FullPolicy.BLOCK));
         List<Sending> sendings = new ArrayList<>();

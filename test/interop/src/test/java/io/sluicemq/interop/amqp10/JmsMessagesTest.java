@@ -45,7 +45,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Messages of all types with Qpid JMS, small and large, to itself and exchanged with clients of AMQP 0-9-1. */
+/** All JMS message types and sizes, between Qpid JMS clients and with AMQP 0-9-1 clients. */
 @ExtendWith(LabExtension.class)
 @BeyondRabbitMq("speaks AMQP 1.0 with a plugin only")
 class JmsMessagesTest {
@@ -219,7 +219,7 @@ class JmsMessagesTest {
     @ParameterizedTest
     @ValueSource(ints = {512, 1_000, 65_536})
     @Spec({"1.0 §2.7.1", "1.0 §2.6.14"})
-    void shouldKeepToSmallFrames(int maxFrame, Lab lab) throws Exception {
+    void shouldRespectSmallFrameSize(int maxFrame, Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         Connection connection = JmsClient.connect(lab, "amqp.maxFrameSize=" + maxFrame);
         Session session = connection.createSession();
@@ -242,7 +242,7 @@ class JmsMessagesTest {
 
     @Test
     @Spec("1.0 §3.2.4")
-    void shouldTellWhoHasSent(Lab lab) throws Exception {
+    void shouldDeliverUserId(Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         Session session = JmsClient.connect(lab, "jms.populateJMSXUserID=true").createSession();
         JmsClient.send(session, queue, "m");
@@ -254,7 +254,7 @@ class JmsMessagesTest {
 
     @Test
     @Spec({"1.0 §3.2.4", "1.0 §3.2.5", "0-9-1 basic properties"})
-    void shouldReachClientsOfAnotherProtocol(Lab lab) throws Exception {
+    void shouldDeliverToAmqp091Clients(Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         Session session = JmsClient.connect(lab).createSession();
         TextMessage text = session.createTextMessage("gr\u00fc\u00dfe");
@@ -294,7 +294,7 @@ class JmsMessagesTest {
 
     @Test
     @Spec({"1.0 §3.2.4", "1.0 §3.2.5", "0-9-1 basic properties"})
-    void shouldReadWhatClientsOfAnotherProtocolSend(Lab lab) throws Exception {
+    void shouldReceiveFromAmqp091Clients(Lab lab) throws Exception {
         Queue queue = new JmsQueue(lab.queue());
         Date timestamp = new Date(1_700_000_000_000L);
         lab.send(queue.getQueueName(), new BasicProperties.Builder().contentType("text/plain").deliveryMode(2)
@@ -331,7 +331,7 @@ class JmsMessagesTest {
 
     @Test
     @Spec({"1.0 §3.5.4", "0-9-1 queue.declare"})
-    void shouldMakeAQueueThatOthersMayDeclare(Lab lab) throws Exception {
+    void shouldAllowDeclaringAutoCreatedQueue(Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         Session session = JmsClient.connect(lab).createSession();
         JmsClient.send(session, queue, "m");
@@ -344,7 +344,7 @@ class JmsMessagesTest {
 
     @Test
     @Spec({"1.0 §3.2", "0-9-1 basic properties"})
-    void shouldAskAndAnswerOverBothProtocols(Lab lab) throws Exception {
+    void shouldSupportRequestReplyAcrossProtocols(Lab lab) throws Exception {
         String requests = lab.queue();
         Channel server = lab.channel();
         server.basicConsume(requests, true, (tag, request) -> server.basicPublish("",

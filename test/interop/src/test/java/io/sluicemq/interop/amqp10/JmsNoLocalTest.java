@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
-/** No-local of a durable subscription whose messages wait on the disk, and over a restart. */
+/** No-local on a durable subscription, with paging and across a restart. */
 @Timeout(60)
 @DisabledIfSystemProperty(named = "interop.uri", matches = ".+", disabledReason = "starts its broker twice")
 class JmsNoLocalTest {
@@ -51,7 +51,7 @@ class JmsNoLocalTest {
 
     @Test
     @Spec("1.0 §3.5.3")
-    void shouldHoldForMessagesThatWaitOnTheDiskAndOverARestart(@TempDir Path data) throws Exception {
+    void shouldApplyToPagedMessagesAndAfterRestart(@TempDir Path data) throws Exception {
         try (SluiceMQ broker = SluiceMQ.builder().port(0).data(data).start()) {
             try (Connection own = connect(broker, "me"); Connection other = connect(broker, "other")) {
                 Session session = own.createSession();
@@ -71,7 +71,7 @@ class JmsNoLocalTest {
                     }
                 }
                 assertThat(broker.counters().readyMessages()).isEqualTo(COUNT);
-                assertThat(broker.counters().messageBytes()).as("most wait on the disk")
+                assertThat(broker.counters().messageBytes()).as("most messages are paged out")
                         .isLessThan((long) COUNT * FILLING.length() / 2);
                 try (var foreign = session.createDurableConsumer(TOPIC, NAME, null, true)) {
                     assertThat(texts(foreign, 1_000)).containsExactly(foreign(0, 1_000));

@@ -24,7 +24,7 @@ import java.util.concurrent.TimeUnit;
 import org.apache.qpid.jms.JmsConnectionFactory;
 import org.junit.jupiter.api.Test;
 
-/** What operators see over HTTP of a JMS client, and do to it. */
+/** Inspecting and closing JMS clients through the HTTP API. */
 class JmsOverHttpTest {
 
     private final HttpClient http = HttpClient.newHttpClient();
@@ -66,7 +66,7 @@ class JmsOverHttpTest {
     }
 
     @Test
-    void shouldShowThatAJmsProducerWaitsAndCloseIt() throws Exception {
+    void shouldShowAndCloseBlockedJmsProducer() throws Exception {
         try (SluiceMQ broker = SluiceMQ.builder()
                 .port(0)
                 .httpPort(0)
@@ -85,7 +85,7 @@ class JmsOverHttpTest {
                         sender.send(session.createTextMessage("m"));
                     }
                 } catch (JMSException e) {
-                    told.complete(e.getMessage()); // it is closed while it waits
+                    told.complete(e.getMessage()); // closed while blocked
                 }
             });
             await().untilAsserted(() -> assertThat(ask(broker, "GET", "/api/connections", ""))

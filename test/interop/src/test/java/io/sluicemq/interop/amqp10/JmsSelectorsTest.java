@@ -35,7 +35,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @BeyondRabbitMq("has no selectors")
 class JmsSelectorsTest {
 
-    /** What a selector matches of a queue, without taking it. */
+    /** Browses the queue with a selector. */
     private static List<String> matching(Session session, Queue queue, String selector) throws JMSException {
         List<String> texts = new ArrayList<>();
         QueueBrowser browser = session.createBrowser(queue, selector);
@@ -90,7 +90,7 @@ class JmsSelectorsTest {
     @Test
     @Spec("1.0 §3.5.8")
     @Reported("QPID-8656 (Broker-J)")
-    void shouldNegateLikeByTheLogicOfThreeValues(Lab lab) throws Exception {
+    void shouldNegateLikeWithThreeValuedLogic(Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         Connection connection = JmsClient.connect(lab);
         Session session = connection.createSession();
@@ -142,18 +142,18 @@ class JmsSelectorsTest {
     @ParameterizedTest
     @ValueSource(strings = {"n =", "= 1", "n LIKE 5", "(n = 1", "n BETWEEN 1", "n IN ()", "5", "n ! 1", "a b"})
     @Spec({"1.0 §3.5.8", "1.0 §2.6.3"})
-    void shouldRefuseWhatIsNoSelector(String selector, Lab lab) throws Exception {
+    void shouldRefuseInvalidSelector(String selector, Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         Session session = JmsClient.connect(lab).createSession();
         assertThatThrownBy(() -> session.createConsumer(queue, selector)).isInstanceOf(JMSException.class);
-        // The session goes on.
+        // The session remains usable.
         JmsClient.send(session, queue, "m");
         assertThat(text(receive(session.createConsumer(queue)))).isEqualTo("m");
     }
 
     @Test
     @Spec("1.0 §3.5.8")
-    void shouldNeverStopOthersForOneThatMatchesNothing(Lab lab) throws Exception {
+    void shouldNotBlockOthersWhenSelectorMatchesNothing(Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         Connection connection = JmsClient.connect(lab);
         Session session = connection.createSession();
@@ -177,7 +177,7 @@ class JmsSelectorsTest {
 
     @Test
     @Spec("1.0 §3.5.8")
-    void shouldTakeOutOfTheMiddle(Lab lab) throws Exception {
+    void shouldConsumeFromMiddleOfQueue(Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         Connection connection = JmsClient.connect(lab);
         Session session = connection.createSession();

@@ -49,12 +49,12 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What Qpid JMS sends with: completion listeners, delays, priorities, times to live, groups, and no fixed destination. */
+/** Qpid JMS send features: completion listeners, delays, priorities, time to live, groups and anonymous producers. */
 @ExtendWith(LabExtension.class)
 @BeyondRabbitMq("speaks AMQP 1.0 with a plugin only")
 class JmsSendingTest {
 
-    /** What has become of each message, in order. */
+    /** Records the result of each send, in order. */
     private static final class Completions implements CompletionListener {
 
         private final BlockingQueue<String> completed = new LinkedBlockingQueue<>();
@@ -96,7 +96,7 @@ class JmsSendingTest {
 
     @Test
     @Spec({"1.0 §3.4.3", "1.0 §2.8.15"})
-    void shouldTellEachFailureOfAnAddressThatIsFull(Lab lab) throws Exception {
+    void shouldReportEachFailureOnFullAddress(Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         lab.limit(AddressSetting.match(queue.getQueueName()).maxMessages(10).fullPolicy(FullPolicy.FAIL));
         Connection connection = JmsClient.connect(lab);
@@ -107,7 +107,7 @@ class JmsSendingTest {
         for (String text : numbers(1, 30)) {
             producer.send(session.createTextMessage(text), completions);
         }
-        Lab.until("all are told", () -> completions.completed.size() + completions.failures.size() == 30);
+        Lab.until("all completions are reported", () -> completions.completed.size() + completions.failures.size() == 30);
         assertThat(completions.completed).containsExactly(numbers(1, 10));
         assertThat(completions.failures).hasSize(20).allSatisfy(failure -> assertThat(failure)
                 .isInstanceOf(ResourceAllocationException.class).hasMessageContaining(queue.getQueueName()));
@@ -115,10 +115,10 @@ class JmsSendingTest {
                 .isInstanceOf(ResourceAllocationException.class);
         producer.setDeliveryMode(DeliveryMode.NON_PERSISTENT);
         producer.send(session.createTextMessage("m"));
-        Lab.until("told to the listener", () -> !problems.isEmpty());
+        Lab.until("reported to the listener", () -> !problems.isEmpty());
         assertThat(problems).hasSize(1).allSatisfy(
                 problem -> assertThat(problem).isInstanceOf(ResourceAllocationException.class));
-        // It goes on when there is room.
+        // Sends succeed again once there is capacity.
         assertThat(lab.drain(queue.getQueueName())).hasSize(10);
         producer.setDeliveryMode(DeliveryMode.PERSISTENT);
         producer.send(session.createTextMessage("room"));
@@ -127,7 +127,7 @@ class JmsSendingTest {
 
     @Test
     @Spec("1.0 §3.2.3")
-    void shouldDeliverLater(Lab lab) throws Exception {
+    void shouldDelayDelivery(Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         Topic topic = JmsClient.topic(lab);
         Connection connection = JmsClient.connect(lab);
@@ -159,7 +159,7 @@ class JmsSendingTest {
 
     @Test
     @Spec({"1.0 §3.2.3", "1.0 §4.4.1"})
-    void shouldDeliverLaterWhatIsCommitted(Lab lab) throws Exception {
+    void shouldDelayCommittedMessages(Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         Connection connection = JmsClient.connect(lab);
         Session session = connection.createSession(Session.SESSION_TRANSACTED);
@@ -244,7 +244,7 @@ class JmsSendingTest {
         long live = Duration.ofDays(30).toMillis();
         Message sent = session.createTextMessage("m");
         producer.send(sent, DeliveryMode.PERSISTENT, 4, live);
-        // Another one that is gone when this one is looked at.
+        // A second message that expires before the first is checked.
         producer.send(session.createTextMessage("short"), DeliveryMode.PERSISTENT, 4, 20);
         Lab.until("the short one is gone", () -> lab.depth(queue.getQueueName()) == 1);
         MessageConsumer consumer = session.createConsumer(queue);
@@ -257,7 +257,7 @@ class JmsSendingTest {
 
     @Test
     @Spec("1.0 §3.2.1")
-    void shouldDropWhatHasExpired(Lab lab) throws Exception {
+    void shouldDropExpiredMessages(Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         Topic topic = JmsClient.topic(lab);
         String clientId = lab.name("client");
@@ -350,7 +350,7 @@ class JmsSendingTest {
             message.setIntProperty("JMSXGroupSeq", i / 10);
             producer.send(message);
         }
-        Lab.until("all are there", () -> {
+        Lab.until("all have arrived", () -> {
             synchronized (orders) {
                 return orders.values().stream().mapToInt(List::size).sum() == 300;
             }
@@ -361,7 +361,7 @@ class JmsSendingTest {
 
     @Test
     @Spec("1.0 §2.6.12")
-    void shouldSendWithoutWaiting(Lab lab) throws Exception {
+    void shouldSendAsynchronously(Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         for (String option : List.of("jms.forceAsyncSend=true", "jms.forceSyncSend=true",
                 "jms.presettlePolicy.presettleProducers=true", "jms.presettlePolicy.presettleAll=true")) {

@@ -30,12 +30,12 @@ import org.apache.qpid.jms.JmsQueue;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** Temporary queues and topics with Qpid JMS: requests and replies, who may use them, and when they end. */
+/** Temporary queues and topics with Qpid JMS: request-reply, access and lifetime. */
 @ExtendWith(LabExtension.class)
 @BeyondRabbitMq("speaks AMQP 1.0 with a plugin only")
 class JmsTemporaryTest {
 
-    /** Answers each request, wherever the reply is to go. */
+    /** Replies to each request at its reply-to destination. */
     private static void serve(Lab lab, Queue requests) throws Exception {
         Connection connection = JmsClient.connect(lab);
         Session session = connection.createSession();
@@ -53,7 +53,7 @@ class JmsTemporaryTest {
 
     @Test
     @Spec({"1.0 §3.5.10", "1.0 §3.5.9", "1.0 §3.2.4"})
-    void shouldAnswerRequestsToTemporaryQueues(Lab lab) throws Exception {
+    void shouldReplyToTemporaryQueues(Lab lab) throws Exception {
         Queue requests = JmsClient.queue(lab);
         serve(lab, requests);
         Connection connection = JmsClient.connect(lab);
@@ -76,7 +76,7 @@ class JmsTemporaryTest {
 
     @Test
     @Spec({"1.0 §3.5.10", "1.0 §3.5.9"})
-    void shouldAnswerRequestsToTemporaryTopics(Lab lab) throws Exception {
+    void shouldReplyToTemporaryTopics(Lab lab) throws Exception {
         Queue requests = JmsClient.queue(lab);
         serve(lab, requests);
         Connection connection = JmsClient.connect(lab);
@@ -135,13 +135,13 @@ class JmsTemporaryTest {
     @Test
     @Spec({"1.0 §3.5.10", "1.0 §2.6.3"})
     @Reported("QPID-8164 (Broker-J)")
-    void shouldLetNobodyElseReceiveFromATemporaryQueue(Lab lab) throws Exception {
+    void shouldRefuseForeignConsumerOnTemporaryQueue(Lab lab) throws Exception {
         Connection owner = JmsClient.connect(lab);
         Session owning = owner.createSession();
         TemporaryQueue temporary = owning.createTemporaryQueue();
         Connection other = JmsClient.connect(lab);
         Session session = other.createSession();
-        // By its name alone, as the client itself refuses it by its kind.
+        // Use the plain name, because the client itself rejects a foreign TemporaryQueue.
         Queue named = new JmsQueue(temporary.getQueueName());
         assertThatThrownBy(() -> session.createConsumer(named)).isInstanceOf(JMSException.class);
         assertThatThrownBy(() -> session.createBrowser(named).getEnumeration().hasMoreElements())
@@ -160,7 +160,7 @@ class JmsTemporaryTest {
 
     @Test
     @Spec("1.0 §3.5.10")
-    void shouldRefuseToDeleteWhatIsUsed(Lab lab) throws Exception {
+    void shouldRefuseToDeleteDestinationInUse(Lab lab) throws Exception {
         Connection connection = JmsClient.connect(lab);
         Session session = connection.createSession();
         TemporaryQueue queue = session.createTemporaryQueue();

@@ -14,7 +14,7 @@ import org.apache.qpid.jms.JmsConnectionFactory;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** What Qpid JMS for AMQP 1.0 does with queues. */
+/** Basic queue messaging with Qpid JMS for AMQP 1.0. */
 @ExtendWith(LabExtension.class)
 class JmsTest {
 

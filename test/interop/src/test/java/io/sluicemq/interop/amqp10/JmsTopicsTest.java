@@ -31,7 +31,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Topics with Qpid JMS: subscriptions of all kinds, what they get, and when they end. */
+/** All kinds of topic subscriptions with Qpid JMS. */
 @ExtendWith(LabExtension.class)
 @BeyondRabbitMq("speaks AMQP 1.0 with a plugin only")
 class JmsTopicsTest {
@@ -51,7 +51,7 @@ class JmsTopicsTest {
 
     @Test
     @Spec("1.0 §3.5.3")
-    void shouldGiveEachSubscriberAll(Lab lab) throws Exception {
+    void shouldDeliverToEverySubscriber(Lab lab) throws Exception {
         Topic topic = JmsClient.topic(lab);
         Connection connection = JmsClient.connect(lab);
         Session session = connection.createSession();
@@ -177,7 +177,7 @@ class JmsTopicsTest {
     @Test
     @Spec("1.0 §3.5.3")
     @Reported("ARTEMIS-799")
-    void shouldBeginADurableSubscriptionAnewOnOtherTerms(Lab lab) throws Exception {
+    void shouldReplaceDurableSubscriptionWhenDefinitionChanges(Lab lab) throws Exception {
         Topic topic = JmsClient.topic(lab);
         Topic another = JmsClient.topic(lab);
         Session publisher = JmsClient.connect(lab).createSession();
@@ -224,7 +224,7 @@ class JmsTopicsTest {
     @Test
     @Spec("1.0 §3.5.3")
     @Reported("ARTEMIS-3423")
-    void shouldBeginASharedDurableSubscriptionAnewWithAnotherSelector(Lab lab) throws Exception {
+    void shouldReplaceSharedDurableSubscriptionWhenSelectorChanges(Lab lab) throws Exception {
         Topic topic = JmsClient.topic(lab);
         Connection connection = JmsClient.open(lab, lab.name("client"));
         connection.start();
@@ -241,16 +241,16 @@ class JmsTopicsTest {
         shouldBeEmpty(two);
         Session other = connection.createSession();
         assertThatThrownBy(() -> other.createSharedDurableConsumer(topic, SUBSCRIPTION, "a = 3"))
-                .as("in use on other terms").isInstanceOf(JMSException.class);
+                .as("in use with a different definition").isInstanceOf(JMSException.class);
         one.close();
         two.close();
         session.unsubscribe(SUBSCRIPTION);
     }
 
-    /** What several consumers get together, so many messages. */
+    /** Receives {@code count} messages in total from the consumers. */
     private static List<String> shared(int count, MessageConsumer... consumers) throws JMSException {
         List<String> got = new ArrayList<>();
-        Lab.until("all are there", () -> {
+        Lab.until("all have arrived", () -> {
             for (MessageConsumer each : consumers) {
                 for (Message m = each.receiveNoWait(); m != null; m = each.receiveNoWait()) {
                     got.add(text(m));
@@ -337,7 +337,7 @@ class JmsTopicsTest {
 
     @Test
     @Spec("1.0 §3.5.3")
-    void shouldKeepWhatASubscriptionHasNotAcknowledged(Lab lab) throws Exception {
+    void shouldKeepUnacknowledgedSubscriptionMessages(Lab lab) throws Exception {
         Topic topic = JmsClient.topic(lab);
         Connection connection = JmsClient.open(lab, lab.name("client"));
         connection.start();

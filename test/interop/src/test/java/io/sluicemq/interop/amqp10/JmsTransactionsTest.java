@@ -34,7 +34,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Transacted sessions of Qpid JMS: what they send and acknowledge happens together or not at all. */
+/** Transacted sessions with Qpid JMS. */
 @ExtendWith(LabExtension.class)
 @BeyondRabbitMq("has no transactions in AMQP 1.0")
 class JmsTransactionsTest {
@@ -48,7 +48,7 @@ class JmsTransactionsTest {
     @ParameterizedTest
     @ValueSource(ints = {DeliveryMode.PERSISTENT, DeliveryMode.NON_PERSISTENT})
     @Spec({"1.0 §4.4.1", "1.0 §4.4.4.1"})
-    void shouldShowWhatWasSentAfterTheCommitAlone(int deliveryMode, Lab lab) throws Exception {
+    void shouldDeliverOnlyAfterCommit(int deliveryMode, Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         Connection connection = JmsClient.connect(lab);
         MessageConsumer watching = connection.createSession().createConsumer(queue);
@@ -69,10 +69,10 @@ class JmsTransactionsTest {
         shouldBeEmpty(watching);
     }
 
-    /** The producer sends by the anonymous relay, and has gone before it is known where its messages go. */
+    /** The anonymous producer closes before its addresses are resolved. */
     @Test
     @Spec("1.0 §4.4.1")
-    void shouldCommitWhatGoesToQueuesThatAreOnlyMadeForIt(Lab lab) throws Exception {
+    void shouldCommitToAutoCreatedQueues(Lab lab) throws Exception {
         Connection connection = JmsClient.connect(lab);
         Session session = connection.createSession(true, Session.SESSION_TRANSACTED);
         for (int i = 0; i < 50; i++) {
@@ -89,7 +89,7 @@ class JmsTransactionsTest {
 
     @Test
     @Spec({"1.0 §4.4.2", "1.0 §4.4.4.2"})
-    void shouldDeliverAgainWhatWasRolledBack(Lab lab) throws Exception {
+    void shouldRedeliverAfterRollback(Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         Connection connection = JmsClient.connect(lab);
         send(connection.createSession(), queue, numbers(1, 10));
@@ -163,7 +163,7 @@ class JmsTransactionsTest {
 
     @Test
     @Spec({"1.0 §4.3", "1.0 §4.4.4"})
-    void shouldCommitAndRollBackNothing(Lab lab) throws Exception {
+    void shouldCommitAndRollBackEmptyTransactions(Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         Connection connection = JmsClient.connect(lab);
         Session session = transacted(connection);
@@ -182,7 +182,7 @@ class JmsTransactionsTest {
     @ParameterizedTest
     @ValueSource(strings = {"session", "connection"})
     @Spec({"1.0 §4.2", "1.0 §4.4.2"})
-    void shouldRollBackWhatWasOpenAtTheEnd(String ends, Lab lab) throws Exception {
+    void shouldRollBackOnClose(String ends, Lab lab) throws Exception {
         Queue from = JmsClient.queue(lab);
         Queue to = JmsClient.queue(lab);
         Connection connection = JmsClient.connect(lab);
@@ -203,7 +203,7 @@ class JmsTransactionsTest {
 
     @Test
     @Spec({"1.0 §4.2", "1.0 §4.4.2"})
-    void shouldRollBackWhatWasOpenWhenItsClientVanished(Lab lab) throws Exception {
+    void shouldRollBackOnConnectionLoss(Lab lab) throws Exception {
         Queue from = JmsClient.queue(lab);
         Queue to = JmsClient.queue(lab);
         Connection other = JmsClient.connect(lab);
@@ -225,9 +225,9 @@ class JmsTransactionsTest {
     @Test
     @Spec({"1.0 §4.2", "1.0 §2.6.7"})
     @Reported("ARTEMIS-1039")
-    void shouldCarryOutManySmallTransactions(Lab lab) throws Exception {
+    void shouldRunManySmallTransactions(Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
-        // With each rollback this client gives back all that it has prefetched, and has it delivered again.
+        // On each rollback, Qpid JMS releases all prefetched messages.
         Connection connection = JmsClient.connect(lab, "jms.prefetchPolicy.all=5");
         Session session = transacted(connection);
         MessageProducer producer = session.createProducer(queue);
@@ -250,13 +250,13 @@ class JmsTransactionsTest {
             }
         }
         session.close();
-        // What was on its way to the consumer comes back.
+        // Messages in flight to the consumer are requeued.
         Lab.until("the others are left", () -> lab.depth(queue.getQueueName()) == ROUNDS - ROUNDS / 2);
     }
 
     @Test
     @Spec({"1.0 §4.4.1", "1.0 §4.4.3"})
-    void shouldHaveTransactionsOfSeveralSessionsAtATime(Lab lab) throws Exception {
+    void shouldRunConcurrentTransactions(Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         Connection connection = JmsClient.connect(lab);
         Session[] sessions = new Session[20];
@@ -318,7 +318,7 @@ class JmsTransactionsTest {
 
     @Test
     @Spec({"1.0 §4.4.4.1", "1.0 §4.3"})
-    void shouldFailTheCommitOfWhatWasRefused(Lab lab) throws Exception {
+    void shouldFailCommitAfterRejection(Lab lab) throws Exception {
         Queue full = JmsClient.queue(lab);
         Queue free = JmsClient.queue(lab);
         Queue from = JmsClient.queue(lab);
@@ -330,7 +330,7 @@ class JmsTransactionsTest {
         assertThat(text(receive(consumer))).isEqualTo("m");
         send(session, free, numbers(1, 5));
         send(session, full, numbers(1, 11));
-        // This client would take amqp:transaction:rollback (part 4, §4.5.8) for doubt about what has happened.
+        // Qpid JMS would treat amqp:transaction:rollback (part 4, §4.5.8) as in doubt.
         assertThatThrownBy(session::commit).isInstanceOf(TransactionRolledBackException.class)
                 .hasMessageContaining("resource-limit-exceeded").hasMessageContaining(full.getQueueName());
         assertThat(lab.depth(free.getQueueName())).isZero();
@@ -344,7 +344,7 @@ class JmsTransactionsTest {
 
     @Test
     @Spec({"1.0 §4.4.1", "1.0 §4.3"})
-    void shouldFailTheCommitWithoutAMessageForWhichThereIsNoAddress(Lab lab) throws Exception {
+    void shouldFailCommitForUnknownAddress(Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         Connection connection = JmsClient.connect(lab);
         Session session = transacted(connection);
@@ -352,7 +352,7 @@ class JmsTransactionsTest {
         anonymous.send(queue, session.createTextMessage("never seen"));
         anonymous.send(new JmsQueue("/queues/" + lab.name("nowhere")), session.createTextMessage("refused"));
         assertThatThrownBy(session::commit).isInstanceOf(TransactionRolledBackException.class)
-                .hasMessageContaining("a message of it is refused").hasMessageContaining("nowhere");
+                .hasMessageContaining("a message in the transaction was rejected").hasMessageContaining("nowhere");
         assertThat(lab.depth(queue.getQueueName())).isZero();
         anonymous.send(queue, session.createTextMessage("sent"));
         session.commit();
@@ -361,7 +361,7 @@ class JmsTransactionsTest {
 
     @Test
     @Spec({"1.0 §4.4.4.1", "1.0 §4.3"})
-    void shouldFailTheCommitOfWhatWillNeverFit(Lab lab) throws Exception {
+    void shouldFailCommitLargerThanLimit(Lab lab) throws Exception {
         Queue queue = JmsClient.queue(lab);
         lab.limit(AddressSetting.match(queue.getQueueName()).maxMessages(10).fullPolicy(FullPolicy.BLOCK));
         Connection connection = JmsClient.connect(lab);
@@ -383,7 +383,7 @@ class JmsTransactionsTest {
 
     @Test
     @Spec({"1.0 §4.4.4.1", "1.0 §2.4.3"})
-    void shouldStoreNothingOfACommitWhoseClientVanishesWhileItWaits(Lab lab) throws Exception {
+    void shouldDiscardBlockedCommitOnConnectionLoss(Lab lab) throws Exception {
         Queue full = JmsClient.queue(lab);
         Queue free = JmsClient.queue(lab);
         lab.limit(AddressSetting.match(full.getQueueName()).maxMessages(10).fullPolicy(FullPolicy.BLOCK));
@@ -403,7 +403,7 @@ class JmsTransactionsTest {
                 try {
                     session.commit();
                 } catch (JMSException e) {
-                    // which it is to be
+                    // expected
                 }
             });
             lab.awaitParked(1);
@@ -419,7 +419,7 @@ class JmsTransactionsTest {
 
     @Test
     @Spec({"1.0 §4.4.2", "1.0 §3.2.1"})
-    void shouldGiveUpAMessageThatIsRolledBackTooOften(Lab lab) throws Exception {
+    void shouldEnforceDeliveryLimitOnRollbacks(Lab lab) throws Exception {
         String dead = lab.queue();
         Queue queue = new JmsQueue(lab.queue(Map.of("x-delivery-limit", 2, "x-dead-letter-exchange", "",
                 "x-dead-letter-routing-key", dead)));

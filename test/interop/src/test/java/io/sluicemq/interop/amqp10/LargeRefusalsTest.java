@@ -33,7 +33,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Large durable messages that come to nothing leave nothing, in memory or on the disk. */
+/** Rejected and aborted large durable messages leave nothing in memory or on disk. */
 @DisabledIfSystemProperty(named = "interop.uri", matches = ".+", disabledReason = "needs a broker that it may restart")
 class LargeRefusalsTest {
 
@@ -45,7 +45,7 @@ class LargeRefusalsTest {
         return EmbeddedBroker.start(builder -> builder.data(data.resolve("data")));
     }
 
-    /** Bytes of all files of the broker. */
+    /** Returns the total size of the data directory. */
     private static long bytesOnDisk(Path data) throws IOException {
         try (Stream<Path> files = Files.walk(data)) {
             return files.filter(Files::isRegularFile).mapToLong(file -> {
@@ -65,7 +65,7 @@ class LargeRefusalsTest {
         });
     }
 
-    /** An empty log has two segments already; what is sent here would need more. */
+    /** An empty journal has two segments; storing these messages would need more. */
     private static void shouldHaveWrittenNothing(Path data) throws IOException {
         assertThat(bytesOnDisk(data)).isLessThan(2 * SEGMENT_BYTES + BYTES);
     }
@@ -73,7 +73,7 @@ class LargeRefusalsTest {
     @Test
     @Spec({"1.0 §3.4.3", "1.0 §2.6.14"})
     @Reported("ARTEMIS-4982")
-    void shouldLeaveNothingIfTheirSenderMayNot(@TempDir Path data) throws Exception {
+    void shouldNotLeakRejectedMessages(@TempDir Path data) throws Exception {
         try (EmbeddedBroker broker = start(data)) {
             Lab lab = Lab.at(broker);
             String internal = lab.forgetExchange(lab.name("internal"));
@@ -111,7 +111,7 @@ class LargeRefusalsTest {
     @Test
     @Spec({"1.0 §2.6.14", "1.0 §2.7.5"})
     @Reported("ARTEMIS-4982")
-    void shouldLeaveNothingIfTheyAreAborted(@TempDir Path data) throws Exception {
+    void shouldNotLeakAbortedMessages(@TempDir Path data) throws Exception {
         byte[] piece = Frames.join(Frames.encode(new Header().setDurable(true)),
                 Frames.encode(new Data(new byte[100_000])));
         try (EmbeddedBroker broker = start(data)) {

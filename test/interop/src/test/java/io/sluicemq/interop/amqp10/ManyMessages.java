@@ -8,13 +8,10 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.util.Map;
 
-/**
- * Fills a queue by AMQP 0-9-1, whose publisher needs nobody's leave, with many messages a write: the clients flush each, which
- * takes longer than what the tests are about. The caller's thread writes.
- */
+/** Fills a queue quickly with batched raw AMQP 0-9-1 writes. Client libraries flush each message, which is too slow. */
 final class ManyMessages {
 
-    /** The property in which each message has its number, from 0. */
+    /** The property that holds each message's zero-based number. */
     static final String NUMBER = "n";
 
     private static final int CHANNEL = 1;

@@ -31,7 +31,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Messages with a body that is none, or empty, written frame by frame, as libraries for JMS would not. */
+/** Missing and empty bodies, sent as raw frames because JMS libraries do not produce them. */
 @DisabledIfSystemProperty(named = "interop.uri", matches = ".+", disabledReason = "needs a broker that it may restart")
 class OddBodiesTest {
 
@@ -56,7 +56,7 @@ class OddBodiesTest {
         throw new AssertionError("the stream ended before a transfer");
     }
 
-    /** Each twice: once for a peer that sees the bytes, once for JMS. */
+    /** Sends each body twice: for a raw peer and for JMS. */
     @Test
     @Spec({"1.0 §3.2", "1.0 §3.2.6", "1.0 §3.2.7", "1.0 §3.2.8"})
     @Reported("QPID-6404 (Broker-J)")
@@ -78,7 +78,7 @@ class OddBodiesTest {
             for (List<Section<?>> each : BODIES) {
                 byte[] payload = nextTransfer(peer).payload();
                 byte[] sent = encoded(each);
-                // Before it there is a header alone, which the broker writes anew.
+                // Only the header, which the broker rewrites, precedes the body.
                 assertThat(payload).endsWith(sent);
                 assertThat(Arrays.copyOf(payload, 3)).containsExactly(0, 0x53, 0x70);
                 assertThat(payload[4] + 5).isEqualTo(payload.length - sent.length);

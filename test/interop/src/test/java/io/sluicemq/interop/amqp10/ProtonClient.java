@@ -17,41 +17,38 @@ import org.apache.qpid.protonj2.client.Receiver;
 import org.apache.qpid.protonj2.client.Sender;
 import org.apache.qpid.protonj2.client.exceptions.ClientException;
 
-/** Opens connections of Qpid protonj2-client to a lab's broker, and does what every test does with them. */
+/** Common protonj2-client operations for tests. */
 final class ProtonClient {
 
-    /** How long something that comes may take, in milliseconds. */
+    /** The timeout for an expected event, in milliseconds. */
     static final long SOON = 10_000;
 
-    /** How long nothing comes before it is taken for granted that there is nothing, in milliseconds. */
+    /** How long to wait before concluding that no message arrives, in milliseconds. */
     static final long NEVER = 150;
 
     private ProtonClient() {}
 
-    /** Logs in as the lab's user, and gives up after {@link #SOON}. */
+    /** Returns options with the test user's credentials and a timeout of {@link #SOON}. */
     static ConnectionOptions options(Lab lab) {
         return new ConnectionOptions().user(lab.broker().user()).password(lab.broker().password()).openTimeout(SOON)
                 .requestTimeout(SOON).sendTimeout(SOON).drainTimeout(SOON).closeTimeout(SOON);
     }
 
-    /** A client whose connections have a container id, or, if it is null, one of its own; closed when the test is over. */
+    /** Returns a client that is closed after the test. A null container ID is generated. */
     static Client client(Lab lab, String id) {
         Client client = id == null ? Client.create() : Client.create(new ClientOptions().id(id));
         lab.closing(client::close);
         return client;
     }
 
-    /** A connection that is open. */
     static Connection connect(Lab lab) throws Exception {
         return connect(lab, settings -> {});
     }
 
-    /** A connection that is open, with something set otherwise. */
     static Connection connect(Lab lab, Consumer<ConnectionOptions> settings) throws Exception {
         return connect(client(lab, null), lab, settings);
     }
 
-    /** A connection of a client, which is open. */
     static Connection connect(Client client, Lab lab, Consumer<ConnectionOptions> settings) throws Exception {
         ConnectionOptions options = options(lab);
         settings.accept(options);
@@ -60,19 +57,19 @@ final class ProtonClient {
         return connection;
     }
 
-    /** A queue that is made when it is used, and deleted when the test is over. */
+    /** Returns a queue that is auto-created on use and deleted after the test. */
     static String queue(Lab lab) {
         return lab.forget(lab.name("queue"));
     }
 
-    /** Sends durable texts, each when the one before is accepted. */
+    /** Sends durable text messages, waiting for each to be accepted. */
     static void send(Sender sender, String... texts) throws ClientException {
         for (String text : texts) {
             sender.send(Message.create(text).durable(true)).awaitAccepted(SOON, TimeUnit.MILLISECONDS);
         }
     }
 
-    /** Sends durable texts to an address by a sender of its own. */
+    /** Sends durable text messages with a new sender. */
     static void send(Connection connection, String address, String... texts) throws ClientException {
         Sender sender = connection.openSender(address);
         send(sender, texts);

@@ -36,7 +36,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Connections of protonj2-client: how they log in, how they stay and how they are made anew. */
+/** protonj2-client connections: authentication, idle timeouts and reconnection. */
 @ExtendWith(LabExtension.class)
 @BeyondRabbitMq("speaks AMQP 1.0 with a plugin only")
 class ProtonConnectionsTest {
@@ -74,11 +74,10 @@ class ProtonConnectionsTest {
                 .addAllowedMechanism(mechanism))).hasCauseInstanceOf(ClientConnectionSecuritySaslException.class);
     }
 
-    /** It offers neither that nor a mechanism that a client could make do with. */
     @ParameterizedTest
     @ValueSource(strings = {"CRAM-MD5", "SCRAM-SHA-1", "XOAUTH2"})
     @Spec("1.0 §5.3.2")
-    void shouldNotOfferWhatIsWeakOrMissing(String mechanism, Lab lab) {
+    void shouldNotOfferWeakOrUnsupportedMechanisms(String mechanism, Lab lab) {
         assertThatThrownBy(() -> ProtonClient.connect(lab, settings -> settings.saslOptions()
                 .addAllowedMechanism(mechanism))).hasCauseInstanceOf(ClientConnectionSecuritySaslException.class);
     }
@@ -86,17 +85,17 @@ class ProtonConnectionsTest {
     @Test
     @Spec({"1.0 §5.3.3"})
     @Reported("QPID-8648 (Broker-J)")
-    void shouldTellOfAPasswordThatIsLong(Lab lab) {
+    void shouldReportAuthenticationFailureForLongPassword(Lab lab) {
         assertThatThrownBy(() -> ProtonClient.connect(lab, settings -> settings.password("x".repeat(6_000))
                 .saslOptions().addAllowedMechanism("PLAIN")))
                 .hasCauseInstanceOf(ClientConnectionSecuritySaslException.class);
     }
 
-    // ---- silence
+    // ---- idle timeouts
 
     @Test
     @Spec("1.0 §2.4.5")
-    void shouldKeepUpTheOthersIdleTimeOut(Lab lab) throws Exception {
+    void shouldSendHeartbeatsForClientsIdleTimeout(Lab lab) throws Exception {
         BlockingQueue<String> ends = new LinkedBlockingQueue<>();
         Connection connection = ProtonClient.connect(lab, settings -> settings.idleTimeout(2_000)
                 .disconnectedHandler((it, event) -> ends.add(event.failureCause().toString())));
@@ -108,10 +107,10 @@ class ProtonConnectionsTest {
         assertThat(text(receive(receiver))).isEqualTo("still here");
     }
 
-    /** It looks once a second whether it has to say something, so that it can't keep up less than two seconds. */
+    /** The client checks for idleness once per second, so the timeout must be at least two seconds. */
     @Test
     @Spec("1.0 §2.4.5")
-    void shouldHearTheClientThatHasNothingToSay(@TempDir Path folder) throws Exception {
+    void shouldKeepIdleClientThatSendsHeartbeats(@TempDir Path folder) throws Exception {
         Path config = Files.writeString(folder.resolve("broker.yaml"), """
                 limits:
                   heartbeat: 4s
@@ -133,11 +132,11 @@ class ProtonConnectionsTest {
         }
     }
 
-    // ---- ends
+    // ---- shutdown and reconnection
 
     @Test
     @Spec({"1.0 §2.4.3", "1.0 §2.8.16"})
-    void shouldBeReconnectedTo(@TempDir Path data) throws Exception {
+    void shouldSupportReconnect(@TempDir Path data) throws Exception {
         BlockingQueue<String> reconnections = new LinkedBlockingQueue<>();
         Connection connection;
         Sender sender;
@@ -158,7 +157,7 @@ class ProtonConnectionsTest {
                 first = receive(undecided);
                 send(sender, "before");
                 assertThat(text(receive(receiver))).isEqualTo("before");
-                // The client accepts behind the receive, by a thread of its own: what it has not told before the end comes again.
+                // The client accepts asynchronously, so a message not yet accepted at shutdown is redelivered.
                 Lab.until("it is accepted", () -> broker.counters().unsettledMessages() == 3);
             }
             int same = port;
@@ -178,14 +177,14 @@ class ProtonConnectionsTest {
         }
     }
 
-    /** An outcome that the queue has got is in the log when the broker has stopped in order, however soon that is. */
+    /** A clean shutdown persists every outcome that the queue has received. */
     @Test
     @Spec("1.0 §3.4.2")
-    void shouldRememberWhatWasAcceptedJustBeforeItsEnd(@TempDir Path data) throws Exception {
+    void shouldPersistAcksReceivedJustBeforeShutdown(@TempDir Path data) throws Exception {
         try (Client client = Client.create()) {
             for (int round = 0; round < 8; round++) {
                 try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")))) {
-                    assertThat(broker.counters().readyMessages()).as("what has come again, round " + round).isZero();
+                    assertThat(broker.counters().readyMessages()).as("redelivered messages, round " + round).isZero();
                     Connection connection =
                             client.connect("127.0.0.1", broker.port(), ProtonClient.options(Lab.at(broker)));
                     send(connection, "orders", numbers(1, 20));
@@ -198,7 +197,7 @@ class ProtonConnectionsTest {
 
     @Test
     @Spec({"1.0 §2.4.3", "1.0 §2.8.16"})
-    void shouldTellWhyTheBrokerHasGone(@TempDir Path data) throws Exception {
+    void shouldReportShutdownReason(@TempDir Path data) throws Exception {
         BlockingQueue<String> ends = new LinkedBlockingQueue<>();
         try (Client client = Client.create()) {
             try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")))) {

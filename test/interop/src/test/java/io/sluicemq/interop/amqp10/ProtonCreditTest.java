@@ -39,7 +39,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Credit as protonj2-client gives and takes it: by window, by hand, drained, and not to be had. */
+/** Link credit with protonj2-client: automatic, manual, drained and withheld. */
 @ExtendWith(LabExtension.class)
 @BeyondRabbitMq("speaks AMQP 1.0 with a plugin only")
 class ProtonCreditTest {
@@ -64,7 +64,7 @@ class ProtonCreditTest {
             held.add(receive(receiver));
         }
         if (window < 50) {
-            // A window of them is held, and another may be on its way: the client fills it up when deliveries are taken from it.
+            // One window is unsettled and another may be in flight, because the client replenishes on receive.
             assertThat(lab.depth(queue)).isBetween(50L - 2 * window, 50L - window);
         }
         for (int i = 1; i <= 50; i++) {
@@ -79,7 +79,7 @@ class ProtonCreditTest {
 
     @Test
     @Spec("1.0 §2.6.7")
-    void shouldDeliverWhatCreditIsThereFor(Lab lab) throws Exception {
+    void shouldDeliverUpToCredit(Lab lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
         send(connection, queue, numbers(1, 20));
@@ -124,7 +124,7 @@ class ProtonCreditTest {
     @Test
     @Spec({"1.0 §2.6.7", "1.0 §3.5.8"})
     @Reported("QPID-7962 (Broker-J)")
-    void shouldDrainThoughNoneOfTheMessagesIsForThisReceiver(Lab lab) throws Exception {
+    void shouldDrainWhenNoMessageIsEligible(Lab lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
         Sender sender = connection.openSender(queue);
@@ -153,7 +153,7 @@ class ProtonCreditTest {
     @Test
     @Spec({"1.0 §2.5.6", "1.0 §2.6.7"})
     @Reported({"rabbitmq/rabbitmq-server#13574", "QPID-7739 (Broker-J)"})
-    void shouldDeliverALotForCreditThatIsGivenOnce(Lab lab) throws Exception {
+    void shouldDeliverManyMessagesOnSingleCreditGrant(Lab lab) throws Exception {
         String queue = lab.queue();
         Connection connection = ProtonClient.connect(lab);
         Receiver receiver = connection.openReceiver(queue, byHand().deliveryMode(DeliveryMode.AT_MOST_ONCE));

@@ -46,7 +46,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What messages of protonj2-client are when they come out: the same, whatever is in them. */
+/** Messages sent by protonj2-client are delivered unchanged. */
 @ExtendWith(LabExtension.class)
 @BeyondRabbitMq("keeps not every type of AMQP 1.0")
 class ProtonMessagesTest {
@@ -101,7 +101,7 @@ class ProtonMessagesTest {
 
     @Test
     @Spec({"1.0 §3.2.1", "1.0 §3.2.3", "1.0 §3.2.4", "1.0 §3.2.5", "1.0 §3.2.9"})
-    void shouldKeepEverySectionButTheHopsOwn(Lab lab) throws Exception {
+    void shouldPreserveAllSectionsExceptDeliveryAnnotations(Lab lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
         Instant now = Instant.now();
@@ -118,7 +118,7 @@ class ProtonMessagesTest {
         connection.openSender(queue).send(message, Map.of("x-opt-for-the-broker", "alone"))
                 .awaitAccepted(SOON, TimeUnit.MILLISECONDS);
         Delivery delivery = receive(connection.openReceiver(queue));
-        // §3.2.2: delivery-annotations are meant for the next hop, not for the peer behind it.
+        // §3.2.2: delivery-annotations apply only to the next hop.
         assertThat(delivery.annotations()).isNullOrEmpty();
         AdvancedMessage<String> received = delivery.<String>message().toAdvancedMessage();
         AdvancedMessage<String> sent = message.toAdvancedMessage();
@@ -152,12 +152,12 @@ class ProtonMessagesTest {
         assertThat(message.correlationId()).isEqualTo(id);
     }
 
-    /** A time-to-live is 32 bits without a sign. */
+    /** The time to live is an unsigned 32-bit value. */
     @ParameterizedTest
     @ValueSource(longs = {0x7FFF_FFFFL, 0x8000_0000L, 0xFFFF_FFFFL})
     @Spec("1.0 §3.2.1")
     @Reported("ARTEMIS-4820")
-    void shouldLiveForLong(long millis, Lab lab) throws Exception {
+    void shouldSupportLargeTtl(long millis, Lab lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
         Sender sender = connection.openSender(queue);

@@ -34,7 +34,7 @@ import org.apache.qpid.protonj2.client.exceptions.ClientDeliveryStateException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** What becomes of messages by the outcomes that protonj2-client gives them, and what it is told of its own. */
+/** Outcomes sent and received by protonj2-client. */
 @ExtendWith(LabExtension.class)
 @BeyondRabbitMq("counts releases as deliveries")
 class ProtonOutcomesTest {
@@ -43,7 +43,7 @@ class ProtonOutcomesTest {
         return new ReceiverOptions().autoAccept(false).creditWindow(0);
     }
 
-    /** The next delivery, which there was no credit for before. */
+    /** Grants one credit and returns the delivery. */
     private static Delivery next(Receiver receiver) throws Exception {
         return receive(receiver.addCredit(1));
     }
@@ -58,7 +58,7 @@ class ProtonOutcomesTest {
 
     @Test
     @Spec({"1.0 §3.4.4", "1.0 §3.4.5", "1.0 §3.4.2"})
-    void shouldComeAgainIfReleasedOrModified(Lab lab) throws Exception {
+    void shouldRedeliverReleasedOrModified(Lab lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
         send(connection, queue, numbers(1, 3));
@@ -78,7 +78,7 @@ class ProtonOutcomesTest {
     @Test
     @Spec("1.0 §3.4.5")
     @Reported("QPID-7960 (Broker-J)")
-    void shouldComeToAnotherLinkIfUndeliverableHere(Lab lab) throws Exception {
+    void shouldDeliverToAnotherLinkIfUndeliverableHere(Lab lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
         send(connection, queue, "1", "2");
@@ -94,7 +94,7 @@ class ProtonOutcomesTest {
 
     @Test
     @Spec("1.0 §3.4.3")
-    void shouldBecomeADeadLetterIfRejected(Lab lab) throws Exception {
+    void shouldDeadLetterRejectedMessage(Lab lab) throws Exception {
         String dead = lab.queue();
         String queue = lab.queue(Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", dead));
         Connection connection = ProtonClient.connect(lab);
@@ -110,7 +110,7 @@ class ProtonOutcomesTest {
 
     @Test
     @Spec({"1.0 §2.6.12", "1.0 §3.5.3"})
-    void shouldTakeTheDefaultOutcomeIfNoneIsSaid(Lab lab) throws Exception {
+    void shouldApplyDefaultOutcome(Lab lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
         send(connection, queue, "m");
@@ -128,7 +128,7 @@ class ProtonOutcomesTest {
 
     @Test
     @Spec({"1.0 §2.6.12", "1.0 §2.6.5"})
-    void shouldComeAgainIfItsLinkEnds(Lab lab) throws Exception {
+    void shouldRedeliverWhenLinkEnds(Lab lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
         send(connection, queue, numbers(1, 10));
@@ -146,7 +146,7 @@ class ProtonOutcomesTest {
 
     @Test
     @Spec({"1.0 §2.6.12", "1.0 §2.7.5"})
-    void shouldBeGoneWhenSentIfSettledAtOnce(Lab lab) throws Exception {
+    void shouldRemovePresettledMessageOnSend(Lab lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
         Sender sender = connection.openSender(queue, new SenderOptions().deliveryMode(DeliveryMode.AT_MOST_ONCE));
@@ -168,7 +168,7 @@ class ProtonOutcomesTest {
 
     @Test
     @Spec({"1.0 §3.4.3", "1.0 §2.6.12"})
-    void shouldTellTheSenderTheOutcome(Lab lab) throws Exception {
+    void shouldReportOutcomeToSender(Lab lab) throws Exception {
         String full = ProtonClient.queue(lab);
         lab.limit(AddressSetting.match(full).maxMessages(1).fullPolicy(FullPolicy.FAIL));
         Connection connection = ProtonClient.connect(lab);
@@ -184,7 +184,7 @@ class ProtonOutcomesTest {
                 () -> sender.send(Message.create("nor does this")).awaitAccepted(SOON, TimeUnit.MILLISECONDS))
                 .isInstanceOf(ClientDeliveryStateException.class);
         assertThat(lab.drain(full)).containsExactly("fits");
-        // No queue is bound to that key: RabbitMQ's addresses tell so.
+        // No queue is bound to this key, which RabbitMQ-style addresses report as released.
         Sender nowhere = connection.openSender("/exchanges/amq.direct/" + lab.name("key"));
         assertThat(nowhere.send(Message.create("m")).awaitSettlement(SOON, TimeUnit.MILLISECONDS).remoteState()
                 .isReleased()).isTrue();

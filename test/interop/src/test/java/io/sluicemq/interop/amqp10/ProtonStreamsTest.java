@@ -32,14 +32,14 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Large messages that protonj2-client writes and reads piece by piece. */
+/** Streaming large messages with protonj2-client. */
 @ExtendWith(LabExtension.class)
 @BeyondRabbitMq("has other limits")
 class ProtonStreamsTest {
 
     private static final long WAIT_SECONDS = 60;
 
-    /** Bytes that a seed and their place determine, and their digest. */
+    /** Deterministic content and its digest. */
     private static final class Content {
 
         final MessageDigest digest;
@@ -77,7 +77,7 @@ class ProtonStreamsTest {
         return delivery;
     }
 
-    /** Reads a body; its digest. */
+    /** Reads a body and returns its digest. */
     private static byte[] read(StreamDelivery delivery, int bytes) throws Exception {
         MessageDigest digest = MessageDigest.getInstance("SHA-256");
         try (InputStream body = new DigestInputStream(delivery.message().body(), digest)) {
@@ -103,10 +103,10 @@ class ProtonStreamsTest {
         Lab.until("nothing is left", () -> lab.depth(queue) == 0 && lab.counters().messageBytes() == 0);
     }
 
-    /** The first stops in the middle, for as long as the others take. */
+    /** The first stream pauses until the other messages are delivered. */
     @Test
     @Spec({"1.0 §2.6.14", "1.0 §2.6.7"})
-    void shouldLetOthersPassBetweenThePieces(Lab lab) throws Exception {
+    void shouldInterleaveOtherMessagesWithStream(Lab lab) throws Exception {
         String large = ProtonClient.queue(lab);
         String small = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
@@ -140,7 +140,7 @@ class ProtonStreamsTest {
 
     @Test
     @Spec({"1.0 §3.4.4", "1.0 §3.4.5", "1.0 §2.6.14"})
-    void shouldStreamAgainWhatIsReleased(Lab lab) throws Exception {
+    void shouldRedeliverReleasedStream(Lab lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
         int bytes = 5 << 20;
@@ -165,7 +165,7 @@ class ProtonStreamsTest {
 
     @Test
     @Spec({"1.0 §2.6.14", "1.0 §2.7.5"})
-    void shouldForgetWhatIsAborted(Lab lab) throws Exception {
+    void shouldDiscardAbortedStream(Lab lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
         StreamSender streaming = connection.openStreamSender(queue);

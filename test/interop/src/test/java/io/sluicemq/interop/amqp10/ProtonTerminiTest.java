@@ -37,7 +37,7 @@ import org.apache.qpid.protonj2.types.messaging.DeleteOnNoMessages;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** Where the links of protonj2-client lead: to queues, nodes of their own, topics, subscriptions, and anywhere. */
+/** Sources and targets with protonj2-client: queues, dynamic nodes, topics, subscriptions and the anonymous relay. */
 @ExtendWith(LabExtension.class)
 @BeyondRabbitMq("has other addresses")
 class ProtonTerminiTest {
@@ -54,7 +54,7 @@ class ProtonTerminiTest {
         return options;
     }
 
-    /** The condition with which a link is refused. */
+    /** Asserts that the link is refused with the given condition. */
     private static void shouldBeRefused(org.apache.qpid.protonj2.client.Link<?> link, String condition) {
         assertThatThrownBy(() -> link.openFuture().get(SOON, TimeUnit.MILLISECONDS))
                 .isInstanceOf(ExecutionException.class).cause()
@@ -64,7 +64,7 @@ class ProtonTerminiTest {
 
     @Test
     @Spec({"1.0 §3.5.3", "1.0 §3.5.10"})
-    void shouldMakeANodeForAReceiver(Lab lab) throws Exception {
+    void shouldCreateDynamicNodeForReceiver(Lab lab) throws Exception {
         Connection server = ProtonClient.connect(lab);
         String requests = ProtonClient.queue(lab);
         Receiver asked = server.openReceiver(requests);
@@ -88,7 +88,7 @@ class ProtonTerminiTest {
         shouldBeRefused(connection.openSender(address, queueThatMustBeThere()), "amqp:not-found");
         Tracker tooLate = answers.send(Message.create("m").to(address)).awaitSettlement(SOON, TimeUnit.MILLISECONDS);
         assertThat(((Rejected) tooLate.remoteState()).getCondition()).isEqualTo("amqp:not-found");
-        // One with a lifetime-policy of its own, and one that is not offered.
+        // An explicit lifetime policy, then an unsupported one.
         Receiver named = connection.openDynamicReceiver(
                 Map.of("lifetime-policy", DeleteOnClose.getInstance()), of("temporary-topic"));
         send(connection.openSender(named.address()), "to a topic of its own");

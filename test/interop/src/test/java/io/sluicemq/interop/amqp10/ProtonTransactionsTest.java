@@ -32,7 +32,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Transactions of protonj2-client, which are its sessions' own and are begun by hand. */
+/** Explicit session transactions with protonj2-client. */
 @ExtendWith(LabExtension.class)
 @BeyondRabbitMq("has no transactions in AMQP 1.0")
 class ProtonTransactionsTest {
@@ -40,7 +40,7 @@ class ProtonTransactionsTest {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     @Spec({"1.0 §4.2", "1.0 §4.3", "1.0 §4.4.1", "1.0 §4.4.4"})
-    void shouldHappenTogetherOrNotAtAll(boolean commits, Lab lab) throws Exception {
+    void shouldBeAtomic(boolean commits, Lab lab) throws Exception {
         String a = ProtonClient.queue(lab);
         String b = ProtonClient.queue(lab);
         String from = ProtonClient.queue(lab);
@@ -80,7 +80,7 @@ class ProtonTransactionsTest {
     @Test
     @Spec({"1.0 §4.2", "1.0 §4.3", "1.0 §2.6.7"})
     @Reported("ARTEMIS-1039")
-    void shouldBeCarriedOutOneAfterTheOther(Lab lab) throws Exception {
+    void shouldRunSequentially(Lab lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Session session = ProtonClient.connect(lab).openSession();
         Sender sender = session.openSender(queue);
@@ -125,7 +125,7 @@ class ProtonTransactionsTest {
 
     @Test
     @Spec({"1.0 §4.3", "1.0 §4.4.1"})
-    void shouldFailTogetherWithWhatIsRefused(Lab lab) throws Exception {
+    void shouldFailAfterRejectedMessage(Lab lab) throws Exception {
         String full = ProtonClient.queue(lab);
         String free = ProtonClient.queue(lab);
         lab.limit(AddressSetting.match(full).maxMessages(3).fullPolicy(FullPolicy.FAIL));
@@ -147,10 +147,10 @@ class ProtonTransactionsTest {
         assertThat(lab.drain(free)).containsExactly("kept");
     }
 
-    /** Its outcome is told as the transaction's, and the transaction can't be committed. */
+    /** The rejection is reported in a transactional state. */
     @Test
     @Spec({"1.0 §4.3", "1.0 §4.4.1"})
-    void shouldFailTogetherWithAMessageForWhichThereIsNoAddress(Lab lab) throws Exception {
+    void shouldFailAfterMessageForUnknownAddress(Lab lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Session session = ProtonClient.connect(lab).openSession();
         Sender relay = session.openAnonymousSender();

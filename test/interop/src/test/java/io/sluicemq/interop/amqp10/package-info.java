@@ -1,2 +1,2 @@
-/** AMQP 1.0 as its clients speak it. */
+/** Interoperability tests with AMQP 1.0 clients. */
 package io.sluicemq.interop.amqp10;

@@ -29,7 +29,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** One channel publishes to a queue that is full, and all else of its connection goes on. */
+/** A channel blocked on a full queue must not delay other traffic on its connection. */
 @ExtendWith(LabExtension.class)
 @BeyondRabbitMq("has no limit that producers wait for")
 class HeadOfLineTest {
@@ -43,7 +43,7 @@ class HeadOfLineTest {
         return persistent ? MessageProperties.MINIMAL_PERSISTENT_BASIC : MessageProperties.MINIMAL_BASIC;
     }
 
-    /** Takes numbered messages, which must be all, in order. */
+    /** Consumes numbered messages and checks that they are complete and in order. */
     private static void drain(Channel channel, String queue, int from, int to) throws Exception {
         channel.basicQos(200);
         Mailbox mailbox = Lab.consume(channel, queue, false);
@@ -65,7 +65,7 @@ class HeadOfLineTest {
         "TRANSACTED, true"})
     @Reported({"ActiveMQ PFC page", "spring-projects/spring-amqp#673"})
     @Spec({"0-9-1 channel.flow", "0-9-1 basic.publish", "0-9-1 tx.commit", "RabbitMQ publisher confirms"})
-    void shouldLetEverythingElseOfTheConnectionGoOn(Mode mode, boolean persistent, Lab lab) throws Exception {
+    void shouldNotBlockOtherTrafficOnTheConnection(Mode mode, boolean persistent, Lab lab) throws Exception {
         String full = lab.queue();
         String free = lab.queue();
         lab.limit(AddressSetting.match(full).maxMessages(LIMIT).fullPolicy(FullPolicy.BLOCK));
@@ -81,7 +81,7 @@ class HeadOfLineTest {
         drain(connection.createChannel(), free, 0, MESSAGES_BESIDE);
         beside.shouldFinish();
 
-        // Declarations, basic.get and acknowledgements, on another channel and on the one that is held.
+        // Declarations, basic.get and acknowledgements work on both the blocked channel and another one.
         for (Channel channel : mode == Mode.TRANSACTED
                 ? List.of(connection.createChannel())
                 : List.of(connection.createChannel(), held)) {
@@ -106,7 +106,7 @@ class HeadOfLineTest {
 
     @Test
     @Spec({"0-9-1 §4.2.7", "0-9-1 channel.flow"})
-    void shouldKeepTheConnectionAliveWhileItsPublisherIsHeld(Lab lab) throws Exception {
+    void shouldKeepABlockedConnectionAlive(Lab lab) throws Exception {
         String full = lab.queue();
         lab.limit(AddressSetting.match(full).maxMessages(LIMIT).fullPolicy(FullPolicy.BLOCK));
         Connection connection = lab.connect(factory -> factory.setRequestedHeartbeat(1));
@@ -116,7 +116,7 @@ class HeadOfLineTest {
                 Sender.start(connection.createChannel(), full, Mode.PLAIN, properties(false), MESSAGES, BODY_BYTES);
         Lab.until("it is held", () -> lab.counters().parkedMessages() > 0 && sender.isHeld());
 
-        // Longer than either side goes without hearing of the other one.
+        // Longer than the heartbeat timeout of either side.
         await().during(Duration.ofMillis(3_200)).atMost(Duration.ofSeconds(5))
                 .until(() -> connection.isOpen() && sender.isHeld());
 

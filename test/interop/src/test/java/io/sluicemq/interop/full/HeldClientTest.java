@@ -33,7 +33,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The RabbitMQ client's publishers while they are held, and how that ends: by room, by a close of either side, by a loss. */
+/** Blocked RabbitMQ Java publishers, released by freed capacity, a close from either side or connection loss. */
 @ExtendWith(LabExtension.class)
 @BeyondRabbitMq("has no limit that producers wait for")
 class HeldClientTest {
@@ -44,7 +44,7 @@ class HeldClientTest {
 
     private String full;
 
-    /** A publisher that is held, since its queue is full. */
+    /** Starts a publisher and waits until its full queue blocks it. */
     private Sender hold(Lab lab, Channel channel, Mode mode) throws Exception {
         full = lab.queue();
         lab.limit(AddressSetting.match(full).maxMessages(LIMIT).fullPolicy(FullPolicy.BLOCK));
@@ -54,7 +54,7 @@ class HeldClientTest {
         return sender;
     }
 
-    /** Takes so many messages, which must be all there are; their numbers. */
+    /** Consumes exactly {@code count} messages and returns their numbers. */
     private List<Integer> drain(Lab lab, int count) throws Exception {
         Channel channel = lab.connect().createChannel();
         Mailbox mailbox = Lab.consume(channel, full, true);
@@ -81,7 +81,7 @@ class HeldClientTest {
     @ParameterizedTest
     @EnumSource(value = Mode.class, names = {"PLAIN", "CONFIRMED"})
     @Spec({"0-9-1 channel.flow", "0-9-1 channel.close"})
-    void shouldCloseAHeldChannelWhenAllOfItIsStored(Mode mode, Lab lab) throws Exception {
+    void shouldCloseABlockedChannelOnceItsMessagesAreStored(Mode mode, Lab lab) throws Exception {
         Connection connection = lab.connect();
         Channel channel = connection.createChannel(7);
         Sender sender = hold(lab, channel, mode);
@@ -101,7 +101,7 @@ class HeldClientTest {
 
     @Test
     @Spec({"0-9-1 channel.flow", "0-9-1 connection.close"})
-    void shouldCloseAConnectionWithAHeldChannelWhenAllOfItIsStored(Lab lab) throws Exception {
+    void shouldCloseABlockedConnectionOnceItsMessagesAreStored(Lab lab) throws Exception {
         Connection connection = lab.connect();
         Sender sender = hold(lab, connection.createChannel(), Mode.CONFIRMED);
 
@@ -115,11 +115,11 @@ class HeldClientTest {
         Sender.shouldBeNumbers(numbers, 0, sender.sent());
     }
 
-    /** A close with a time-out, and an abort, which is one that tells of nothing, end what waits. */
+    /** Covers both close with a timeout and abort, which differs only in not throwing. */
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     @Spec({"0-9-1 channel.flow", "0-9-1 connection.close"})
-    void shouldForgetWhatIsParkedOfAConnectionThatIsNotClosedInTime(boolean aborts, Lab lab) throws Exception {
+    void shouldDropParkedPublishesOnCloseTimeout(boolean aborts, Lab lab) throws Exception {
         long before = lab.counters().droppedUnconfirmed();
         Connection connection = lab.connect();
         Sender sender = hold(lab, connection.createChannel(), Mode.CONFIRMED);
@@ -133,14 +133,14 @@ class HeldClientTest {
 
         assertThat(sender.failure()).isInstanceOf(ShutdownSignalException.class);
         lab.awaitParked(0);
-        // Some may have been under way yet when it was held.
+        // Some messages may have been in flight when the publisher was blocked.
         assertThat(lab.counters().droppedUnconfirmed() - before).isBetween(parked, (long) sender.sent());
         assertThat(lab.drain(full)).hasSize(LIMIT);
     }
 
     @Test
     @Spec("0-9-1 channel.flow")
-    void shouldForgetWhatIsParkedOfAConnectionThatIsLost(Lab lab) throws Exception {
+    void shouldDropParkedPublishesOnConnectionLoss(Lab lab) throws Exception {
         Connection connection = lab.connect();
         Sender sender = hold(lab, connection.createChannel(), Mode.PLAIN);
 
@@ -153,7 +153,7 @@ class HeldClientTest {
 
     @Test
     @Spec({"0-9-1 channel.flow", "0-9-1 queue.delete"})
-    void shouldLetAPublisherGoOnWhenItsQueueIsDeleted(Lab lab) throws Exception {
+    void shouldUnblockWhenTheQueueIsDeleted(Lab lab) throws Exception {
         Sender sender = hold(lab, lab.channel(), Mode.CONFIRMED);
 
         lab.channel().queueDelete(full);
@@ -163,7 +163,7 @@ class HeldClientTest {
 
     @Test
     @Spec({"0-9-1 channel.flow", "0-9-1 queue.purge"})
-    void shouldHoldAndReleaseAPublisherAgainAndAgain(Lab lab) throws Exception {
+    void shouldBlockAndUnblockRepeatedly(Lab lab) throws Exception {
         Sender sender = hold(lab, lab.channel(), Mode.PLAIN);
         Channel purging = lab.channel();
         int sent = 0;
@@ -184,7 +184,7 @@ class HeldClientTest {
 
     @Test
     @Spec({"0-9-1 tx.commit", "0-9-1 tx.rollback"})
-    void shouldCommitWhenThereIsRoomForAll(Lab lab) throws Exception {
+    void shouldCommitWhenAllMessagesFit(Lab lab) throws Exception {
         full = lab.queue();
         lab.limit(AddressSetting.match(full).maxMessages(10).fullPolicy(FullPolicy.BLOCK));
         Connection connection = lab.connect();
@@ -210,10 +210,10 @@ class HeldClientTest {
         Sender.shouldBeNumbers(numbers, 1, 16);
     }
 
-    /** By frames, as the client does not look at what comes between its close and the answer to it. */
+    /** Uses raw frames, because the Java client ignores frames between close and close-ok. */
     @Test
     @Spec({"RabbitMQ publisher confirms", "0-9-1 channel.close"})
-    void shouldConfirmBeforeItAnswersTheClose(Lab lab) throws Exception {
+    void shouldConfirmBeforeCloseOk(Lab lab) throws Exception {
         full = lab.queue();
         lab.limit(AddressSetting.match(full).maxMessages(10).fullPolicy(FullPolicy.BLOCK));
         RawAmqp raw = lab.raw();
@@ -240,7 +240,7 @@ class HeldClientTest {
 
     @Test
     @Spec({"0-9-1 channel.close", "0-9-1 channel.flow"})
-    void shouldTellAHeldPublisherThatItHasWaitedTooLong(Lab lab) throws Exception {
+    void shouldReportABlockTimeout(Lab lab) throws Exception {
         full = lab.queue();
         lab.limit(AddressSetting.match(full).maxMessages(LIMIT).fullPolicy(FullPolicy.BLOCK)
                 .holdLimit(Duration.ofSeconds(1)));

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What each policy does with what finds no room, and what its publisher is told. */
+/** The address-full policies as observed by a publisher. */
 @ExtendWith(LabExtension.class)
 @BeyondRabbitMq("has no limits of addresses")
 class PoliciesTest {
@@ -47,7 +47,7 @@ class PoliciesTest {
 
     @Test
     @Spec("RabbitMQ publisher confirms")
-    void shouldNackWhatFindsNoRoom(Lab lab) throws Exception {
+    void shouldNackWhenFull(Lab lab) throws Exception {
         String queue = lab.queue();
         lab.limit(AddressSetting.match(queue).maxMessages(LIMIT).fullPolicy(FullPolicy.FAIL));
         Channel channel = lab.channel();
@@ -74,7 +74,7 @@ class PoliciesTest {
 
     @Test
     @Spec("0-9-1 tx.commit")
-    void shouldFailACommitThatFindsNoRoomAndDoNothingOfIt(Lab lab) throws Exception {
+    void shouldFailACommitAtomicallyWhenFull(Lab lab) throws Exception {
         String queue = lab.queue();
         String other = lab.queue();
         lab.limit(AddressSetting.match(queue).maxMessages(LIMIT).fullPolicy(FullPolicy.FAIL));
@@ -94,7 +94,7 @@ class PoliciesTest {
 
     @Test
     @Spec({"0-9-1 basic.publish", "RabbitMQ publisher confirms"})
-    void shouldDropWhatFindsNoRoomAndCountIt(Lab lab) throws Exception {
+    void shouldDropAndCountWhenFull(Lab lab) throws Exception {
         String fanout = lab.exchange(BuiltinExchangeType.FANOUT);
         String limited = lab.boundQueue(fanout, "");
         String other = lab.boundQueue(fanout, "");
@@ -114,7 +114,7 @@ class PoliciesTest {
     void shouldKeepTheNewestInARing(boolean byMessages, Lab lab) throws Exception {
         String queue = lab.queue();
         AddressSetting setting = AddressSetting.match(queue).fullPolicy(FullPolicy.RING);
-        // A message of ten bytes counts its header and what it takes beside it, too.
+        // A message's accounted size includes its header and a fixed overhead.
         lab.limit(byMessages ? setting.maxMessages(LIMIT) : setting.maxSizeBytes(3_000));
         Channel channel = lab.channel();
         Confirms confirms = Confirms.on(channel);
@@ -131,11 +131,11 @@ class PoliciesTest {
         }
     }
 
-    // ---- block, and how long
+    // ---- block and its timeout
 
     @Test
     @Spec("RabbitMQ publisher confirms")
-    void shouldNackWhatHasWaitedTooLong(Lab lab) throws Exception {
+    void shouldNackAfterTheBlockTimeout(Lab lab) throws Exception {
         String queue = lab.queue();
         lab.limit(AddressSetting.match(queue).maxMessages(LIMIT).fullPolicy(FullPolicy.BLOCK)
                 .holdLimit(Duration.ofSeconds(1)));
@@ -151,7 +151,7 @@ class PoliciesTest {
 
     @Test
     @Spec("0-9-1 basic.publish")
-    void shouldRefuseAMessageThatIsLargerThanItsAddressMayHold(Lab lab) throws Exception {
+    void shouldRejectAMessageLargerThanTheAddressLimit(Lab lab) throws Exception {
         String queue = lab.queue();
         lab.limit(AddressSetting.match(queue).maxSizeBytes(10_000).fullPolicy(FullPolicy.BLOCK));
         Channel confirming = lab.channel();
@@ -170,7 +170,7 @@ class PoliciesTest {
 
     @Test
     @Spec("RabbitMQ publisher confirms")
-    void shouldPageUpToItsLimitAndThenHold(Lab lab) throws Exception {
+    void shouldPageUpToTheLimitAndThenBlock(Lab lab) throws Exception {
         String queue = lab.queue();
         lab.limit(AddressSetting.match(queue).maxSizeBytes(20_000).pageLimitBytes(100_000)
                 .fullPolicy(FullPolicy.PAGE));
@@ -195,7 +195,7 @@ class PoliciesTest {
 
     @Test
     @Spec("0-9-1 basic.publish")
-    void shouldHoldWhatComesByAFullExchange(Lab lab) throws Exception {
+    void shouldBlockPublishesToAFullExchange(Lab lab) throws Exception {
         String fanout = lab.exchange(BuiltinExchangeType.FANOUT);
         String one = lab.boundQueue(fanout, "");
         String two = lab.boundQueue(fanout, "");
@@ -208,7 +208,7 @@ class PoliciesTest {
         AddressState state = lab.address(fanout);
         assertThat(state.kind()).isEqualTo("exchange");
         assertThat(state.usedMessages()).isEqualTo(20);
-        // What comes to one of its queues by name is nothing of the exchange's.
+        // A message published directly to a bound queue does not count against the exchange.
         lab.send(one, "by name");
 
         assertThat(lab.take(one)).hasSize(21);
@@ -220,7 +220,7 @@ class PoliciesTest {
 
     @Test
     @Spec("0-9-1 basic.publish")
-    void shouldHoldUntilThereIsRoomInEveryQueue(Lab lab) throws Exception {
+    void shouldBlockUntilEveryQueueHasCapacity(Lab lab) throws Exception {
         String fanout = lab.exchange(BuiltinExchangeType.FANOUT);
         String one = lab.boundQueue(fanout, "");
         String two = lab.boundQueue(fanout, "");
@@ -231,7 +231,7 @@ class PoliciesTest {
         publish(channel, fanout, "", 1, 20);
         assertThat(confirms.acked(5)).hasSize(5);
         lab.awaitParked(15);
-        // The other one has room, and holds none for those that wait.
+        // Blocked publishes reserve no capacity in the other queue.
         assertThat(lab.address(two).usedMessages()).isEqualTo(5);
         lab.send(two, "by name");
 
@@ -251,7 +251,7 @@ class PoliciesTest {
 
     @Test
     @Spec("0-9-1 basic.publish")
-    void shouldHoldAllProducersOfAFullVirtualHost() throws Exception {
+    void shouldBlockAllProducersOfAFullVirtualHost() throws Exception {
         try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.virtualHostLimit("/", null, 20L))) {
             Lab lab = Lab.at(broker);
             String one = lab.queue();

@@ -38,7 +38,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Clients by TLS, with and without a certificate of their own. */
+/** TLS clients with and without a client certificate. */
 @DisabledIfSystemProperty(named = "interop.uri", matches = ".+", disabledReason = "needs a broker with TLS of its own")
 class TlsTest {
 
@@ -109,7 +109,7 @@ class TlsTest {
         assertThatThrownBy(wrong::newConnection).hasMessageContaining("ACCESS_REFUSED");
     }
 
-    /** RFC 4422 appendix A; the name that was proved is the user's: 0-9-1's user-id is held against it. */
+    /** RFC 4422 appendix A. The user-id property is validated against the authenticated name. */
     @Test
     @Spec("0-9-1 connection.start-ok")
     void shouldLogInByCertificate() throws Exception {
@@ -126,7 +126,7 @@ class TlsTest {
     }
 
     @Test
-    void shouldRefuseACertificateThatIsNoUsersAndAClientWithout() {
+    void shouldRejectUnknownAndMissingCertificates() {
         try (var log = new LogCapture()) {
             assertThatThrownBy(() -> external("nobody").newConnection()).hasMessageContaining("EXTERNAL");
             assertThatThrownBy(() -> external(null).newConnection()).isInstanceOf(IOException.class);
@@ -169,7 +169,7 @@ class TlsTest {
     }
 
     @Test
-    void shouldCloseWhoMistakesThePort() {
+    void shouldCloseClientsOnTheWrongPort() {
         try (var log = new LogCapture()) {
             ConnectionFactory plain = new ConnectionFactory();
             plain.setPort(broker.port("amqps"));
@@ -182,9 +182,9 @@ class TlsTest {
         }
     }
 
-    /** The client takes EXTERNAL where it is offered, whatever name and password it was given. */
+    /** The client prefers EXTERNAL when offered, even if it has a user name and password. */
     @Test
-    void shouldLetQpidJmsInByItsCertificate() throws Exception {
+    void shouldAuthenticateQpidJmsByCertificate() throws Exception {
         System.setProperty("qpid.amqp.version", "0-91");
         try {
             String url = "amqp://x:y@/?brokerlist='tcp://127.0.0.1:" + broker.port("amqps")
@@ -220,14 +220,14 @@ class TlsTest {
 
     @Test
     @Spec("1.0 §5.2")
-    void shouldLetClientsOfAmqp10InByPassword() {
+    void shouldAuthenticateAmqp10ByPassword() {
         carry(jms(), "ann", "secret");
         assertThatThrownBy(() -> carry(jms(), "ann", "wrong")).isInstanceOf(JMSSecurityRuntimeException.class);
     }
 
     @Test
     @Spec("1.0 §5.2")
-    void shouldLetClientsOfAmqp10InByCertificate() {
+    void shouldAuthenticateAmqp10ByCertificate() {
         carry(
                 jms("&transport.keyStoreLocation=" + certificates.keyStore("ann"),
                         "&transport.keyStorePassword=" + TestCertificates.PASSWORD),
@@ -253,10 +253,10 @@ class TlsTest {
         return options;
     }
 
-    /** It takes the first it can of what is offered. The name that was proved is the user's, which a message's user-id is held against. */
+    /** The client uses the first offered mechanism it supports. The user-id is validated against that login. */
     @Test
     @Spec({"1.0 §5.2", "1.0 §5.3.2"})
-    void shouldLetProtonInByPasswordOrCertificate() throws Exception {
+    void shouldAuthenticateProtonByPasswordOrCertificate() throws Exception {
         carry(new ConnectionOptions().user("ann").password("secret"), null, "ann");
         carry(byMechanism("EXTERNAL"), "ann", "ann");
         assertThatThrownBy(() -> carry(byMechanism("EXTERNAL"), "ann", "bob"))

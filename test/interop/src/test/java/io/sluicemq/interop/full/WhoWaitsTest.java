@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What {@code sluicemq why} tells of a broker's process while producers wait, and what {@code sluicemq reload} does for them. */
+/** Runs {@code sluicemq why} and {@code sluicemq reload} against a broker process with blocked producers. */
 @DisabledIfSystemProperty(named = "interop.uri", matches = ".+", disabledReason = "needs a broker's process of its own")
 class WhoWaitsTest {
 
@@ -86,7 +86,7 @@ class WhoWaitsTest {
         return new ProcessBuilder(command).redirectError(folder.resolve("log").toFile()).start();
     }
 
-    /** Runs a command to its successful end; what it prints. */
+    /** Runs a command, checks that it succeeds and returns its output. */
     private List<String> answer(String... arguments) throws Exception {
         List<String> all = new ArrayList<>(List.of(arguments));
         all.addAll(List.of("--data", data()));
@@ -98,7 +98,7 @@ class WhoWaitsTest {
 
     @Test
     @Spec("0-9-1 channel.flow")
-    void shouldTellWhoWaitsForWhatAndWhoCouldMakeRoom() throws Exception {
+    void shouldReportBlockedProducersAndTheCause() throws Exception {
         lab.channel().queueDeclare(lab.forget("orders"), true, false, false, Map.of());
         Connection consuming = lab.connect();
         Channel slow = consuming.createChannel();
@@ -110,25 +110,25 @@ class WhoWaitsTest {
                 100);
         mailbox.next(7);
         Lab.until("it waits", () -> sender.sent() == 50 && sender.isHeld() && lab.depth("orders") == 13);
-        publishing.createChannel(); // answered when all that was sent before has come
+        publishing.createChannel(); // a round trip, so all earlier frames have arrived
 
         List<String> lines = answer("why");
 
-        assertThat(lines.get(0)).isEqualTo("queue orders in virtual host /: 1 producer waits");
+        assertThat(lines.get(0)).isEqualTo("queue orders in virtual host /: 1 producer blocked");
         assertThat(lines.get(1)).contains("20 of 20 messages").contains("policy block");
         assertThat(lines.get(2)).matches("  1\\. channel 2 of 127\\.0\\.0\\.1:" + port(publishing)
-                + " -> 127\\.0\\.0\\.1:\\d+ has waited [0-9.]+ m?s for max-messages 20, with 30 messages, .*");
-        assertThat(lines.get(3)).isEqualTo("  who could make room:");
+                + " -> 127\\.0\\.0\\.1:\\d+ blocked for [0-9.]+ m?s by max-messages 20, with 30 messages, .*");
+        assertThat(lines.get(3)).isEqualTo("  consumers that can free capacity:");
         assertThat(lines.get(4)).isEqualTo("    queue orders: 13 ready, 7 unacknowledged");
         assertThat(lines.get(5)).matches("      consumer " + Pattern.quote(mailbox.tag()) + " of 127\\.0\\.0\\.1:"
-                + port(consuming) + " -> .*: 7 unacknowledged, acknowledges 0\\.0 a second");
+                + port(consuming) + " -> .*: 7 unacknowledged, acknowledges 0\\.0 per second");
         assertThat(answer("why", "127.0.0.1:" + port(publishing))).anyMatch(line -> line.contains("channel 2 of "));
 
-        // A higher limit lets it go on, and then nobody waits.
+        // Raising the limit unblocks the producer.
         limit(100);
         assertThat(answer("reload")).first().asString().endsWith("changed address-settings.");
         sender.shouldFinish();
-        assertThat(answer("why")).containsExactly("Nobody waits, and no address is full.");
+        assertThat(answer("why")).containsExactly("No producer is blocked and no address is full.");
         slow.basicAck(0, true);
     }
 

@@ -1,2 +1,2 @@
-/** Full addresses as real clients meet them: who is held, what is told, what goes on meanwhile, and that nothing is lost. */
+/** Full addresses with real clients: blocking, notifications, isolation of other traffic and message safety. */
 package io.sluicemq.interop.full;

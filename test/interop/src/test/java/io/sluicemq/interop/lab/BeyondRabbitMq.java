@@ -7,13 +7,13 @@ import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 
 /**
- * A test that asks for more, or for something else, than RabbitMQ 3.10 does; it is not run against RabbitMQ, unless
- * {@code -Dinterop.beyond=true}. Evaluated by {@link LabExtension}.
+ * Marks a test whose expectation differs from RabbitMQ 3.10. {@link LabExtension} skips it when running against
+ * RabbitMQ, unless {@code -Dinterop.beyond=true} is set.
  */
 @Documented
 @Retention(RetentionPolicy.RUNTIME)
 @Target({ElementType.METHOD, ElementType.TYPE})
 public @interface BeyondRabbitMq {
-    /** What RabbitMQ does instead. */
+    /** RabbitMQ's behaviour. */
     String value();
 }

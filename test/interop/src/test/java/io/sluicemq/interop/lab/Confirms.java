@@ -10,10 +10,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 
-/**
- * The confirms of a channel, each tag by itself. The client's thread fills it, the test's empties it; a tag confirmed twice,
- * or before it was published, is an error at once.
- */
+/** Records a channel's confirms per tag for the test thread. A duplicate or premature confirm is an error. */
 public final class Confirms {
 
     private final Channel channel;
@@ -51,22 +48,22 @@ public final class Confirms {
         outcome.addAll(settled);
     }
 
-    /** The next tags acknowledged, waited for. */
+    /** Waits for the next acked tags. */
     public List<Long> acked(int count) throws InterruptedException {
         return take(acked, count);
     }
 
-    /** The next tags refused, waited for. */
+    /** Waits for the next nacked tags. */
     public List<Long> nacked(int count) throws InterruptedException {
         return take(nacked, count);
     }
 
-    /** How many acknowledged tags were not asked for yet. */
+    /** Returns the number of acked tags not yet retrieved. */
     public int ackedCount() {
         return acked.size();
     }
 
-    /** How many refused tags were not asked for yet. */
+    /** Returns the number of nacked tags not yet retrieved. */
     public int nackedCount() {
         return nacked.size();
     }

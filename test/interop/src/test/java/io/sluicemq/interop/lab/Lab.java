@@ -40,8 +40,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 
 /**
- * What a test works with: connections of the RabbitMQ client, queues and exchanges with names nobody else has, and shorthand
- * for what every test does. The test's thread uses it. Whatever it has opened or declared is gone when it {@link #leave}s.
+ * Provides a test with RabbitMQ client connections, uniquely named queues and exchanges, and common operations.
+ * {@link #leave} removes everything it created. Used only by the test thread.
  */
 public final class Lab {
 
@@ -54,7 +54,7 @@ public final class Lab {
     private final List<AutoCloseable> others = new ArrayList<>();
     private final Deque<String> queues = new ArrayDeque<>();
     private final Deque<String> exchanges = new ArrayDeque<>();
-    /** What earlier tests have left by their failure. */
+    /** Resources leaked by earlier failed tests. */
     private final Presence before;
 
     private Connection main;
@@ -68,12 +68,12 @@ public final class Lab {
         this.before = broker instanceof EmbeddedBroker embedded ? Presence.of(embedded.counters()) : Presence.NONE;
     }
 
-    /** A place at a broker that the test has started itself. */
+    /** Creates a fixture for a broker started by the test. */
     public static Lab at(BrokerUnderTest broker) {
         return new Lab(broker, false);
     }
 
-    /** The name that a broker gives itself. */
+    /** Returns the broker's product name. */
     public static String product(BrokerUnderTest broker) {
         try (Connection connection = factory(broker).newConnection()) {
             return String.valueOf(connection.getServerProperties().get("product"));
@@ -99,25 +99,23 @@ public final class Lab {
         return factory;
     }
 
-    /** Where everything happens. */
     public BrokerUnderTest broker() {
         return broker;
     }
 
-    /** Whether the broker is RabbitMQ, for the few details in which it is as right as we are and different. */
+    /** Whether the broker is RabbitMQ, for the few cases where its behaviour is different but equally valid. */
     public boolean atRabbitMq() {
         return rabbitMq;
     }
 
     // ---- connections
 
-    /** A new connection. */
     public Connection connect() throws IOException, TimeoutException {
         return connect(factory -> {
         });
     }
 
-    /** A new connection, with something set otherwise. */
+    /** Opens a connection with custom settings. */
     public Connection connect(Consumer<ConnectionFactory> settings) throws IOException, TimeoutException {
         ConnectionFactory factory = factory(broker);
         Socket[] last = new Socket[1];
@@ -136,16 +134,16 @@ public final class Lab {
         return main.createChannel();
     }
 
-    /** Ends a connection's stream without a word of the protocol, as a killed process does. */
+    /** Closes the socket without a protocol close, as a killed process would. */
     public void cut(Connection connection) throws IOException {
         Socket socket = connections.remove(connection);
         socket.setSoLinger(true, 0);
         socket.close();
-        // The client's own thread may not have noticed yet: a close would fail on the socket, an abort doesn't mind.
+        // The client may not have noticed yet. Unlike close, abort ignores the socket error.
         others.add(connection::abort);
     }
 
-    /** A connection refused while it was opened. */
+    /** Attempts a connection that must be refused, and returns the reason. */
     public Refusal refusedConnection(Consumer<ConnectionFactory> settings) {
         return Refusal.of(() -> connect(settings));
     }
@@ -165,7 +163,7 @@ public final class Lab {
         return closing(RawAmqp.open(broker, channelMax, frameMax));
     }
 
-    /** Has something closed when the test is over. */
+    /** Registers a resource to close after the test. */
     public <T extends AutoCloseable> T closing(T other) {
         others.add(other);
         return other;
@@ -173,7 +171,7 @@ public final class Lab {
 
     // ---- topology
 
-    /** A name that nobody else has. */
+    /** Returns a unique name. */
     public String name(String hint) {
         return hint + "-" + RUN + "-" + NAMES.incrementAndGet();
     }
@@ -190,7 +188,7 @@ public final class Lab {
         return forget(queue);
     }
 
-    /** Has a queue that the test declares deleted when it is over; returns its name. */
+    /** Registers a queue for deletion after the test; returns its name. */
     public String forget(String queue) {
         queues.push(queue);
         return queue;
@@ -208,13 +206,12 @@ public final class Lab {
         return forgetExchange(exchange);
     }
 
-    /** Has an exchange that the test declares deleted when it is over; returns its name. */
+    /** Registers an exchange for deletion after the test; returns its name. */
     public String forgetExchange(String exchange) {
         exchanges.push(exchange);
         return exchange;
     }
 
-    /** Binds a queue. */
     public void bind(String queue, String exchange, String key) throws IOException, TimeoutException {
         bind(queue, exchange, key, Map.of());
     }
@@ -236,7 +233,6 @@ public final class Lab {
         return admin().queueDeclarePassive(queue).getMessageCount();
     }
 
-    /** Whether a queue of that name exists. */
     public boolean queueExists(String queue) throws IOException, TimeoutException {
         try {
             admin().queueDeclarePassive(queue);
@@ -246,7 +242,6 @@ public final class Lab {
         }
     }
 
-    /** Whether an exchange of that name exists. */
     public boolean exchangeExists(String exchange) throws IOException, TimeoutException {
         try {
             admin().exchangeDeclarePassive(exchange);
@@ -297,7 +292,7 @@ public final class Lab {
         publisher.waitForConfirmsOrDie(5_000);
     }
 
-    /** Publishes numbered messages from one number to another, both included, and waits until they are confirmed. */
+    /** Publishes messages numbered {@code from} to {@code to}, inclusive, and waits for the confirms. */
     public void sendNumbers(String queue, int from, int to) throws Exception {
         for (int i = from; i <= to; i++) {
             publisher().basicPublish("", queue, null, bytes(Integer.toString(i)));
@@ -313,12 +308,12 @@ public final class Lab {
         return publisher;
     }
 
-    /** Takes all ready messages from a queue for good, and returns their bodies. */
+    /** Consumes all ready messages and returns their bodies. */
     public List<String> drain(String queue) throws IOException, TimeoutException {
         return take(queue).stream().map(Lab::text).toList();
     }
 
-    /** Takes all ready messages from a queue for good. */
+    /** Consumes all ready messages. */
     public List<GetResponse> take(String queue) throws IOException, TimeoutException {
         List<GetResponse> all = new ArrayList<>();
         for (GetResponse next = admin().basicGet(queue, true); next != null; next = admin.basicGet(queue, true)) {
@@ -332,23 +327,19 @@ public final class Lab {
         return consume(channel(), queue, false);
     }
 
-    /** Starts a consumer on a channel. */
     public static Mailbox consume(Channel channel, String queue, boolean autoAck) throws IOException {
         return consume(channel, queue, autoAck, Map.of());
     }
 
-    /** Starts a consumer with arguments on a channel. */
     public static Mailbox consume(Channel channel, String queue, boolean autoAck, Map<String, Object> arguments)
             throws IOException {
         return new Mailbox(channel).open(queue, autoAck, arguments);
     }
 
-    /** A body. */
     public static byte[] bytes(String body) {
         return body.getBytes(StandardCharsets.UTF_8);
     }
 
-    /** A body's text. */
     public static String text(GetResponse response) {
         return new String(response.getBody(), StandardCharsets.UTF_8);
     }
@@ -377,39 +368,38 @@ public final class Lab {
         return (EmbeddedBroker) broker;
     }
 
-    /** Gives addresses limits, in place of all others, until the test is over. */
+    /** Replaces all address settings for the duration of the test. */
     public void limit(AddressSetting... limits) {
         embedded().addressSettings(List.of(limits));
         limited = true;
     }
 
-    /** The broker's numbers now. */
     public BrokerCounters counters() {
         return embedded().counters();
     }
 
-    /** What an address holds now, and who waits for it. */
+    /** Returns an address's current usage and blocked producers. */
     public AddressState address(String name) {
         return embedded().address(name);
     }
 
-    /** Waits until so many publishes wait for room. */
+    /** Waits until the given number of publishes is parked. */
     public void awaitParked(long messages) {
         await().pollInterval(Duration.ofMillis(5)).atMost(Duration.ofSeconds(10))
                 .untilAsserted(() -> assertThat(counters().parkedMessages()).isEqualTo(messages));
     }
 
-    /** Waits for something that happens soon. */
+    /** Waits for a condition, with a short timeout. */
     public static void until(String what, Callable<Boolean> condition) {
         await(what).pollInterval(Duration.ofMillis(5)).atMost(Duration.ofSeconds(20)).until(condition);
     }
 
-    // ---- the end
+    // ---- cleanup
 
     /** Closes every connection, then deletes what is left. */
     public void leave() throws Exception {
         if (limited) {
-            // Whoever waits for room can't close its connection in order.
+            // A blocked producer cannot close its connection gracefully.
             embedded().addressSettings(List.of());
         }
         for (AutoCloseable other : others) {
@@ -434,7 +424,7 @@ public final class Lab {
         }
     }
 
-    /** Checks, where it can be seen, that nothing is left at the broker, and that it has met no defect of its own. */
+    /** Asserts that the broker has no leaked resources and no failed tasks. */
     private void shouldHaveLeftNothing(EmbeddedBroker embedded) {
         await().pollDelay(Duration.ZERO).pollInterval(Duration.ofMillis(5)).atMost(Duration.ofSeconds(5))
                 .untilAsserted(() -> {
@@ -450,7 +440,7 @@ public final class Lab {
         try {
             connection.close();
         } catch (AlreadyClosedException e) {
-            // the test was about that
+            // already closed by the test
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

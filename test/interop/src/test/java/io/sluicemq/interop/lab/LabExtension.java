@@ -10,14 +10,12 @@ import org.junit.jupiter.api.extension.ParameterContext;
 import org.junit.jupiter.api.extension.ParameterResolver;
 import org.junit.platform.commons.support.AnnotationSupport;
 
-/**
- * Gives each test a {@link Lab} of its own at a broker that all share, and checks after it that it left nothing behind.
- */
+/** Injects a new {@link Lab} on a shared broker into each test, and checks for leaks afterwards. */
 public final class LabExtension implements ParameterResolver, AfterEachCallback, ExecutionCondition {
 
     private static final Namespace HERE = Namespace.create(LabExtension.class);
 
-    /** The broker, started once a JVM and closed at its end. */
+    /** The shared broker, started once per JVM. */
     private record Shared(BrokerUnderTest broker, boolean rabbitMq) implements AutoCloseable {
 
         static Shared start() {

@@ -17,7 +17,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 
-/** A consumer that keeps what comes, in order, for a test to look at. The client's thread fills it, the test's empties it. */
+/** A consumer that queues deliveries in order for the test thread. */
 public final class Mailbox extends DefaultConsumer {
 
     private final BlockingQueue<Delivery> arrived = new LinkedBlockingQueue<>();
@@ -38,30 +38,29 @@ public final class Mailbox extends DefaultConsumer {
         cancelled.countDown();
     }
 
-    /** Starts consuming on the mailbox's channel. */
     Mailbox open(String queue, boolean autoAck, Map<String, Object> arguments) throws IOException {
         tag = getChannel().basicConsume(queue, autoAck, arguments, this);
         return this;
     }
 
-    /** The consumer's tag; {@link #getConsumerTag} knows it only some time later. */
+    /** Returns the consumer tag; {@link #getConsumerTag} is set only asynchronously. */
     public String tag() {
         return tag;
     }
 
-    /** The next delivery, waited for. */
+    /** Waits for the next delivery. */
     public Delivery next() throws InterruptedException {
         Delivery delivery = arrived.poll(5, TimeUnit.SECONDS);
         assertThat(delivery).as("a delivery within 5 s").isNotNull();
         return delivery;
     }
 
-    /** The next delivery's body, waited for. */
+    /** Waits for the next delivery and returns its body. */
     public String nextBody() throws InterruptedException {
         return text(next());
     }
 
-    /** The next deliveries, waited for. */
+    /** Waits for the next deliveries. */
     public List<Delivery> next(int count) throws InterruptedException {
         List<Delivery> deliveries = new ArrayList<>(count);
         while (deliveries.size() < count) {
@@ -70,22 +69,22 @@ public final class Mailbox extends DefaultConsumer {
         return deliveries;
     }
 
-    /** The bodies of the next deliveries, waited for. */
+    /** Waits for the next deliveries and returns their bodies. */
     public List<String> bodies(int count) throws InterruptedException {
         return next(count).stream().map(Mailbox::text).toList();
     }
 
-    /** How many deliveries wait here. */
+    /** Returns the number of queued deliveries. */
     public int size() {
         return arrived.size();
     }
 
-    /** Checks that nothing waits here after the broker has answered to something else on the same channel. */
+    /** Asserts that no delivery is queued after a round trip on the channel. */
     public void shouldBeEmpty() throws IOException {
         shouldBeEmptyBut(0);
     }
 
-    /** Checks how many wait here after the broker has answered to something else on the same channel. */
+    /** Asserts the number of queued deliveries after a round trip on the channel. */
     public void shouldBeEmptyBut(int count) throws IOException {
         getChannel().exchangeDeclarePassive("amq.direct");
         assertThat(arrived).hasSize(count);
@@ -96,7 +95,6 @@ public final class Mailbox extends DefaultConsumer {
         assertThat(cancelled.await(5, TimeUnit.SECONDS)).as("cancelled by the broker within 5 s").isTrue();
     }
 
-    /** A body's text. */
     public static String text(Delivery delivery) {
         return new String(delivery.getBody(), StandardCharsets.UTF_8);
     }

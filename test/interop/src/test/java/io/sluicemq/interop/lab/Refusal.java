@@ -9,21 +9,19 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
 /**
- * How a broker closed a channel or connection.
+ * The reason with which the broker closed a channel or connection.
  *
- * @param connection whether the connection went, and not only a channel
- * @param code the reply code
- * @param text the reply text
- * @param method the class and method id that the broker blames, as {@code 50.10}; {@code 0.0} for none
+ * @param connection whether the whole connection was closed
+ * @param method the failed class and method id, such as {@code 50.10}; {@code 0.0} for none
  */
 public record Refusal(boolean connection, int code, String text, String method) {
 
-    /** Something that the broker refuses. */
+    /** An operation that is expected to fail. */
     public interface Attempt {
         void run() throws Exception;
     }
 
-    /** Makes an attempt whose answer is the refusal. */
+    /** Runs a synchronous operation and returns the resulting close reason. */
     public static Refusal of(Attempt attempt) {
         try {
             attempt.run();
@@ -38,7 +36,7 @@ public record Refusal(boolean connection, int code, String text, String method) 
         throw new AssertionError("Was not refused");
     }
 
-    /** Makes an attempt that has no answer of its own, and waits for the channel or connection to be closed. */
+    /** Runs an asynchronous operation and waits for the channel or connection to close. */
     public static Refusal of(ShutdownNotifier closing, Attempt attempt) {
         CompletableFuture<ShutdownSignalException> closed = new CompletableFuture<>();
         closing.addShutdownListener(closed::complete);
@@ -60,17 +58,15 @@ public record Refusal(boolean connection, int code, String text, String method) 
         };
     }
 
-    /** A refusal that closes the channel. */
     public static Refusal channel(int code, String text, String method) {
         return new Refusal(false, code, text, method);
     }
 
-    /** A refusal that closes the connection. */
     public static Refusal connection(int code, String text, String method) {
         return new Refusal(true, code, text, method);
     }
 
-    /** Checks level, code and blamed method, and that the text is or begins with the given one. */
+    /** Asserts the scope, code and method, and that the text starts with the expected text. */
     public void shouldBe(Refusal expected) {
         assertThat(this).usingRecursiveComparison().ignoringFields("text").as(text).isEqualTo(expected);
         assertThat(text).startsWith(expected.text);

@@ -6,7 +6,7 @@ import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 
-/** The public report, about whatever broker, of the fault that a test keeps out: a project and number, or commit. */
+/** Identifies the public bug report behind a regression test, by project and issue number or commit. */
 @Documented
 @Retention(RetentionPolicy.RUNTIME)
 @Target(ElementType.METHOD)

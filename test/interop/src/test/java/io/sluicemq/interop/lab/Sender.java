@@ -10,18 +10,14 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 
-/**
- * Publishes numbered messages on a channel of the RabbitMQ client, by a thread of its own, which may be held up. The test's
- * thread asks how far it is.
- */
+/** Publishes numbered messages from its own thread, so that the test can observe it being blocked. */
 public final class Sender {
 
-    /** How a channel publishes. */
     public enum Mode {
         PLAIN,
         /** Waits for the confirms after the last message. */
         CONFIRMED,
-        /** Commits every so often. */
+        /** Commits in batches. */
         TRANSACTED
     }
 
@@ -36,7 +32,7 @@ public final class Sender {
         thread = Thread.ofPlatform().daemon().name("sender").unstarted(work);
     }
 
-    /** Publishes the numbers up to one, without it, through the default exchange. */
+    /** Publishes messages numbered from 0 through the default exchange. */
     public static Sender start(Channel channel, String queue, Mode mode, BasicProperties properties, int messages,
             int bytes) {
         Sender[] self = new Sender[1];
@@ -71,7 +67,7 @@ public final class Sender {
         }
     }
 
-    /** A body of so many bytes that begins with a number. */
+    /** Returns a body of the given size that starts with a number. */
     public static byte[] body(int number, int bytes) {
         byte[] text = (number + ":").getBytes(StandardCharsets.US_ASCII);
         return Arrays.copyOf(text, Math.max(bytes, text.length));
@@ -83,29 +79,29 @@ public final class Sender {
         return Integer.parseInt(text, 0, text.indexOf(':'), 10);
     }
 
-    /** How many the client has taken so far. */
+    /** Returns the number of publish calls that have returned. */
     public int sent() {
         return sent;
     }
 
-    /** Whether a call of the client's does not return: it waits there and not for something of its own. */
+    /** Whether the thread is blocked in a client call. */
     public boolean isHeld() {
         return thread.getState() == Thread.State.WAITING && Arrays.stream(thread.getStackTrace())
                 .anyMatch(frame -> frame.getMethodName().equals("quiescingTransmit") || frame.getMethodName()
                         .equals("txCommit") || frame.getMethodName().equals("waitForConfirms"));
     }
 
-    /** Whether all was sent and, where that is asked for, answered; false also if it has failed. */
+    /** Whether all messages were sent and, depending on the mode, confirmed or committed. False after a failure. */
     public boolean isDone() {
         return done.isDone() && !done.isCompletedExceptionally();
     }
 
-    /** Waits until all was sent and, where that is asked for, answered. */
+    /** Waits for successful completion. */
     public void shouldFinish() throws Exception {
         done.get(LIMIT_SECONDS, TimeUnit.SECONDS);
     }
 
-    /** Waits until a call has failed; the error. */
+    /** Waits for a failure and returns it. */
     public Throwable failure() throws Exception {
         try {
             done.get(LIMIT_SECONDS, TimeUnit.SECONDS);
@@ -115,7 +111,7 @@ public final class Sender {
         throw new AssertionError("has not failed");
     }
 
-    /** Checks that numbers are all from one to another, the latter left out, in order. */
+    /** Asserts that the numbers run from {@code from}, inclusive, to {@code to}, exclusive. */
     public static void shouldBeNumbers(Iterable<Integer> numbers, int from, int to) {
         assertThat(numbers).containsExactlyElementsOf(java.util.stream.IntStream.range(from, to).boxed().toList());
     }

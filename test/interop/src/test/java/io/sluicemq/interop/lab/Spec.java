@@ -7,9 +7,9 @@ import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 
 /**
- * What a test covers, for the report of {@link SpecReport}: a method of AMQP 0-9-1 as {@code 0-9-1 class.method}, with what
- * of it after a space; a section of the specification as {@code 0-9-1 §4.2.7}, for AMQP 1.0 with the part before the section, as
- * {@code 1.0 §2.6.7}; or an extension that RabbitMQ documents as {@code RabbitMQ name}.
+ * Declares a test's coverage for the specification report. A value is a method with optional detail
+ * ({@code 0-9-1 class.method detail}), a section ({@code 0-9-1 §4.2.7}, {@code 1.0 §2.6.7}) or an extension
+ * ({@code RabbitMQ name}).
  */
 @Documented
 @Retention(RetentionPolicy.RUNTIME)

@@ -1,2 +1,2 @@
-/** What the tests work with: a place at the broker, a consumer that keeps what comes, refusals as values, marks. */
+/** Fixtures, recorders and annotations shared by the interoperability tests. */
 package io.sluicemq.interop.lab;

@@ -28,8 +28,8 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
- * JMS producers that are held, also for longer than this client waits by itself. They have a broker of their own and run beside
- * all other tests, since the wait takes longer than most of these together.
+ * Blocked JMS producers, including beyond the client's own timeout. Each test has its own broker and runs concurrently
+ * with the others, because that timeout is long.
  */
 @Execution(ExecutionMode.CONCURRENT)
 @Timeout(180)
@@ -37,7 +37,7 @@ class HeldJmsTest {
 
     private static final int LIMIT = 50;
     private static final int BODY_BYTES = 1_000;
-    /** After this a send fails by itself. */
+    /** The client's timeout for a blocked send. */
     private static final Duration CLIENT_LIMIT = Duration.ofSeconds(60);
 
     private static EmbeddedBroker start(String queue) {
@@ -65,7 +65,7 @@ class HeldJmsTest {
         return message;
     }
 
-    /** Takes so many messages, which must be numbered and in order. */
+    /** Consumes {@code count} messages and checks their order. */
     private static void drain(Connection connection, String name, int count) throws JMSException {
         Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
         MessageConsumer consumer = session.createConsumer(queue(session, name));
@@ -95,12 +95,12 @@ class HeldJmsTest {
     }
 
     /**
-     * Consumers of the connection go on meanwhile. Nobody else of it can send or open a session, since this client holds a lock of
-     * the connection while a send waits.
+     * Consumers on the connection continue. Other sessions cannot send or open, because the client holds a
+     * connection-wide lock during a blocked send.
      */
     @Test
     @Spec("0-9-1 channel.flow")
-    void shouldHoldASendForLongerThanItsClientWaits() throws Exception {
+    void shouldBlockASendBeyondTheClientTimeout() throws Exception {
         String name = "held";
         int messages = 10_000;
         try (EmbeddedBroker broker = start(name)) {
@@ -130,7 +130,7 @@ class HeldJmsTest {
                 assertThat(sending).isNotDone();
                 lab.send("other", "m");
                 assertThat(taking.receive(10_000)).isNotNull();
-                // Nothing else comes: the wait for it is the pause between rounds.
+                // No further message is expected; the receive timeout spaces out the rounds.
                 assertThat(taking.receive(500)).isNull();
             }
             assertThat(sent.get()).isLessThan(messages);
@@ -149,7 +149,7 @@ class HeldJmsTest {
 
     @Test
     @Spec("0-9-1 tx.commit")
-    void shouldHoldACommit() throws Exception {
+    void shouldBlockACommit() throws Exception {
         String name = "committed";
         try (EmbeddedBroker broker = start(name)) {
             Lab lab = Lab.at(broker);

@@ -10,7 +10,7 @@ import javax.jms.Connection;
 import javax.jms.JMSException;
 import org.apache.qpid.client.AMQConnection;
 
-/** Opens connections of the Qpid client to the lab's broker; what it reports apart from calls is kept. */
+/** Opens Qpid JMS 0-x connections to the fixture's broker. */
 public final class QpidClient {
 
     private QpidClient() {}
@@ -35,7 +35,7 @@ public final class QpidClient {
         return connection;
     }
 
-    /** What the connection reports to its exception listener, from now on. */
+    /** Collects the exceptions reported to the connection's exception listener. */
     public static BlockingQueue<JMSException> problems(Connection connection) throws JMSException {
         BlockingQueue<JMSException> problems = new LinkedBlockingQueue<>();
         connection.setExceptionListener(problems::add);

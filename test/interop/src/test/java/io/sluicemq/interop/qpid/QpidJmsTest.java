@@ -39,7 +39,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** What JMS applications do, on AMQP 0-9-1. */
+/** JMS features over AMQP 0-9-1. */
 @ExtendWith(LabExtension.class)
 class QpidJmsTest {
 
@@ -75,7 +75,7 @@ class QpidJmsTest {
     @Test
     @Spec("0-9-1 §4.2.2")
     @BeyondRabbitMq("resets the connection, so that its answer may not be read")
-    void shouldComeDownFromTheVersionThatTheClientPrefers(Lab lab) throws Exception {
+    void shouldFallBackToAmqp091(Lab lab) throws Exception {
         System.clearProperty("qpid.amqp.version");
         Connection connection = QpidClient.connect(lab);
         assertThat(((AMQConnection) connection).getProtocolVersion().toString()).isEqualTo("0-91");
@@ -303,7 +303,7 @@ class QpidJmsTest {
     @Test
     @Spec("RabbitMQ expiration absolute")
     @BeyondRabbitMq("takes the client's moment of expiry for a time to live of fifty years")
-    void shouldUnderstandExpirationAsAMomentFromThisClient(Lab lab) throws Exception {
+    void shouldTreatExpirationAsAnAbsoluteTime(Lab lab) throws Exception {
         String name = boundQueue(lab);
         Connection connection = QpidClient.connect(lab);
         Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
@@ -322,7 +322,7 @@ class QpidJmsTest {
     @Test
     @Spec("0-9-1 basic.consume arguments")
     @BeyondRabbitMq("does not know channel.flow from a client")
-    void shouldBrowseOrSayClearlyThatItCannot(Lab lab) throws Exception {
+    void shouldBrowseOrFailClearly(Lab lab) throws Exception {
         String name = boundQueue(lab);
         lab.send(name, "1", "2");
         Connection connection = QpidClient.connect(lab);
@@ -353,7 +353,7 @@ class QpidJmsTest {
     @Test
     @Spec("0-9-1 basic.consume arguments")
     @BeyondRabbitMq("ignores the selector")
-    void shouldHonourASelectorOrSayClearlyThatItCannot(Lab lab) throws Exception {
+    void shouldApplyASelectorOrFailClearly(Lab lab) throws Exception {
         String name = boundQueue(lab);
         Connection connection = QpidClient.connect(lab);
         BlockingQueue<JMSException> problems = QpidClient.problems(connection);
@@ -394,7 +394,7 @@ class QpidJmsTest {
     @Test
     @Spec("0-9-1 basic.return")
     @BeyondRabbitMq("does not know channel.flow from a client")
-    void shouldReportWhatReachesNoQueue(Lab lab) throws Exception {
+    void shouldReportUnroutableMessages(Lab lab) throws Exception {
         Connection connection = QpidClient.connect(lab);
         BlockingQueue<JMSException> problems = QpidClient.problems(connection);
         Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
@@ -419,7 +419,7 @@ class QpidJmsTest {
         assertThatThrownBy(() -> new AMQConnection(url).close()).isInstanceOf(Exception.class);
     }
 
-    /** RFC 7677: the client picks SCRAM-SHA-256 by itself where it is offered; here it may use nothing else. */
+    /** RFC 7677. The client prefers SCRAM-SHA-256; this test allows no other mechanism. */
     @Test
     @BeyondRabbitMq("does not offer SCRAM")
     @Timeout(20)
@@ -429,8 +429,8 @@ class QpidJmsTest {
         connection.start();
         assertThat(connection.createSession(false, Session.AUTO_ACKNOWLEDGE)).isNotNull();
 
-        // Told of the refusal the client closes its own socket, now and then before its sender has written
-        // connection.close-ok, and then throws what its sender met in place of the refusal.
+        // After a refusal the client sometimes closes its socket before writing connection.close-ok, and then throws
+        // the write failure instead of the refusal.
         assertThatThrownBy(() -> new AMQConnection(scramUrl(lab, "wrong")).close())
                 .isInstanceOf(QpidException.class)
                 .satisfies(failure -> assertThat(causes(failure))

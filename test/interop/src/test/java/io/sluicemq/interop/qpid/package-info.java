@@ -1,2 +1,2 @@
-/** The JMS client of Qpid for AMQP 0-x, on 0-9-1: an old client that applications of the Qpid brokers still use. */
+/** Tests with the legacy Qpid JMS client for AMQP 0-x, over AMQP 0-9-1. */
 package io.sluicemq.interop.qpid;

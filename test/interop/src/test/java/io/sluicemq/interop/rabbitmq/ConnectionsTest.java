@@ -28,13 +28,13 @@ import org.junit.jupiter.params.provider.ValueSource;
 @ExtendWith(LabExtension.class)
 class ConnectionsTest {
 
-    /** A login refused with {@code connection.close}, to clients that say they know it, or by the end of the stream. */
+    /** A failed login gets {@code connection.close} if the client supports it; otherwise the socket is closed. */
     private static final Map<String, Object> KNOWS_AUTHENTICATION_FAILURE = Map.of("capabilities",
             Map.of("authentication_failure_close", true));
 
     @Test
     @Spec({"0-9-1 connection.start", "0-9-1 connection.start-ok"})
-    void shouldSayWhatItIsAndWhatItCan(Lab lab) throws Exception {
+    void shouldAdvertiseProductAndCapabilities(Lab lab) throws Exception {
         Map<String, Object> server = lab.connect().getServerProperties();
         assertThat(server).containsKeys("product", "version", "platform", "capabilities");
         @SuppressWarnings("unchecked") Map<String, Object> capabilities =
@@ -167,7 +167,7 @@ class ConnectionsTest {
 
     @Test
     @Spec("0-9-1 connection.close")
-    void shouldAnswerAClose(Lab lab) throws Exception {
+    void shouldSendCloseOk(Lab lab) throws Exception {
         try (RawAmqp raw = lab.raw()) {
             raw.openChannel(1);
             raw.send(0, new AMQP.Connection.Close.Builder().replyCode(200).replyText("bye").build());
@@ -210,7 +210,7 @@ class ConnectionsTest {
 
     @Test
     @Spec("RabbitMQ authentication_failure_close")
-    void shouldCutRefusedLoginsOfClientsThatKnowNoBetter(Lab lab) {
+    void shouldCloseTheSocketOnLoginFailureWithoutTheCapability(Lab lab) {
         assertThatThrownBy(() -> lab.connect(factory -> {
             factory.setPassword("wrong");
             factory.setClientProperties(Map.of());
@@ -281,7 +281,7 @@ class ConnectionsTest {
 
     @Test
     @Spec("RabbitMQ connection.update-secret")
-    void shouldTakeANewSecret(Lab lab) throws Exception {
+    void shouldUpdateTheSecret(Lab lab) throws Exception {
         try (RawAmqp raw = lab.raw()) {
             raw.openChannel(1);
             raw.send(0, new AMQP.Connection.UpdateSecret.Builder()
@@ -295,7 +295,7 @@ class ConnectionsTest {
 
     @Test
     @Spec("RabbitMQ connection.blocked")
-    void shouldNotCallAHealthyConnectionBlocked(Lab lab) throws Exception {
+    void shouldNotBlockAHealthyConnection(Lab lab) throws Exception {
         Connection connection = lab.connect();
         connection.addBlockedListener(reason -> {
             throw new AssertionError("blocked: " + reason);
@@ -311,7 +311,7 @@ class ConnectionsTest {
 
     @Test
     @Spec("RabbitMQ consumer cancel notification")
-    void shouldNotTellOfCancellationsThoseThatDoNotKnowThem(Lab lab) throws Exception {
+    void shouldNotSendCancelWithoutTheCapability(Lab lab) throws Exception {
         String queue = lab.queue();
         try (RawAmqp raw = lab.raw()) {
             raw.openChannel(1);
@@ -346,7 +346,7 @@ class ConnectionsTest {
 
     @Test
     @Spec({"0-9-1 channel.flow", "0-9-1 channel.flow-ok"})
-    void shouldAnswerAFlowThatChangesNothing(Lab lab) throws Exception {
+    void shouldRespondToARedundantFlow(Lab lab) throws Exception {
         Channel channel = lab.channel();
         AMQP.Channel.FlowOk flowing =
                 (AMQP.Channel.FlowOk) channel.rpc(new AMQP.Channel.Flow.Builder().active(true).build())

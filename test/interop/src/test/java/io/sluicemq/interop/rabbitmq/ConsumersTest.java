@@ -25,7 +25,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Starting and ending consumers, and which of them gets what. */
+/** Subscription, cancellation and dispatch among consumers. */
 @ExtendWith(LabExtension.class)
 class ConsumersTest {
 
@@ -53,7 +53,7 @@ class ConsumersTest {
 
     @Test
     @Spec("0-9-1 basic.consume server-chosen tag")
-    void shouldChooseConsumerTagsItself(Lab lab) throws Exception {
+    void shouldGenerateConsumerTags(Lab lab) throws Exception {
         String queue = lab.queue();
         Channel channel = lab.channel();
         String one = channel.basicConsume(queue, new Mailbox(channel));
@@ -83,7 +83,7 @@ class ConsumersTest {
 
     @Test
     @Spec("0-9-1 basic.consume exclusive")
-    void shouldKeepAQueueToAnExclusiveConsumer(Lab lab) throws Exception {
+    void shouldEnforceExclusiveConsumers(Lab lab) throws Exception {
         String queue = lab.queue();
         String refusal = "ACCESS_REFUSED - queue '" + queue + "' in vhost '/' in exclusive use";
         Channel channel = lab.channel();
@@ -100,7 +100,7 @@ class ConsumersTest {
 
     @Test
     @Spec({"0-9-1 basic.cancel", "0-9-1 basic.cancel-ok"})
-    void shouldDeliverNothingAfterCancelOkAndKeepWhatIsUnsettled(Lab lab) throws Exception {
+    void shouldStopDeliveriesButKeepUnackedAfterCancelOk(Lab lab) throws Exception {
         String queue = lab.queue();
         Channel channel = lab.channel();
         Mailbox mailbox = new Mailbox(channel);
@@ -118,7 +118,7 @@ class ConsumersTest {
 
     @Test
     @Spec("0-9-1 basic.cancel unknown tag")
-    void shouldAnswerTheCancellationOfAnUnknownConsumer(Lab lab) throws Exception {
+    void shouldAcceptCancelOfAnUnknownConsumer(Lab lab) throws Exception {
         try (var raw = lab.raw()) {
             raw.openChannel(1);
             raw.send(1, new AMQP.Basic.Cancel.Builder().consumerTag("nobody").build());
@@ -128,7 +128,7 @@ class ConsumersTest {
 
     @Test
     @Spec("RabbitMQ consumer cancel notification")
-    void shouldTellAConsumerThatItsQueueIsGone(Lab lab) throws Exception {
+    void shouldNotifyAConsumerOfQueueDeletion(Lab lab) throws Exception {
         String queue = lab.queue();
         Mailbox mailbox = lab.consume(queue);
         lab.channel().queueDelete(queue);
@@ -138,7 +138,7 @@ class ConsumersTest {
 
     @Test
     @Spec("0-9-1 basic.consume no-ack")
-    void shouldForgetMessagesDeliveredWithoutAcknowledgement(Lab lab) throws Exception {
+    void shouldRemoveMessagesDeliveredWithNoAck(Lab lab) throws Exception {
         String queue = lab.queue();
         lab.sendNumbers(queue, 1, 20);
         Channel channel = lab.channel();
@@ -151,7 +151,7 @@ class ConsumersTest {
 
     @Test
     @Spec("0-9-1 basic.consume")
-    void shouldServeConsumersInTurn(Lab lab) throws Exception {
+    void shouldDispatchRoundRobin(Lab lab) throws Exception {
         String queue = lab.queue();
         Mailbox one = lab.consume(queue);
         Mailbox two = lab.consume(queue);
@@ -189,7 +189,7 @@ class ConsumersTest {
 
     @Test
     @Spec("RabbitMQ consumer priority")
-    void shouldRefuseAPriorityThatIsNoNumber(Lab lab) throws Exception {
+    void shouldRejectANonNumericPriority(Lab lab) throws Exception {
         String queue = lab.queue();
         Channel channel = lab.channel();
         Refusal refusal = Refusal
@@ -200,7 +200,7 @@ class ConsumersTest {
 
     @Test
     @Spec("RabbitMQ x-single-active-consumer")
-    void shouldServeOneConsumerUntilItGoes(Lab lab) throws Exception {
+    void shouldSupportSingleActiveConsumer(Lab lab) throws Exception {
         String queue = lab.queue(table("x-single-active-consumer", true));
         Mailbox first = lab.consume(queue);
         Mailbox second = lab.consume(queue);
@@ -220,7 +220,7 @@ class ConsumersTest {
 
     @Test
     @Spec("RabbitMQ x-single-active-consumer")
-    void shouldRefuseAnExclusiveConsumerWhereOneIsActiveAnyway(Lab lab) throws Exception {
+    void shouldRejectExclusiveWithSingleActiveConsumer(Lab lab) throws Exception {
         String queue = lab.queue(table("x-single-active-consumer", true));
         Channel channel = lab.channel();
         Refusal refusal = Refusal
@@ -302,7 +302,7 @@ class ConsumersTest {
 
     @Test
     @Spec({"0-9-1 basic.qos", "0-9-1 basic.qos-ok"})
-    void shouldGoOnAfterABurstOfAcknowledgements(Lab lab) throws Exception {
+    void shouldContinueAfterABurstOfAcks(Lab lab) throws Exception {
         String queue = lab.queue();
         lab.sendNumbers(queue, 1, 1_000);
         Channel channel = lab.channel();
@@ -319,7 +319,7 @@ class ConsumersTest {
 
     @Test
     @Spec("0-9-1 basic.consume arguments")
-    void shouldTakeArgumentsItDoesNotKnow(Lab lab) throws Exception {
+    void shouldAcceptUnknownArguments(Lab lab) throws Exception {
         String queue = lab.queue();
         Channel channel = lab.channel();
         assertThatCode(() -> Lab.consume(channel, queue, false, table("x-mine", 5, "other", Map.of("a", List.of(1)))))

@@ -22,7 +22,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** Where messages go that nobody wanted, and what they tell about it. */
+/** Dead-letter routing and the x-death history. */
 @ExtendWith(LabExtension.class)
 @Spec("RabbitMQ dead lettering")
 class DeadLettersTest {
@@ -50,7 +50,7 @@ class DeadLettersTest {
     }
 
     @Test
-    void shouldTellTheHistoryOfARejectedMessage(Lab lab) throws Exception {
+    void shouldRecordRejectionInXDeath(Lab lab) throws Exception {
         String dead = lab.queue();
         String direct = lab.exchange(BuiltinExchangeType.DIRECT);
         lab.bind(dead, direct, "key");
@@ -85,7 +85,7 @@ class DeadLettersTest {
     }
 
     @Test
-    void shouldTellTheHistoryOfAnExpiredMessage(Lab lab) throws Exception {
+    void shouldRecordExpiryInXDeath(Lab lab) throws Exception {
         String dead = lab.queue();
         String queue = lab.queue(table("x-dead-letter-exchange", "", "x-dead-letter-routing-key", dead));
         Mailbox mailbox = lab.consume(dead);
@@ -99,7 +99,7 @@ class DeadLettersTest {
     }
 
     @Test
-    void shouldTellTheHistoryOfAMessageInExcess(Lab lab) throws Exception {
+    void shouldRecordOverflowInXDeath(Lab lab) throws Exception {
         String dead = lab.queue();
         String queue = lab.queue(
                 table("x-dead-letter-exchange", "", "x-dead-letter-routing-key", dead, "x-max-length", 1));
@@ -114,7 +114,7 @@ class DeadLettersTest {
 
     @Test
     @Spec("RabbitMQ x-delivery-limit")
-    void shouldTellTheHistoryOfAMessageAboveTheDeliveryLimit(Lab lab) throws Exception {
+    void shouldRecordTheDeliveryLimitInXDeath(Lab lab) throws Exception {
         String dead = lab.queue();
         String queue =
                 lab.queue(table("x-dead-letter-exchange", "", "x-dead-letter-routing-key", dead, "x-delivery-limit",
@@ -140,7 +140,7 @@ class DeadLettersTest {
         GetResponse message = lab.take(end).getFirst();
         assertThat(deaths(message.getProps())).extracting(death -> death.get("queue")).containsExactly(second, first);
         assertThat(headers(message.getProps())).containsEntry("x-first-death-queue", first);
-        // the application sends it round once more, history and all
+        // the application republishes the message with its history
         lab.send(first, message.getProps(), "m");
         channel.basicReject(channel.basicGet(first, false).getEnvelope().getDeliveryTag(), false);
         awaitDepth(lab, second, 1);
@@ -155,7 +155,7 @@ class DeadLettersTest {
 
     @Test
     @Spec("RabbitMQ dead lettering cycles")
-    void shouldCutACycleInWhichNobodyRejects(Lab lab) throws Exception {
+    void shouldBreakACycleWithoutARejection(Lab lab) throws Exception {
         String ring = lab.exchange(BuiltinExchangeType.FANOUT);
         String one = lab.queue(table("x-message-ttl", 20, "x-dead-letter-exchange", ring));
         String witness = lab.queue();
@@ -165,7 +165,7 @@ class DeadLettersTest {
         lab.send(one, "m");
         Delivery once = mailbox.next();
         assertThat(deaths(once.getProperties()).getFirst()).containsEntry("count", 1L);
-        // it would come back as expired from the queue that it has expired from before, all by itself
+        // the message would return to a queue it has already expired from, without any rejection
         awaitDepth(lab, one, 0);
         String clock = lab.queue(
                 table("x-message-ttl", 100, "x-dead-letter-exchange", "", "x-dead-letter-routing-key", witness));
@@ -177,7 +177,7 @@ class DeadLettersTest {
 
     @Test
     @Spec("RabbitMQ dead lettering cycles")
-    void shouldNotCutACycleWithARejection(Lab lab) throws Exception {
+    void shouldAllowACycleWithARejection(Lab lab) throws Exception {
         String retry = lab.name("retry");
         String work = lab.queue(table("x-dead-letter-exchange", "", "x-dead-letter-routing-key", retry));
         lab.channel().queueDeclare(lab.forget(retry), true, false, false,
@@ -243,7 +243,7 @@ class DeadLettersTest {
     }
 
     @Test
-    void shouldNotDeadLetterWhatAPurgeOrDeleteRemoves(Lab lab) throws Exception {
+    void shouldNotDeadLetterOnPurgeOrDelete(Lab lab) throws Exception {
         String dead = lab.queue();
         String queue = lab.queue(table("x-dead-letter-exchange", "", "x-dead-letter-routing-key", dead));
         lab.sendNumbers(queue, 1, 5);

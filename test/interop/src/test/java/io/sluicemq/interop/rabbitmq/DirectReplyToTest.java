@@ -34,7 +34,7 @@ class DirectReplyToTest {
     }
 
     @Test
-    void shouldBringAReplyToTheAskingChannel(Lab lab) throws Exception {
+    void shouldDeliverAReplyToTheRequestingChannel(Lab lab) throws Exception {
         String requests = lab.queue();
         Channel asking = lab.connect().createChannel();
         Mailbox replies = Lab.consume(asking, REPLY_TO, true);
@@ -49,7 +49,7 @@ class DirectReplyToTest {
         assertThat(Mailbox.text(reply)).isEqualTo("answer");
         assertThat(reply.getProperties().getCorrelationId()).isEqualTo("1");
         assertThat(reply.getEnvelope().getExchange()).isEmpty();
-        // asking whether the asker is still there
+        // checks that the requester still exists
         Channel checking = lab.channel();
         AMQP.Queue.DeclareOk there = checking.queueDeclarePassive(address);
         assertThat(there.getQueue()).isEqualTo(address);
@@ -59,7 +59,7 @@ class DirectReplyToTest {
     }
 
     @Test
-    void shouldReturnAMandatoryReplyWhoseAskerIsGone(Lab lab) throws Exception {
+    void shouldReturnAMandatoryReplyIfTheRequesterIsGone(Lab lab) throws Exception {
         String requests = lab.queue();
         Connection connection = lab.connect();
         Channel asking = connection.createChannel();
@@ -78,7 +78,7 @@ class DirectReplyToTest {
     }
 
     @Test
-    void shouldRefuseToConsumeRepliesOtherwise(Lab lab) throws Exception {
+    void shouldRejectInvalidReplyConsumers(Lab lab) throws Exception {
         Channel acking = lab.channel();
         Refusal.of(() -> Lab.consume(acking, REPLY_TO, false)).shouldBe(Refusal.channel(406,
                 "PRECONDITION_FAILED - reply consumer cannot acknowledge", "60.20"));
@@ -89,7 +89,7 @@ class DirectReplyToTest {
     }
 
     @Test
-    void shouldRefuseToAskWithoutAConsumer(Lab lab) throws Exception {
+    void shouldRejectARequestWithoutAReplyConsumer(Lab lab) throws Exception {
         String requests = lab.queue();
         Channel asking = lab.channel();
         Refusal.of(asking, () -> asking.basicPublish("", requests, replyTo(REPLY_TO), bytes("question")))
@@ -97,7 +97,7 @@ class DirectReplyToTest {
     }
 
     @Test
-    void shouldAskAgainAfterTheConsumerWasCancelled(Lab lab) throws Exception {
+    void shouldAllowANewReplyConsumerAfterCancel(Lab lab) throws Exception {
         String requests = lab.queue();
         Channel asking = lab.channel();
         Mailbox first = Lab.consume(asking, REPLY_TO, true);
@@ -111,7 +111,7 @@ class DirectReplyToTest {
     }
 
     @Test
-    void shouldCarryTheRequestsOfTheClientsOwnRpc(Lab lab) throws Exception {
+    void shouldSupportTheJavaRpcClient(Lab lab) throws Exception {
         String requests = lab.queue();
         Channel serving = lab.channel();
         serving.basicConsume(requests, true,

@@ -17,7 +17,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Declaring and deleting exchanges, and what the plain types do with a routing key. */
+/** Declaring and deleting exchanges, and direct, fanout and topic routing. */
 @ExtendWith(LabExtension.class)
 class ExchangesTest {
 
@@ -135,7 +135,7 @@ class ExchangesTest {
         "direct, false, true, false, received 'true' but current is 'false', auto_delete",
         "direct, false, false, true, received 'true' but current is 'false', internal"})
     @Spec("0-9-1 exchange.declare equivalence")
-    void shouldRefuseToRedeclareOtherwise(String type, boolean durable, boolean autoDelete, boolean internal,
+    void shouldRejectInequivalentRedeclaration(String type, boolean durable, boolean autoDelete, boolean internal,
             String difference, String property, Lab lab) throws Exception {
         String name = lab.exchange(BuiltinExchangeType.DIRECT);
         Channel channel = lab.channel();
@@ -167,7 +167,7 @@ class ExchangesTest {
 
     @Test
     @Spec("0-9-1 exchange.declare passive")
-    void shouldRefusePassiveDeclarationOfWhatIsNotThere(Lab lab) throws Exception {
+    void shouldRejectPassiveDeclarationOfAMissingExchange(Lab lab) throws Exception {
         Channel channel = lab.channel();
         Refusal.of(() -> channel.exchangeDeclarePassive("nowhere"))
                 .shouldBe(Refusal.channel(404, "NOT_FOUND - no exchange 'nowhere' in vhost '/'", "40.10"));
@@ -200,7 +200,7 @@ class ExchangesTest {
     @Test
     @Spec({"0-9-1 exchange.declare default exchange", "0-9-1 exchange.delete default exchange",
         "0-9-1 queue.bind default exchange", "0-9-1 queue.unbind default exchange"})
-    void shouldRefuseToTouchTheDefaultExchange(Lab lab) throws Exception {
+    void shouldRejectChangesToTheDefaultExchange(Lab lab) throws Exception {
         String refusal = "ACCESS_REFUSED - operation not permitted on the default exchange";
         Channel declaring = lab.channel();
         Refusal.of(() -> declaring.exchangeDeclare("", "direct", true))
@@ -216,7 +216,7 @@ class ExchangesTest {
 
     @Test
     @Spec("0-9-1 exchange.delete if-unused")
-    void shouldDeleteOnlyIfUnusedIfAskedTo(Lab lab) throws Exception {
+    void shouldHonourIfUnused(Lab lab) throws Exception {
         String used = lab.exchange(BuiltinExchangeType.DIRECT);
         lab.boundQueue(used, "key");
         Channel channel = lab.channel();
@@ -273,7 +273,7 @@ class ExchangesTest {
 
     @Test
     @Spec("0-9-1 queue.bind not found")
-    void shouldRefuseBindingsOfWhatIsNotThere(Lab lab) throws Exception {
+    void shouldRejectBindingsToMissingResources(Lab lab) throws Exception {
         String queue = lab.queue();
         Channel toExchange = lab.channel();
         Refusal.of(() -> toExchange.queueBind(queue, "nowhere", "key"))
@@ -285,7 +285,7 @@ class ExchangesTest {
 
     @Test
     @Spec("RabbitMQ exchange.bind")
-    void shouldRouteBetweenExchangesOnceAlsoInCircles(Lab lab) throws Exception {
+    void shouldRouteOnceThroughExchangeCycles(Lab lab) throws Exception {
         String source = lab.exchange(BuiltinExchangeType.TOPIC);
         String middle = lab.exchange(BuiltinExchangeType.DIRECT);
         String last = lab.exchange(BuiltinExchangeType.FANOUT);
@@ -308,7 +308,7 @@ class ExchangesTest {
 
     @Test
     @Spec("RabbitMQ exchange.bind not found")
-    void shouldRefuseExchangeBindingsOfWhatIsNotThere(Lab lab) throws Exception {
+    void shouldRejectBindingsToMissingExchanges(Lab lab) throws Exception {
         Channel channel = lab.channel();
         Refusal.of(() -> channel.exchangeBind("nothing", "amq.direct", "key"))
                 .shouldBe(Refusal.channel(404, "NOT_FOUND - no exchange 'nothing' in vhost '/'", "40.30"));
@@ -341,7 +341,7 @@ class ExchangesTest {
 
     @Test
     @Spec("RabbitMQ alternate-exchange")
-    void shouldDropUnroutableMessagesIfTheAlternateExchangeIsMissingOrInCircles(Lab lab) throws Exception {
+    void shouldDropIfTheAlternateExchangeIsMissingOrCyclic(Lab lab) throws Exception {
         String missing = lab.exchange("direct", Map.of("alternate-exchange", "nowhere"));
         String other = lab.name("circle");
         String circle = lab.exchange("direct", Map.of("alternate-exchange", other));
@@ -355,7 +355,7 @@ class ExchangesTest {
 
     @Test
     @Spec("0-9-1 exchange.declare no-wait")
-    void shouldDeclareBindAndDeleteWithoutAnswers(Lab lab) throws Exception {
+    void shouldSupportNoWait(Lab lab) throws Exception {
         Channel channel = lab.channel();
         String exchange = lab.forgetExchange(lab.name("hasty"));
         String queue = lab.forget(lab.name("hasty"));

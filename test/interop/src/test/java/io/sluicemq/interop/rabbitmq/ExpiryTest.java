@@ -23,7 +23,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** How long messages live. */
+/** Message time-to-live. */
 @ExtendWith(LabExtension.class)
 class ExpiryTest {
 
@@ -31,7 +31,7 @@ class ExpiryTest {
         return new BasicProperties.Builder().expiration(millis).build();
     }
 
-    /** A queue whose dead messages come to another, which says when they died. */
+    /** Declares a queue that dead-letters to another, so that expiry can be observed. */
     private static String withDeadLettersTo(Lab lab, String dead, Map<String, Object> more) throws Exception {
         Map<String, Object> arguments = table("x-dead-letter-exchange", "", "x-dead-letter-routing-key", dead);
         arguments.putAll(more);
@@ -81,7 +81,7 @@ class ExpiryTest {
     @Test
     @Spec("RabbitMQ expiration")
     @BeyondRabbitMq("expires messages at the head only")
-    void shouldExpireMessagesBehindOnesThatLive(Lab lab) throws Exception {
+    void shouldExpireMessagesBehindUnexpiredOnes(Lab lab) throws Exception {
         String dead = lab.queue();
         String queue = withDeadLettersTo(lab, dead, Map.of());
         Mailbox mailbox = lab.consume(dead);
@@ -110,7 +110,7 @@ class ExpiryTest {
 
     @Test
     @Spec("RabbitMQ expiration")
-    void shouldDeliverToAWaitingConsumerEvenWithNoTimeToLive(Lab lab) throws Exception {
+    void shouldDeliverWithZeroTtlToAWaitingConsumer(Lab lab) throws Exception {
         String queue = lab.queue(table("x-message-ttl", 0));
         Mailbox mailbox = lab.consume(queue);
         lab.send(queue, "now or never");
@@ -123,14 +123,14 @@ class ExpiryTest {
 
     @Test
     @Spec("RabbitMQ expiration")
-    void shouldExpireARequeuedMessageThatHasOutlivedItsTime(Lab lab) throws Exception {
+    void shouldExpireARequeuedMessage(Lab lab) throws Exception {
         String dead = lab.queue();
         String queue = withDeadLettersTo(lab, dead, Map.of());
         lab.send(queue, expiration("150"), "m");
         Channel channel = lab.channel();
         GetResponse held = channel.basicGet(queue, false);
         assertThat(Lab.text(held)).isEqualTo("m");
-        // a message that somebody holds does not expire: a second one tells that its time is over
+        // an unacknowledged message does not expire; a second message shows when the TTL has passed
         lab.send(queue, expiration("150"), "clock");
         Mailbox mailbox = lab.consume(dead);
         assertThat(mailbox.nextBody()).isEqualTo("clock");
@@ -140,7 +140,7 @@ class ExpiryTest {
 
     @Test
     @Spec("RabbitMQ expiration")
-    void shouldNotExpireAPublishThatIsHeldByAConsumer(Lab lab) throws Exception {
+    void shouldNotExpireAnUnackedMessage(Lab lab) throws Exception {
         String dead = lab.queue();
         String queue = withDeadLettersTo(lab, dead, table("x-message-ttl", 50));
         Channel channel = lab.channel();
@@ -158,7 +158,7 @@ class ExpiryTest {
     @ParameterizedTest
     @ValueSource(strings = {"-1", "soon", "1.5", "", " 5", "99999999999999999999"})
     @Spec("RabbitMQ expiration errors")
-    void shouldRefuseExpirationsThatAreNoTime(String expiration, Lab lab) throws Exception {
+    void shouldRejectInvalidExpirations(String expiration, Lab lab) throws Exception {
         String queue = lab.queue();
         Channel channel = lab.channel();
         Refusal.of(channel, () -> channel.basicPublish("", queue, expiration(expiration), bytes("m")))

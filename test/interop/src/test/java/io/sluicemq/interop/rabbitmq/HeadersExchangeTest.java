@@ -86,7 +86,7 @@ class HeadersExchangeTest {
 
     @Test
     @BeyondRabbitMq("tells integers of different width apart, which no publisher chooses knowingly")
-    void shouldTakeIntegersOfAnyWidthAsEqual(Lab lab) throws Exception {
+    void shouldCompareIntegersByValue(Lab lab) throws Exception {
         String exchange = lab.exchange(BuiltinExchangeType.HEADERS);
         String queue = lab.queue();
         lab.bind(queue, exchange, "", table("x-match", "all", "a", 1));
@@ -97,7 +97,7 @@ class HeadersExchangeTest {
     }
 
     @Test
-    void shouldTellBindingsApartByTheirArguments(Lab lab) throws Exception {
+    void shouldDistinguishBindingsByArguments(Lab lab) throws Exception {
         String exchange = lab.exchange(BuiltinExchangeType.HEADERS);
         String queue = lab.queue();
         lab.bind(queue, exchange, "", table("x-match", "all", "a", 1));

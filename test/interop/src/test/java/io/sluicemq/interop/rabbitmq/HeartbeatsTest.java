@@ -15,7 +15,7 @@ import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** How both ends know that the other is alive, at the shortest interval there is: a second. */
+/** Heartbeats at the minimum interval of one second. */
 @ExtendWith(LabExtension.class)
 class HeartbeatsTest {
 
@@ -43,7 +43,7 @@ class HeartbeatsTest {
             raw.authenticate(lab.broker());
             raw.tuneAndOpen(lab.broker(), 10, 4096, 1);
             long silentSince = System.nanoTime();
-            // heartbeats come from the broker, also when it hears nothing, until it gives the client up
+            // the broker keeps sending heartbeats until it times the client out
             for (Frame frame = raw.read(); frame != null; frame = raw.read()) {
                 assertThat(frame.getType()).isEqualTo(AMQP.FRAME_HEARTBEAT);
             }
@@ -63,7 +63,7 @@ class HeartbeatsTest {
 
     @Test
     @Spec("0-9-1 §4.2.7")
-    void shouldSendHeartbeatsAlsoWhileTheClientSendsMuch(Lab lab) throws Exception {
+    void shouldSendHeartbeatsUnderHeavyInput(Lab lab) throws Exception {
         try (RawAmqp raw = lab.dial()) {
             raw.authenticate(lab.broker());
             raw.tuneAndOpen(lab.broker(), 10, 131_072, 1);
@@ -78,7 +78,7 @@ class HeartbeatsTest {
                 try {
                     heartbeats += raw.read().getType() == AMQP.FRAME_HEARTBEAT ? 1 : 0;
                 } catch (java.net.SocketTimeoutException e) {
-                    // nothing yet: publish on
+                    // no heartbeat yet, so keep publishing
                 }
             }
             assertThat(heartbeats).isEqualTo(2);

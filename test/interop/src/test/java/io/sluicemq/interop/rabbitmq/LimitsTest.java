@@ -24,14 +24,14 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 
-/** What clients see of limits, virtual hosts, users and the end of a broker that is set up for the test. */
+/** Limits, virtual hosts, users and shutdown, each on a specially configured broker. */
 @DisabledIfSystemProperty(named = "interop.uri", matches = ".+",
         disabledReason = "needs brokers with settings of their own")
 class LimitsTest {
 
     @Test
     @Spec({"RabbitMQ connection.blocked", "RabbitMQ connection.unblocked"})
-    void shouldTellPublishersThatTheyAreBlockedAndUnblocked() throws Exception {
+    void shouldSendBlockedAndUnblocked() throws Exception {
         try (EmbeddedBroker broker = EmbeddedBroker
                 .start(builder -> builder.limit(LimitsSection.MESSAGE_MEMORY, 1L << 20))) {
             Lab lab = Lab.at(broker);
@@ -42,7 +42,7 @@ class LimitsTest {
             publishing.addBlockedListener(blocked::complete, () -> unblocked.complete(null));
             Channel channel = publishing.createChannel();
             Confirms confirms = Confirms.on(channel);
-            // What consumers hold can't leave memory for the disk.
+            // Unacknowledged messages cannot be paged out.
             Channel holding = lab.connect().createChannel();
             holding.basicConsume(queue, false, (tag, delivery) -> {}, tag -> {});
             for (int i = 0; i < 40; i++) {
@@ -50,7 +50,7 @@ class LimitsTest {
             }
             assertThat(blocked.get(10, TimeUnit.SECONDS)).as("the reason").isNotBlank();
             assertThat(unblocked).isNotDone();
-            // consumers, and those that only declare, go on
+            // consuming and declaring are not blocked
             lab.connect().createChannel().queueDeclarePassive(queue);
             holding.close();
             unblocked.get(10, TimeUnit.SECONDS);
@@ -61,7 +61,7 @@ class LimitsTest {
 
     @Test
     @Spec("0-9-1 connection.start")
-    void shouldCutPeersThatDoNotLogInInTime() throws Exception {
+    void shouldTimeOutTheHandshake() throws Exception {
         try (EmbeddedBroker broker = EmbeddedBroker.start(
                 builder -> builder.limit(LimitsSection.HANDSHAKE_TIME_LIMIT, Duration.ofMillis(300)))) {
             Lab lab = Lab.at(broker);
@@ -81,7 +81,7 @@ class LimitsTest {
 
     @Test
     @Spec("0-9-1 connection.start")
-    void shouldKeepToItsNumbersOfConnections() throws Exception {
+    void shouldEnforceConnectionLimits() throws Exception {
         try (EmbeddedBroker broker = EmbeddedBroker
                 .start(builder -> builder.limit(LimitsSection.MAX_UNAUTHENTICATED_CONNECTIONS, 3))) {
             Lab lab = Lab.at(broker);
@@ -123,7 +123,7 @@ class LimitsTest {
 
     @Test
     @Spec("0-9-1 connection.open")
-    void shouldKeepVirtualHostsAndTheirUsersApart() throws Exception {
+    void shouldIsolateVirtualHostsAndUsers() throws Exception {
         try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.virtualHosts("/", "one", "two")
                 .user("guest", "guest").user("ann", "secret", Set.of("one")))) {
             Lab lab = Lab.at(broker);
@@ -153,7 +153,7 @@ class LimitsTest {
 
     @Test
     @Spec("0-9-1 connection.close")
-    void shouldSayGoodbyeWhenItStops() throws Exception {
+    void shouldCloseConnectionsOnShutdown() throws Exception {
         EmbeddedBroker broker = EmbeddedBroker.start();
         Lab lab = Lab.at(broker);
         Connection connection = lab.connect();

@@ -15,7 +15,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** Queues that prefer some messages. */
+/** Priority queues. */
 @ExtendWith(LabExtension.class)
 @Spec("RabbitMQ x-max-priority")
 class PrioritiesTest {
@@ -49,7 +49,7 @@ class PrioritiesTest {
     }
 
     @Test
-    void shouldReturnRequeuedMessagesToTheirPlace(Lab lab) throws Exception {
+    void shouldRequeueAtTheOriginalPosition(Lab lab) throws Exception {
         String queue = lab.queue(table("x-max-priority", 2));
         for (String body : List.of("0a", "0b", "1a", "1b", "2a")) {
             lab.send(queue, priority(body.charAt(0) - '0'), body);
@@ -68,7 +68,7 @@ class PrioritiesTest {
 
     @Test
     @BeyondRabbitMq("drops the most important, and warns of it")
-    void shouldDropTheLeastImportantAboveTheMaximumLength(Lab lab) throws Exception {
+    void shouldDropTheLowestPriorityOnOverflow(Lab lab) throws Exception {
         String queue = lab.queue(table("x-max-priority", 2, "x-max-length", 2));
         lab.send(queue, priority(2), "2");
         lab.send(queue, priority(0), "0");

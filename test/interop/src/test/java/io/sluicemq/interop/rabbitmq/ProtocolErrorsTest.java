@@ -202,7 +202,7 @@ class ProtocolErrorsTest {
 
     @Test
     @Spec("0-9-1 §4.2.6")
-    void shouldRefuseContentThatNobodyExpects(Lab lab) throws Exception {
+    void shouldRejectUnexpectedContent(Lab lab) throws Exception {
         try (RawAmqp raw = lab.raw()) {
             raw.openChannel(1);
             raw.send(new BasicProperties.Builder().build().toFrame(1, 3));
@@ -243,7 +243,7 @@ class ProtocolErrorsTest {
 
     @Test
     @Spec("0-9-1 §4.2.6")
-    void shouldForgetAPublishThatIsNeverCompleted(Lab lab) throws Exception {
+    void shouldDiscardAnIncompletePublish(Lab lab) throws Exception {
         String queue = lab.queue();
         try (RawAmqp raw = lab.raw()) {
             raw.openChannel(1);
@@ -251,7 +251,7 @@ class ProtocolErrorsTest {
             raw.send(new BasicProperties.Builder().build().toFrame(1, 10));
             raw.send(RawAmqp.frame(AMQP.FRAME_BODY, 1, new byte[5]));
             raw.send(1, new AMQP.Channel.Close.Builder().replyCode(200).replyText("").build());
-            // a close between two bodies may be answered or called an error: either way nothing is published
+            // a close between body frames may succeed or fail; either way nothing is published
             Frame answer = raw.readContent();
             assertThat(RawAmqp.method(answer)).isInstanceOfAny(AMQP.Channel.CloseOk.class, AMQP.Connection.Close.class);
         }
@@ -274,7 +274,7 @@ class ProtocolErrorsTest {
 
     @Test
     @Spec("0-9-1 channel.close")
-    void shouldIgnoreWhatComesOnAChannelBetweenItsCloseAndCloseOk(Lab lab) throws Exception {
+    void shouldIgnoreFramesBetweenCloseAndCloseOk(Lab lab) throws Exception {
         String queue = lab.queue();
         try (RawAmqp raw = lab.raw()) {
             raw.openChannel(1);
@@ -318,7 +318,7 @@ class ProtocolErrorsTest {
 
     @Test
     @Spec("0-9-1 §4.2.5.5")
-    void shouldRefuseTablesNestedWithoutEnd(Lab lab) throws Exception {
+    void shouldSurviveDeeplyNestedTables(Lab lab) throws Exception {
         int levels = 5_000;
         ByteBuffer declare = ByteBuffer.allocate(11 + levels * 7 + 4);
         declare.put(bytes(0, 50, 0, 10, 0, 0, 1, 'q', 0b00100));
@@ -329,7 +329,7 @@ class ProtocolErrorsTest {
         try (RawAmqp raw = lab.raw()) {
             raw.openChannel(1);
             raw.send(RawAmqp.frame(AMQP.FRAME_METHOD, 1, Arrays.copyOf(declare.array(), declare.position())));
-            // refused, or declared with an argument that means nothing: but not the end of the broker
+            // the declaration may succeed or fail, but the broker must survive
             assertThat(RawAmqp.method(raw.readContent())).isInstanceOfAny(AMQP.Connection.Close.class,
                     AMQP.Channel.Close.class, AMQP.Queue.DeclareOk.class);
         }

@@ -27,11 +27,10 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** Confirms, returns, copies and what the broker checks of a message. */
+/** Confirms, returns, CC and BCC, and property validation. */
 @ExtendWith(LabExtension.class)
 class PublishingTest {
 
-    /** The returns of a channel, as they come. */
     private static BlockingQueue<Return> returns(Channel channel) {
         BlockingQueue<Return> returns = new LinkedBlockingQueue<>();
         channel.addReturnListener(returns::add);
@@ -61,7 +60,7 @@ class PublishingTest {
 
     @Test
     @Spec("RabbitMQ publisher confirms")
-    void shouldConfirmWhatReachesNoQueue(Lab lab) throws Exception {
+    void shouldConfirmUnroutableMessages(Lab lab) throws Exception {
         Channel channel = lab.channel();
         Confirms confirms = Confirms.on(channel);
         channel.basicPublish("", lab.name("nowhere"), null, bytes("m"));
@@ -163,7 +162,7 @@ class PublishingTest {
 
     @Test
     @Spec("RabbitMQ sender-selected distribution")
-    void shouldRouteCarbonCopiesAndHideTheBlindOnes(Lab lab) throws Exception {
+    void shouldRouteCcAndBccAndStripBcc(Lab lab) throws Exception {
         String direct = lab.exchange(BuiltinExchangeType.DIRECT);
         String to = lab.boundQueue(direct, "to");
         String cc = lab.boundQueue(direct, "cc");
@@ -182,7 +181,7 @@ class PublishingTest {
 
     @Test
     @Spec("RabbitMQ sender-selected distribution")
-    void shouldRefuseCopiesThatAreNoList(Lab lab) throws Exception {
+    void shouldRejectCcThatIsNotAList(Lab lab) throws Exception {
         String queue = lab.queue();
         Channel channel = lab.channel();
         BasicProperties wrong = new BasicProperties.Builder().headers(table("CC", "one")).build();

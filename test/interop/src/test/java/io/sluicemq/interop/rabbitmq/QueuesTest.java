@@ -33,7 +33,7 @@ class QueuesTest {
 
     @Test
     @Spec({"0-9-1 queue.declare", "0-9-1 queue.declare passive"})
-    void shouldAnswerDeclarationsWithNameAndNumbers(Lab lab) throws Exception {
+    void shouldReturnNameAndCountsInDeclareOk(Lab lab) throws Exception {
         Channel channel = lab.channel();
         String queue = lab.forget(lab.name("q"));
         AMQP.Queue.DeclareOk fresh = channel.queueDeclare(queue, false, false, false, null);
@@ -57,7 +57,7 @@ class QueuesTest {
 
     @Test
     @Spec("0-9-1 queue.declare server-named")
-    void shouldNameQueuesItself(Lab lab) throws Exception {
+    void shouldGenerateQueueNames(Lab lab) throws Exception {
         Channel channel = lab.channel();
         String one = channel.queueDeclare().getQueue();
         String two = channel.queueDeclare("", false, true, true, null).getQueue();
@@ -95,7 +95,7 @@ class QueuesTest {
 
     @Test
     @Spec("0-9-1 queue.declare not found")
-    void shouldRefuseWhatIsNotThere(Lab lab) throws Exception {
+    void shouldRejectMissingQueues(Lab lab) throws Exception {
         Channel passive = lab.channel();
         Refusal.of(() -> passive.queueDeclarePassive("nothing"))
                 .shouldBe(Refusal.channel(404, "NOT_FOUND - no queue 'nothing' in vhost '/'", "50.10"));
@@ -115,7 +115,7 @@ class QueuesTest {
     @CsvSource(quoteCharacter = '"', value = {"false, false, 'durable' $ received 'false' but current is 'true'",
         "true, true, 'auto_delete' $ received 'true' but current is 'false'"})
     @Spec("0-9-1 queue.declare equivalence")
-    void shouldRefuseToRedeclareOtherwise(boolean durable, boolean autoDelete, String difference, Lab lab)
+    void shouldRejectInequivalentRedeclaration(boolean durable, boolean autoDelete, String difference, Lab lab)
             throws Exception {
         String queue = lab.queue();
         Channel channel = lab.channel();
@@ -126,7 +126,7 @@ class QueuesTest {
 
     @Test
     @Spec("0-9-1 queue.declare equivalence of arguments")
-    void shouldRefuseOtherArguments(Lab lab) throws Exception {
+    void shouldRejectInequivalentArguments(Lab lab) throws Exception {
         String queue = lab.queue(table("x-message-ttl", 60_000));
         Channel other = lab.channel();
         Refusal refusal = Refusal
@@ -148,7 +148,7 @@ class QueuesTest {
     @ParameterizedTest
     @ValueSource(strings = {"x-message-ttl", "x-expires", "x-max-length", "x-max-length-bytes", "x-max-priority"})
     @Spec("RabbitMQ queue arguments")
-    void shouldRefuseArgumentsThatMakeNoSense(String argument, Lab lab) throws Exception {
+    void shouldRejectInvalidArguments(String argument, Lab lab) throws Exception {
         String queue = lab.name("senseless");
         Channel negative = lab.channel();
         Refusal.of(() -> negative.queueDeclare(queue, true, false, false, table(argument, -1)))
@@ -165,7 +165,7 @@ class QueuesTest {
 
     @Test
     @Spec("RabbitMQ queue arguments")
-    void shouldRefuseOtherSenselessArguments(Lab lab) throws Exception {
+    void shouldRejectOtherInvalidArguments(Lab lab) throws Exception {
         String queue = lab.name("senseless");
         for (Map<String, Object> arguments : java.util.List.of(table("x-overflow", "explode"), table("x-expires", 0),
                 table("x-max-priority", 256), table("x-dead-letter-exchange", 5), table("x-queue-mode", "odd"),
@@ -181,7 +181,7 @@ class QueuesTest {
 
     @Test
     @Spec("RabbitMQ x-queue-type")
-    void shouldKnowQueueTypes(Lab lab) throws Exception {
+    void shouldAcceptQueueTypes(Lab lab) throws Exception {
         lab.queue(table("x-queue-type", "classic"));
         lab.queue(table("x-queue-type", "quorum"));
         String queue = lab.name("strange");
@@ -214,7 +214,7 @@ class QueuesTest {
 
     @Test
     @Spec("0-9-1 queue.declare exclusive")
-    void shouldKeepExclusiveQueuesToTheirConnection(Lab lab) throws Exception {
+    void shouldRestrictExclusiveQueuesToTheirConnection(Lab lab) throws Exception {
         Connection owner = lab.connect();
         Channel owning = owner.createChannel();
         String queue = lab.name("mine");
@@ -245,7 +245,7 @@ class QueuesTest {
 
     @Test
     @Spec("0-9-1 queue.declare exclusive")
-    void shouldDeleteExclusiveQueuesOfAConnectionThatIsCut(Lab lab) throws Exception {
+    void shouldDeleteExclusiveQueuesOnConnectionLoss(Lab lab) throws Exception {
         Connection owner = lab.connect();
         String queue = owner.createChannel().queueDeclare().getQueue();
         lab.cut(owner);
@@ -280,7 +280,7 @@ class QueuesTest {
 
     @Test
     @Spec("RabbitMQ x-expires")
-    void shouldExpireQueuesThatNobodyUses(Lab lab) throws Exception {
+    void shouldExpireUnusedQueues(Lab lab) throws Exception {
         Channel channel = lab.channel();
         String idle = lab.name("idle");
         String consumed = lab.forget(lab.name("consumed"));
@@ -288,7 +288,7 @@ class QueuesTest {
         String tag = channel.basicConsume(consumed, new Mailbox(channel));
         channel.queueDeclare(idle, true, false, false, table("x-expires", 300));
         lab.send(idle, "is no use");
-        // looking at it by a declaration would be one
+        // a declaration would itself count as use
         await().during(Duration.ofMillis(600)).atMost(Duration.ofSeconds(2)).until(() -> channel.isOpen());
         assertThat(lab.queueExists(idle)).isFalse();
         assertThat(lab.queueExists(consumed)).isTrue();
@@ -341,7 +341,7 @@ class QueuesTest {
 
     @Test
     @Spec("0-9-1 queue.bind")
-    void shouldForgetBindingsWithTheQueue(Lab lab) throws Exception {
+    void shouldDeleteBindingsWithTheQueue(Lab lab) throws Exception {
         String queue = lab.queue();
         lab.bind(queue, "amq.direct", queue);
         lab.bind(queue, "amq.direct", queue);

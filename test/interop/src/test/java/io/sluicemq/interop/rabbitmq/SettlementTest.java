@@ -22,7 +22,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What becomes of a delivery: accepted, refused, or back in its place. */
+/** Acknowledging, rejecting and requeueing deliveries. */
 @ExtendWith(LabExtension.class)
 class SettlementTest {
 
@@ -35,7 +35,7 @@ class SettlementTest {
 
     @Test
     @Spec("0-9-1 basic.ack")
-    void shouldAcceptOneOrAllUpToATag(Lab lab) throws Exception {
+    void shouldAckOneOrMultiple(Lab lab) throws Exception {
         String queue = lab.queue();
         lab.sendNumbers(queue, 1, 6);
         Channel channel = lab.channel();
@@ -50,7 +50,7 @@ class SettlementTest {
 
     @Test
     @Spec("0-9-1 basic.ack tag 0")
-    void shouldAcceptAllByTagZero(Lab lab) throws Exception {
+    void shouldAckAllWithTagZero(Lab lab) throws Exception {
         String queue = lab.queue();
         lab.sendNumbers(queue, 1, 3);
         Channel channel = lab.channel();
@@ -64,7 +64,7 @@ class SettlementTest {
     @ParameterizedTest
     @ValueSource(longs = {1, 7, 0x7fffffffffffffffL})
     @Spec("0-9-1 basic.ack unknown tag")
-    void shouldRefuseTagsItDoesNotKnow(long tag, Lab lab) throws Exception {
+    void shouldRejectUnknownTags(long tag, Lab lab) throws Exception {
         String unknown = "PRECONDITION_FAILED - unknown delivery tag " + tag;
         Channel ack = lab.channel();
         Refusal.of(ack, () -> ack.basicAck(tag, false)).shouldBe(Refusal.channel(406, unknown, "60.80"));
@@ -78,7 +78,7 @@ class SettlementTest {
 
     @Test
     @Spec("0-9-1 basic.ack unknown tag")
-    void shouldRefuseToAcceptTwice(Lab lab) throws Exception {
+    void shouldRejectADuplicateAck(Lab lab) throws Exception {
         String queue = lab.queue();
         lab.sendNumbers(queue, 1, 2);
         Channel channel = lab.channel();
@@ -91,7 +91,7 @@ class SettlementTest {
 
     @Test
     @Spec("0-9-1 basic.ack other channel")
-    void shouldKeepTagsToTheirChannel(Lab lab) throws Exception {
+    void shouldScopeTagsToTheirChannel(Lab lab) throws Exception {
         String queue = lab.queue();
         lab.send(queue, "1");
         Connection connection = lab.connect();
@@ -107,7 +107,7 @@ class SettlementTest {
 
     @Test
     @Spec({"0-9-1 basic.reject", "RabbitMQ basic.nack"})
-    void shouldDropWhatIsRefusedWithoutRequeue(Lab lab) throws Exception {
+    void shouldDropMessagesRejectedWithoutRequeue(Lab lab) throws Exception {
         String queue = lab.queue();
         lab.sendNumbers(queue, 1, 6);
         Channel channel = lab.channel();
@@ -120,7 +120,7 @@ class SettlementTest {
 
     @Test
     @Spec("RabbitMQ requeue to the original place")
-    void shouldReturnMessagesToTheirPlace(Lab lab) throws Exception {
+    void shouldRequeueAtTheOriginalPosition(Lab lab) throws Exception {
         String queue = lab.queue();
         lab.sendNumbers(queue, 1, 6);
         Channel channel = lab.channel();
@@ -137,7 +137,7 @@ class SettlementTest {
 
     @Test
     @Spec("RabbitMQ requeue to the original place")
-    void shouldReturnWhatAClosedChannelHeldToItsPlace(Lab lab) throws Exception {
+    void shouldRequeueInOrderOnChannelClose(Lab lab) throws Exception {
         String queue = lab.queue();
         lab.sendNumbers(queue, 1, 9);
         Channel odd = lab.channel();
@@ -156,7 +156,7 @@ class SettlementTest {
 
     @Test
     @Spec("RabbitMQ requeue to the original place")
-    void shouldReturnWhatACutConnectionHeld(Lab lab) throws Exception {
+    void shouldRequeueOnConnectionLoss(Lab lab) throws Exception {
         String queue = lab.queue();
         lab.sendNumbers(queue, 1, 100);
         Connection connection = lab.connect();
@@ -219,7 +219,7 @@ class SettlementTest {
 
     @Test
     @Spec("0-9-1 basic.ack")
-    void shouldAcceptDeliveriesOfAQueueThatIsGone(Lab lab) throws Exception {
+    void shouldAcceptAcksForADeletedQueue(Lab lab) throws Exception {
         String queue = lab.queue();
         lab.send(queue, "1", "2");
         Channel channel = lab.channel();

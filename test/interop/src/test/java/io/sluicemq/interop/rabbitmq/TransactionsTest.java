@@ -43,7 +43,7 @@ class TransactionsTest {
 
     @Test
     @Spec({"0-9-1 tx.rollback", "0-9-1 tx.rollback-ok"})
-    void shouldForgetPublishesAtRollback(Lab lab) throws Exception {
+    void shouldDiscardPublishesOnRollback(Lab lab) throws Exception {
         String queue = lab.queue();
         Channel channel = lab.channel();
         channel.txSelect();
@@ -56,7 +56,7 @@ class TransactionsTest {
 
     @Test
     @Spec("0-9-1 tx.select")
-    void shouldForgetPublishesWhenTheChannelEnds(Lab lab) throws Exception {
+    void shouldDiscardPublishesOnChannelClose(Lab lab) throws Exception {
         String queue = lab.queue();
         Channel closed = lab.channel();
         closed.txSelect();
@@ -91,7 +91,7 @@ class TransactionsTest {
 
     @Test
     @Spec("0-9-1 tx.rollback acknowledgements")
-    void shouldHoldDeliveriesWhoseAcknowledgementIsRolledBack(Lab lab) throws Exception {
+    void shouldKeepDeliveriesUnackedAfterRollback(Lab lab) throws Exception {
         String queue = lab.queue();
         lab.sendNumbers(queue, 1, 2);
         Channel channel = lab.channel();

@@ -29,7 +29,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** Reported faults of consuming: requeues, prefetch, cancellation, exclusive queues. */
+/** Regression tests for requeueing, prefetch, cancellation and exclusive queues. */
 @ExtendWith(LabExtension.class)
 class ReportedConsumingTest {
 
@@ -48,7 +48,7 @@ class ReportedConsumingTest {
             raw.authenticate(lab.broker());
             raw.tuneAndOpen(lab.broker(), 1, 4096, 0);
             raw.send(channelAndConsumer);
-            // the moment of the cut is what varies
+            // each round drops the connection at a different point
             LockSupport.parkNanos(random.nextInt(3_000_000));
             if (random.nextBoolean()) {
                 raw.cut();
@@ -105,7 +105,7 @@ class ReportedConsumingTest {
     @Test
     @Reported({"cloudamqp/lavinmq#975", "cloudamqp/lavinmq#976", "cloudamqp/lavinmq#977", "cloudamqp/lavinmq#996"})
     @Spec("RabbitMQ x-delivery-limit")
-    void shouldCountDeliveriesAndEndThemAtTheLimit(Lab lab) throws Exception {
+    void shouldEnforceTheDeliveryLimit(Lab lab) throws Exception {
         String dead = lab.queue();
         String queue = lab.queue(table("x-queue-type", "quorum", "x-delivery-limit", 3, "x-dead-letter-exchange", "",
                 "x-dead-letter-routing-key", dead));
@@ -131,7 +131,7 @@ class ReportedConsumingTest {
     @Test
     @Reported("QPID-7541")
     @Spec("RabbitMQ consumer cancel notification")
-    void shouldCancelTheConsumersOfADeletedQueueForGood(Lab lab) throws Exception {
+    void shouldCancelTheConsumersOfADeletedQueue(Lab lab) throws Exception {
         String queue = lab.queue();
         Mailbox mailbox = lab.consume(queue);
         Channel other = lab.connect().createChannel();
@@ -146,7 +146,7 @@ class ReportedConsumingTest {
     @Test
     @Reported("rabbitmq/rabbitmq-server#15276")
     @Spec("0-9-1 queue.declare exclusive")
-    void shouldNotDeleteTheQueueThatHasTakenTheNameOfAnExclusiveOne(Lab lab) throws Exception {
+    void shouldNotDeleteAQueueThatReusesAnExclusiveName(Lab lab) throws Exception {
         String queue = lab.name("taken-over");
         for (int round = 0; round < 40; round++) {
             Connection old = lab.connect();

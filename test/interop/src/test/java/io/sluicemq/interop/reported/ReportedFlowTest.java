@@ -43,7 +43,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Reported faults of limits and of holding producers: who is held too long, or not at all, and who is told. */
+/** Regression tests for limits, producer blocking and blocked notifications. */
 @ExtendWith(LabExtension.class)
 @BeyondRabbitMq("has no limits of addresses")
 class ReportedFlowTest {
@@ -61,11 +61,11 @@ class ReportedFlowTest {
         return process.waitFor() == 0 ? "" : "exit code " + process.exitValue() + ": " + said.strip();
     }
 
-    /** Nobody consumes; what fills the disk, and is deleted, is somebody else's file. */
+    /** There is no consumer: an unrelated file fills the disk and is then deleted. */
     @Test
     @Reported("ARTEMIS-5002")
     @Spec("RabbitMQ connection.blocked")
-    void shouldLetEverybodyGoOnWhenTheDiskHasRoomAgain() throws Exception {
+    void shouldUnblockAllProducersWhenDiskSpaceIsFreed() throws Exception {
         Path disk = Files.createDirectory(temp.resolve("disk"));
         String refusal = command("mount", "-t", "tmpfs", "-o", "size=32m", "none", disk.toString());
         assumeTrue(refusal.isEmpty(), "a small file system can't be mounted here: " + refusal);
@@ -100,7 +100,7 @@ class ReportedFlowTest {
         }
     }
 
-    /** A producer on a connection of its own that publishes one message after the other until it is stopped. */
+    /** A producer with its own connection that publishes sequentially until stopped. */
     private static final class Held {
         private final String queue;
         private final Mode mode;
@@ -130,7 +130,7 @@ class ReportedFlowTest {
                 while (!ending) {
                     channel.basicPublish("", queue, PERSISTENT, new byte[100]);
                     switch (mode) {
-                        // An answer that is behind the publish.
+                        // A round trip that is ordered after the publish.
                         case PLAIN -> channel.basicQos(1);
                         case CONFIRMED -> channel.waitForConfirms();
                         case TRANSACTED -> channel.txCommit();
@@ -155,11 +155,11 @@ class ReportedFlowTest {
         }
     }
 
-    /** Declarations are accepted, and stay, while no messages are. */
+    /** Declarations succeed and are durable even while publishes are blocked. */
     @Test
     @Reported({"cloudamqp/lavinmq#2202", "cloudamqp/lavinmq#567"})
     @Spec({"0-9-1 queue.declare", "0-9-1 exchange.declare", "0-9-1 queue.bind"})
-    void shouldKeepWhatIsDeclaredWhileTheDiskIsFull() throws Exception {
+    void shouldPersistDeclarationsWhileTheDiskIsFull() throws Exception {
         Path data = temp.resolve("data");
         for (long floor : new long[] {1L << 50, 1L << 50, 0}) {
             try (EmbeddedBroker broker = EmbeddedBroker
@@ -183,9 +183,9 @@ class ReportedFlowTest {
         }
     }
 
-    // ---- who is held
+    // ---- blocking
 
-    /** The producer of the report has no address of its own, as each channel of this protocol. */
+    /** The report concerns an anonymous producer, which every AMQP 0-9-1 channel is. */
     @Test
     @Reported("ARTEMIS-3065")
     @Spec({"0-9-1 basic.publish", "RabbitMQ publisher confirms"})
@@ -221,7 +221,7 @@ class ReportedFlowTest {
     @Test
     @Reported("QPID-8451")
     @Spec("0-9-1 basic.publish")
-    void shouldHoldNewConnectionsToo(Lab lab) throws Exception {
+    void shouldBlockNewConnections(Lab lab) throws Exception {
         int limit = 20;
         int connections = 50;
         String queue = lab.queue();
@@ -252,12 +252,12 @@ class ReportedFlowTest {
                 .filteredOn("old"::equals).hasSize(limit + 1);
     }
 
-    /** What connection.blocked is for: memory that is short, and a connection that is not read. */
+    /** Covers both causes of connection.blocked: a memory alarm and paused reading. */
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     @Reported("cloudamqp/lavinmq#2197")
     @Spec("RabbitMQ connection.blocked")
-    void shouldTellThatItIsBlockedOnceAndWhenThatIsOver(boolean memory) throws Exception {
+    void shouldSendBlockedAndUnblockedOnce(boolean memory) throws Exception {
         int messages = 400;
         try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> memory
                 ? builder.limit(LimitsSection.MESSAGE_MEMORY, 1L << 20)
@@ -266,14 +266,14 @@ class ReportedFlowTest {
             Lab lab = Lab.at(broker);
             lab.channel().queueDeclare(lab.forget("full"), false, false, false, Map.of());
             Connection connection = lab.connect(factory -> {
-                // A client that nobody knows to obey channel.flow.
+                // A client that is not known to support channel.flow.
                 Map<String, Object> properties = new HashMap<>(factory.getClientProperties());
                 properties.put("product", "another client");
                 factory.setClientProperties(properties);
             });
             BlockingQueue<String> told = new LinkedBlockingQueue<>();
             connection.addBlockedListener(told::add, () -> told.add("unblocked"));
-            // What a consumer holds can't leave memory for the disk.
+            // Unacknowledged messages cannot be paged out.
             Channel consuming = lab.channel();
             Mailbox taken = memory ? Lab.consume(consuming, "full", false) : null;
             Sender sender = Sender.start(connection.createChannel(), "full", Mode.CONFIRMED,
@@ -296,7 +296,7 @@ class ReportedFlowTest {
         }
     }
 
-    // ---- what counts
+    // ---- accounting
 
     @ParameterizedTest
     @EnumSource
@@ -381,7 +381,7 @@ class ReportedFlowTest {
     @EnumSource
     @Reported("rabbitmq/rabbitmq-server#8495")
     @Spec({"RabbitMQ dead lettering", "0-9-1 basic.reject"})
-    void shouldKeepToTheLimitOfWhereDeadLettersGo(Target target, Lab lab) throws Exception {
+    void shouldEnforceTheLimitOfTheDeadLetterTarget(Target target, Lab lab) throws Exception {
         int limit = 10;
         int messages = 5_000;
         String dead = lab.queue(target == Target.REJECT_PUBLISH
@@ -414,7 +414,7 @@ class ReportedFlowTest {
         Lab.until("nothing is left", () -> lab.address(queue).usedMessages() == 0);
     }
 
-    /** What was dropped for want of room, by whichever kind of limit. */
+    /** Returns the number of messages dropped by any kind of limit. */
     private static long dropped(Lab lab) {
         return lab.counters().droppedByLimit() + lab.counters().droppedByPolicy() + lab.counters().refusedByPolicy();
     }

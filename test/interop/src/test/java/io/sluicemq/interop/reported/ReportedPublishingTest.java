@@ -28,7 +28,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** Reported faults of publishing: confirms, transactions, limits, what a message carries. */
+/** Regression tests for confirms, transactions, queue limits and message headers. */
 @ExtendWith(LabExtension.class)
 class ReportedPublishingTest {
 
@@ -57,7 +57,7 @@ class ReportedPublishingTest {
     @Reported("rabbitmq/rabbitmq-server#8966")
     @Spec("0-9-1 tx.commit")
     @BeyondRabbitMq("answers commit-ok and drops what the queue has refused")
-    void shouldFailACommitWhoseMessagesAreRefusedAndDoNothingOfIt(Lab lab) throws Exception {
+    void shouldFailACommitWithRejectedMessagesAtomically(Lab lab) throws Exception {
         String queue = lab.queue(table("x-max-length", 5, "x-overflow", "reject-publish"));
         String other = lab.queue();
         Channel first = lab.channel();
@@ -92,7 +92,7 @@ class ReportedPublishingTest {
     @Test
     @Reported("rabbitmq/rabbitmq-server#11159")
     @Spec("RabbitMQ dead lettering cycles")
-    void shouldLetARetryCycleGoOnAndCountIt(Lab lab) throws Exception {
+    void shouldAllowAndCountARetryCycle(Lab lab) throws Exception {
         String retry = lab.name("retry");
         String work = lab.queue(table("x-dead-letter-exchange", "", "x-dead-letter-routing-key", retry));
         lab.channel().queueDeclare(lab.forget(retry), true, false, false,
@@ -150,7 +150,7 @@ class ReportedPublishingTest {
                 List.of(), "empty table", Map.of());
     }
 
-    /** Whether headers that have arrived are those that were sent: the same keys, types and values. */
+    /** Asserts that the received headers have the same keys, types and values as those sent. */
     static void shouldBe(Map<String, Object> arrived, Map<String, Object> headers) {
         Map<String, Object> plain = plain(arrived);
         assertThat(plain.keySet()).isEqualTo(headers.keySet());

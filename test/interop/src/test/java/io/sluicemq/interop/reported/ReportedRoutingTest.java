@@ -26,14 +26,14 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** Reported faults of declarations and routing. */
+/** Regression tests for declarations and routing. */
 @ExtendWith(LabExtension.class)
 class ReportedRoutingTest {
 
     @Test
     @Reported("streadway/amqp#247")
     @Spec("0-9-1 queue.declare equivalence of arguments")
-    void shouldTakeIntegersOfAnyWidthAsTheSameArgument(Lab lab) throws Exception {
+    void shouldTreatIntegerArgumentsOfAnyWidthAsEqual(Lab lab) throws Exception {
         String queue = lab.queue(table("x-expires", 60_000));
         Channel channel = lab.channel();
         channel.queueDeclare(queue, true, false, false, table("x-expires", 60_000L));

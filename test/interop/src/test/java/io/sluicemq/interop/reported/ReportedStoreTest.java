@@ -26,8 +26,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Reported faults of what waits on the disk and of what a restart brings back. Each has brokers of its own, in this JVM, that
- * are stopped and started on one data folder. Those that need a kill are among the crash tests.
+ * Regression tests for paging and recovery. Each test restarts embedded brokers on one data directory. Cases that need
+ * a killed process are in the crash tests.
  */
 class ReportedStoreTest {
 
@@ -43,7 +43,7 @@ class ReportedStoreTest {
         return temp.resolve("data");
     }
 
-    /** Starts a broker on the test's folder, with files of 1 MiB. */
+    /** Starts a broker on the test's data directory, with 1 MiB segments. */
     private EmbeddedBroker start(String messageMemory) throws IOException {
         Path config = Files.writeString(temp.resolve("broker.yaml"),
                 "storage:\n  segment-size: 1MiB\nlimits:\n  message-memory: " + messageMemory + "\n");
@@ -75,7 +75,7 @@ class ReportedStoreTest {
         channel.waitForConfirmsOrDie(CONFIRM_MILLIS);
     }
 
-    /** Takes messages, which must come in order. */
+    /** Consumes numbered messages and checks their order. */
     private static void take(Lab lab, String queue, int from, int to) throws Exception {
         Channel channel = lab.connect().createChannel();
         channel.basicQos(500);
@@ -100,7 +100,7 @@ class ReportedStoreTest {
     @Test
     @Reported("ARTEMIS-2123")
     @Spec("RabbitMQ paging of queues")
-    void shouldGiveTheDiskBackWhenTheLastSubscriberHasCaughtUp() throws Exception {
+    void shouldReclaimDiskSpaceWhenTheLastSubscriberCatchesUp() throws Exception {
         try (EmbeddedBroker broker = start("4MiB")) {
             Lab lab = Lab.at(broker);
             Channel channel = confirming(lab);
@@ -117,7 +117,7 @@ class ReportedStoreTest {
 
             take(lab, "two", 0, 8_000);
 
-            // Nobody does anything any more: the space must come back by itself.
+            // The space must be reclaimed without further client activity.
             await().atMost(Duration.ofSeconds(20)).until(() -> segments().size() < 4);
             assertThat(broker.counters().messageBytes()).isZero();
             channel.queueDelete("one");
@@ -127,11 +127,11 @@ class ReportedStoreTest {
         }
     }
 
-    /** Its live part has to wait until limits can be changed while the broker runs. */
+    /** Covers a limit change across a restart, not a change at run time. */
     @Test
     @Reported("hornetq/hornetq#2121")
     @Spec("RabbitMQ paging of queues")
-    void shouldDeliverInOrderWhatWaitedUnderOtherLimits() throws Exception {
+    void shouldPreserveOrderAfterLimitsChange() throws Exception {
         try (EmbeddedBroker broker = start("1MiB")) {
             Channel channel = confirming(Lab.at(broker));
             channel.queueDeclare("orders", true, false, false, null);
@@ -154,7 +154,7 @@ class ReportedStoreTest {
     @Test
     @Reported("cloudamqp/lavinmq#1760")
     @Spec("RabbitMQ x-message-ttl")
-    void shouldKeepMessagesWhoseAgeIsLimitedOverRestarts() throws Exception {
+    void shouldKeepMessagesWithATtlAcrossRestarts() throws Exception {
         int messages = 1_000;
         Map<String, Object> anHour = Map.of("x-message-ttl", 3_600_000);
         try (EmbeddedBroker broker = start("10MiB")) {
@@ -179,7 +179,7 @@ class ReportedStoreTest {
     @Test
     @Reported("cloudamqp/lavinmq#1910")
     @Spec("RabbitMQ durable queues")
-    void shouldGoOnBehindAFileThatIsFullToItsLastByteAndNotNeeded() throws Exception {
+    void shouldContinueAfterAnExactlyFullObsoleteSegment() throws Exception {
         try (EmbeddedBroker broker = start("10MiB")) {
             Channel channel = confirming(Lab.at(broker));
             channel.queueDeclare("orders", true, false, false, null);
@@ -188,7 +188,7 @@ class ReportedStoreTest {
             int before = settledEnd(file);
             publish(channel, "", "orders", 90, 91, 10_000);
             int beside = settledEnd(file) - before - 10_000;
-            // The record of a message, rounded up to 8 bytes, and the mark that follows when the log is idle.
+            // The message record, rounded up to 8 bytes, plus the marker that an idle journal appends.
             int left = SEGMENT_BYTES - SEAL_BYTES - settledEnd(file);
             publish(channel, "", "orders", 91, 92, left - beside / 8 * 8 + 16);
             publish(channel, "", "orders", 92, 93, 1_000);
@@ -208,7 +208,7 @@ class ReportedStoreTest {
         }
     }
 
-    /** The offset behind what a file holds, once that has not changed for longer than the log waits to leave its mark. */
+    /** Returns the end of a segment's data once it has been stable for longer than the idle marker's delay. */
     private static int settledEnd(Path file) {
         int[] last = {-1};
         await().pollInterval(Duration.ofMillis(150)).atMost(Duration.ofSeconds(10)).until(() -> {

@@ -21,14 +21,14 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** Reported faults in frames and limits. */
+/** Regression tests for framing and negotiated limits. */
 @ExtendWith(LabExtension.class)
 class ReportedWireTest {
 
     @Test
     @Reported({"cloudamqp/lavinmq#1991", "cloudamqp/lavinmq#1999"})
     @Spec("0-9-1 §4.2.7")
-    void shouldCloseTheConnectionOfAHeartbeatOnAChannelAndNoOther(Lab lab) throws Exception {
+    void shouldCloseOnlyTheConnectionWithAnInvalidHeartbeat(Lab lab) throws Exception {
         String queue = lab.queue();
         Mailbox mailbox = Lab.consume(lab.channel(), queue, true);
         try (RawAmqp raw = lab.raw()) {
@@ -58,7 +58,7 @@ class ReportedWireTest {
     @Reported({"cloudamqp/lavinmq 435a4a5", "cloudamqp/lavinmq 66a48f7"})
     @Spec("0-9-1 connection.tune-ok channel-max")
     @BeyondRabbitMq("does not take 0 for its own limit but for more than it offers")
-    void shouldTakeZeroChannelsAsItsOwnLimit(Lab lab) throws Exception {
+    void shouldTreatChannelMaxZeroAsTheBrokerLimit(Lab lab) throws Exception {
         try (RawAmqp raw = lab.raw(0, 131_072)) {
             for (int channel = 1; channel <= 100; channel++) {
                 raw.openChannel(channel);
@@ -90,7 +90,7 @@ class ReportedWireTest {
             raw.openChannel(1);
             raw.send(1, new AMQP.Basic.Consume.Builder().queue(queue).noAck(false).build());
             raw.expect(1, AMQP.Basic.ConsumeOk.class);
-            // the first fits; those that do not are set aside, and the queue goes on
+            // the first message fits; oversized ones are undeliverable and do not block the queue
             assertThat(bodyOfNextDelivery(raw)).isEqualTo("large");
             assertThat(bodyOfNextDelivery(raw)).isEqualTo("last");
             raw.send(1, new AMQP.Basic.Ack.Builder().deliveryTag(0).multiple(true).build());

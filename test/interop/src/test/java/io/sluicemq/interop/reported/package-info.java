@@ -1,2 +1,2 @@
-/** Faults that were reported in public against some broker, and must not be found in this one. */
+/** Regression tests derived from public bug reports against other brokers. */
 package io.sluicemq.interop.reported;

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Certificates of clients that are not good, and new ones of the broker while it runs. */
+/** Invalid client certificates, and reloading the broker's certificate. */
 class CertificatesTest {
 
     @TempDir
@@ -97,28 +97,28 @@ class CertificatesTest {
             Awaitility.await().atMost(Duration.ofSeconds(10)).untilAsserted(() -> assertThat(log.atLeast(Level.WARN))
                     .anySatisfy(line -> {
                         assertThat(line.getLoggerName()).isEqualTo("audit");
-                        assertThat(line.getFormattedMessage()).contains("no TLS with the peer: " + why);
+                        assertThat(line.getFormattedMessage()).contains("TLS handshake failed: " + why);
                     }));
         }
     }
 
     @Test
-    void shouldRefuseACertificateThatHasExpiredAndSayWhy() throws Exception {
-        assertRefused(client("expired"), "its certificate has expired: ");
+    void shouldRefuseAndLogExpiredCertificate() throws Exception {
+        assertRefused(client("expired"), "client certificate has expired: ");
         client("ann").newConnection().close();
     }
 
-    /** By another broker, as one line in ten seconds says so. */
+    /** Uses a separate broker because the log line is limited to one per ten seconds. */
     @Test
-    void shouldRefuseACertificateOfAnUnknownIssuerAndSayWhy() throws Exception {
+    void shouldRefuseAndLogUnknownIssuer() throws Exception {
         try (SluiceMQ other = startBroker()) {
             assertRefused(client(other, certificates.stubbornClient("forged")),
-                    "its certificate is of no issuer in client-ca");
+                    "client certificate was not issued by a CA in client-ca");
         }
     }
 
     @Test
-    void shouldTakeANewCertificateWhileItRunsAndNothingElse() throws Exception {
+    void shouldReloadOnlyValidCertificate() throws Exception {
         try (var before = client("ann").newConnection()) {
             install("renewed");
             Reload reload = broker.reload();
@@ -129,7 +129,7 @@ class CertificatesTest {
 
             Files.copy(certificates.key("server"), key, StandardCopyOption.REPLACE_EXISTING);
             assertThatThrownBy(broker::reload).isInstanceOf(ConfigException.class)
-                    .hasMessageContaining("its key is not the certificate's");
+                    .hasMessageContaining("private key does not match the certificate");
             assertThat(subject()).contains("O=Renewed");
             client("ann").newConnection().close();
         } finally {
@@ -140,7 +140,7 @@ class CertificatesTest {
     }
 
     @Test
-    void shouldSpeakNoOlderVersionThanItIsTold() throws Exception {
+    void shouldEnforceMinimumTlsVersion() throws Exception {
         try (SSLSocket socket = (SSLSocket) certificates.client("ann").getSocketFactory()
                 .createSocket("127.0.0.1", broker.port("amqps"))) {
             socket.setEnabledProtocols(new String[] {"TLSv1.2"});

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Passwords that are guessed, and what can be read of those that are right. */
+/** Login throttling and password confidentiality. */
 class GuessersTest {
 
     @TempDir
@@ -44,9 +44,9 @@ class GuessersTest {
         log.close();
     }
 
-    /** Few are free here, so that none is forgiven before the last of them, however slow the machine. */
+    /** The limit is low so that no failure expires during the test, even on a slow machine. */
     @Test
-    void shouldStopGuessersAndNobodyWhoWasThereBefore() throws Exception {
+    void shouldThrottleAttackerButNotKnownClient() throws Exception {
         broker.rabbit(SecuredBroker.BOSS).close();
         for (int i = 0; i < FREE; i++) {
             String guess = "guess" + i;
@@ -60,12 +60,11 @@ class GuessersTest {
             assertThat(known.isOpen()).isTrue();
         }
         assertThat(log.messages(Level.WARN)).anySatisfy(
-                line -> assertThat(line).contains("login of user 'ann' from 127.0.0.1:").contains("by PLAIN refused"));
+                line -> assertThat(line).contains("Login refused for user 'ann' from 127.0.0.1:").contains("using PLAIN"));
     }
 
-    /** Whatever goes wrong, with whatever was said. */
     @Test
-    void shouldTellNobodyAnyPassword() throws Exception {
+    void shouldNeverRevealPassword() throws Exception {
         String secret = "s3cr3t-w0rd";
         for (String user : List.of(SecuredBroker.ANN, "nobody", "\u0007odd\nname")) {
             assertThatThrownBy(() -> broker.rabbit(user, secret).newConnection()).hasMessageNotContaining(secret);

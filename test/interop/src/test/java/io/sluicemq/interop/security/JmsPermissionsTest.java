@@ -36,7 +36,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The same by AMQP 1.0, with Qpid JMS. */
+/** Access control over AMQP 1.0, with Qpid JMS. */
 class JmsPermissionsTest {
 
     @TempDir
@@ -79,7 +79,7 @@ class JmsPermissionsTest {
     }
 
     @Test
-    void shouldRefuseALinkAndLeaveItsSessionAlone() throws Exception {
+    void shouldRefuseLinkWithoutClosingSession() throws Exception {
         assertThatThrownBy(() -> session.createProducer(queue)).isInstanceOf(JMSSecurityException.class)
                 .hasMessageContaining("write access to queue 'q' in vhost '/' refused for user 'ann'");
         assertThatThrownBy(() -> session.createConsumer(queue)).isInstanceOf(JMSSecurityException.class)
@@ -96,7 +96,7 @@ class JmsPermissionsTest {
     }
 
     @Test
-    void shouldNeedConfigureForAQueueThatIsMadeByItsUse() throws Exception {
+    void shouldRequireConfigureToAutoCreateQueue() throws Exception {
         broker.grant("", "fresh", "fresh");
         Queue fresh = session.createQueue("fresh");
         assertThatThrownBy(() -> session.createProducer(fresh)).isInstanceOf(JMSSecurityException.class)
@@ -107,7 +107,7 @@ class JmsPermissionsTest {
     }
 
     @Test
-    void shouldRejectAMessageOfTheAnonymousRelayAndNoOther() throws Exception {
+    void shouldRejectOnlyUnauthorizedMessageOnAnonymousRelay() throws Exception {
         broker.grant("", "q", "q");
         MessageProducer relay = session.createProducer(null);
         assertThatThrownBy(() -> relay.send(session.createQueue("other"), session.createMessage()))
@@ -121,7 +121,7 @@ class JmsPermissionsTest {
     }
 
     @Test
-    void shouldRejectWhatIsSentAfterThePermissionWasTaken() throws Exception {
+    void shouldRejectMessagesAfterRevocation() throws Exception {
         broker.grant("", "q", "");
         MessageProducer producer = session.createProducer(queue);
         broker.grant("", "", "");
@@ -131,10 +131,10 @@ class JmsPermissionsTest {
         session.createConsumer(queue).receive(10_000);
     }
 
-    /** This client does not wait for the outcomes of what it sends in a transaction. */
+    /** This client does not wait for the outcomes of transacted sends. */
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void shouldNotCommitATransactionWithoutWhatIsRefused(boolean listens) throws Exception {
+    void shouldFailCommitAfterUnauthorizedSend(boolean listens) throws Exception {
         broker.grant("", "other", "q other");
         BlockingQueue<Exception> problems = new LinkedBlockingQueue<>();
         ann.setExceptionListener(problems::add);
@@ -172,7 +172,7 @@ class JmsPermissionsTest {
     }
 
     @Test
-    void shouldNeedReadOnTheTopicAloneForSubscriptions() throws Exception {
+    void shouldRequireOnlyTopicReadForSubscriptions() throws Exception {
         ann.close();
         ann = broker.jms(SecuredBroker.ANN, SecuredBroker.PASSWORD, "?jms.clientID=app");
         session = ann.createSession();
@@ -190,7 +190,7 @@ class JmsPermissionsTest {
     }
 
     @Test
-    void shouldNeedNothingForTemporaryQueuesAndTopicsOfTheConnectionsOwn() throws Exception {
+    void shouldRequireNoPermissionForOwnTemporaryDestinations() throws Exception {
         TemporaryQueue replies = session.createTemporaryQueue();
         MessageConsumer consumer = session.createConsumer(replies);
         TemporaryTopic topic = session.createTemporaryTopic();
@@ -209,7 +209,7 @@ class JmsPermissionsTest {
     }
 
     @Test
-    void shouldEndAConsumerWhoMayNotReadAnyMore() throws Exception {
+    void shouldCloseConsumerWhenReadIsRevoked() throws Exception {
         broker.grant("", "", "q");
         BlockingQueue<String> ended = new LinkedBlockingQueue<>();
         ((JmsConnection) ann).addConnectionListener(new EndsOfConsumers(ended));
@@ -220,12 +220,12 @@ class JmsPermissionsTest {
     }
 
     @Test
-    void shouldCloseConnectionsOfAUserWhoMayNotBeThereAnyMore() {
+    void shouldCloseConnectionsWhenAccessIsRevoked() {
         broker.users().revoke(SecuredBroker.ANN, "/", "the test");
         Awaitility.await().atMost(Duration.ofSeconds(5)).until(() -> !((JmsConnection) ann).isConnected());
     }
 
-    // ---- who may come in at all
+    // ---- authentication
 
     @Test
     void shouldRefuseAWrongPasswordByEachMechanism() {
@@ -239,19 +239,19 @@ class JmsPermissionsTest {
     }
 
     @Test
-    void shouldLetInWhoKnowsThePasswordByEachMechanism() throws Exception {
+    void shouldAcceptCorrectPasswordWithEachMechanism() throws Exception {
         for (String mechanism : List.of("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")) {
             broker.jms(SecuredBroker.ANN, SecuredBroker.PASSWORD, "?amqp.saslMechanisms=" + mechanism).close();
         }
     }
 
     @Test
-    void shouldRefuseAVirtualHostThatTheUserMayNotEnter() {
+    void shouldRefuseUnauthorizedVirtualHost() {
         assertThatThrownBy(() -> broker.jms(SecuredBroker.ANN, SecuredBroker.PASSWORD, "?amqp.vhost=other"))
                 .isInstanceOf(JMSException.class).hasMessageContaining("other");
     }
 
-    /** Keeps why consumers were ended. */
+    /** Records the reasons for which consumers were closed. */
     private record EndsOfConsumers(BlockingQueue<String> ended) implements JmsConnectionListener {
 
         @Override

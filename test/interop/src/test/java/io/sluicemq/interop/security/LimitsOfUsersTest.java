@@ -33,7 +33,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** How much users and virtual hosts may have open. */
+/** Resource limits of users and virtual hosts. */
 class LimitsOfUsersTest {
 
     @TempDir
@@ -69,13 +69,13 @@ class LimitsOfUsersTest {
     }
 
     @Test
-    void shouldRefuseOneConnectionTooManyByEachProtocol() throws Exception {
+    void shouldEnforceConnectionLimitOnEachProtocol() throws Exception {
         limit(UserLimit.CONNECTIONS, 1);
         try (Connection first = broker.rabbit(SecuredBroker.ANN)) {
             assertThatThrownBy(() -> broker.rabbit(SecuredBroker.ANN)).isInstanceOf(IOException.class)
                     .hasStackTraceContaining("connections limit (1) is reached: 'ann'");
             assertThatThrownBy(() -> broker.jms(SecuredBroker.ANN)).isInstanceOf(JMSException.class)
-                    .hasMessageContaining("the limit of 1 connections of 'ann' is reached");
+                    .hasMessageContaining("limit of 1 connections reached for 'ann'");
             broker.rabbit(SecuredBroker.BOSS).close();
             limit(UserLimit.CONNECTIONS, 2);
             broker.rabbit(SecuredBroker.ANN).close();
@@ -87,7 +87,7 @@ class LimitsOfUsersTest {
     }
 
     @Test
-    void shouldRefuseOneChannelTooManyOfAllConnectionsTogether() throws Exception {
+    void shouldEnforceChannelLimitAcrossConnections() throws Exception {
         limit(UserLimit.CHANNELS, 2);
         Connection first = broker.rabbit(SecuredBroker.ANN);
         try (Connection second = broker.rabbit(SecuredBroker.ANN)) {
@@ -103,10 +103,10 @@ class LimitsOfUsersTest {
         }
     }
 
-    // ---- how large messages may be
+    // ---- message size
 
     @Test
-    void shouldRefuseALargerMessageThanTheUserMaySendByEachProtocol() throws Exception {
+    void shouldEnforceMessageSizeLimitOnEachProtocol() throws Exception {
         limit(UserLimit.MESSAGE_BYTES, 1_000);
         long refused = broker.broker.counters().refusedByUserLimit();
         try (Connection connection = broker.rabbit(SecuredBroker.ANN)) {
@@ -129,7 +129,7 @@ class LimitsOfUsersTest {
         MessageProducer producer = session.createProducer(queue);
         producer.send(bytes(session, 1_000));
         assertThatThrownBy(() -> producer.send(bytes(session, 2_001))).isInstanceOf(JMSException.class)
-                .hasMessageContaining("a message of more than 2000 bytes");
+                .hasMessageContaining("message exceeds the size limit of 2000 bytes");
         assertThat(broker.broker.counters().refusedByUserLimit()).isEqualTo(refused + 2);
         try (Connection boss = broker.rabbit(SecuredBroker.BOSS)) {
             boss.createChannel().basicPublish("", "sizes", null, new byte[2_001]);
@@ -140,9 +140,9 @@ class LimitsOfUsersTest {
         jms.close();
     }
 
-    /** Its link ends, and the transaction knows. */
+    /** The link is detached and the transaction becomes rollback-only. */
     @Test
-    void shouldNotCommitATransactionWithoutAMessageThatIsTooLarge() throws Exception {
+    void shouldFailCommitAfterOversizedMessage() throws Exception {
         limit(UserLimit.MESSAGE_BYTES, 1_000);
         jakarta.jms.Connection jms = broker.jms(SecuredBroker.ANN);
         Session session = jms.createSession(true, Session.SESSION_TRANSACTED);
@@ -167,7 +167,7 @@ class LimitsOfUsersTest {
     }
 
     @Test
-    void shouldTellASenderHowLargeAMessageMayBe() throws Exception {
+    void shouldAdvertiseMaxMessageSize() throws Exception {
         limit(UserLimit.MESSAGE_BYTES, 12_345);
         Client client = Client.create();
         try (org.apache.qpid.protonj2.client.Connection connection = client.connect(
@@ -182,10 +182,10 @@ class LimitsOfUsersTest {
         client.close();
     }
 
-    // ---- how many queues
+    // ---- queue count
 
     @Test
-    void shouldRefuseOneQueueTooManyOfAUser() throws Exception {
+    void shouldEnforceUserQueueLimit() throws Exception {
         try (Connection connection = broker.rabbit(SecuredBroker.ANN);
                 Connection boss = broker.rabbit(SecuredBroker.BOSS)) {
             limit(UserLimit.QUEUES, 0);
@@ -195,7 +195,7 @@ class LimitsOfUsersTest {
             jakarta.jms.Connection jms = broker.jms(SecuredBroker.ANN);
             Session session = jms.createSession();
             assertThatThrownBy(() -> session.createProducer(session.createQueue("mine")))
-                    .isInstanceOf(JMSException.class).hasMessageContaining("the limit of 0 queues of 'ann' is reached");
+                    .isInstanceOf(JMSException.class).hasMessageContaining("limit of 0 queues reached for 'ann'");
             assertThatThrownBy(session::createTemporaryQueue).isInstanceOf(JMSException.class);
             boss.createChannel().queueDeclare("mine", true, false, false, null);
             connection.createChannel().queueDeclare("mine", true, false, false, null);

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The same by the client of Qpid for AMQP 0-9-1. */
+/** Access control with the Qpid JMS client for AMQP 0-9-1. */
 class QpidPermissionsTest {
 
     @TempDir

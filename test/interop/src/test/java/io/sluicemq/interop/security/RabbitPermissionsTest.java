@@ -29,7 +29,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** RabbitMQ's access control, by its client: each operation without and with the permissions that it needs. */
+/** Access control with the RabbitMQ client: each operation with and without its required permissions. */
 class RabbitPermissionsTest {
 
     @TempDir
@@ -41,7 +41,7 @@ class RabbitPermissionsTest {
     private Connection ann;
     private Channel channel;
 
-    /** What is done on a channel of ann's. */
+    /** An operation on a channel of user ann. */
     @FunctionalInterface
     interface Operation {
         void run(Channel channel) throws Exception;
@@ -75,7 +75,7 @@ class RabbitPermissionsTest {
         ann.abort();
     }
 
-    /** Name, what is done, the permissions that it needs, and those without one of them, with what is told then. */
+    /** Each case: name, operation, sufficient permissions, insufficient permissions and the expected error. */
     static Stream<Arguments> operations() {
         Map<String, Object> dead = Map.of("x-dead-letter-exchange", "y");
         return Stream.of(
@@ -147,7 +147,7 @@ class RabbitPermissionsTest {
 
     @ParameterizedTest(name = "{0}")
     @MethodSource("operations")
-    void shouldRefuseWithoutThePermissionAndDoItWithIt(
+    void shouldAllowOperationOnlyWithPermission(
             String name, Operation operation, List<String> enough, String refusal, List<String> less) throws Exception {
         broker.grant(less.get(0), less.get(1), less.get(2));
         Throwable failure = catchThrowable(() -> operation.run(channel));
@@ -181,14 +181,14 @@ class RabbitPermissionsTest {
     }
 
     @Test
-    void shouldLetAnybodyLookWhetherSomethingIsThere() throws Exception {
+    void shouldAllowPassiveDeclareWithoutPermission() throws Exception {
         channel.queueDeclarePassive("q");
         channel.exchangeDeclarePassive("x");
         assertThat(channel.isOpen()).isTrue();
     }
 
     @Test
-    void shouldServeRequestsAndRepliesWithLittleMoreThanThat() throws Exception {
+    void shouldSupportRequestReplyWithMinimalPermissions() throws Exception {
         broker.grant("", "q", "");
         try (Channel server = boss.createChannel()) {
             server.queuePurge("q");
@@ -207,7 +207,7 @@ class RabbitPermissionsTest {
     }
 
     @Test
-    void shouldCancelAConsumerWhoMayNotReadAnyMore() throws Exception {
+    void shouldCancelConsumerWhenReadIsRevoked() throws Exception {
         broker.grant("", "", "q");
         BlockingQueue<String> cancelled = new LinkedBlockingQueue<>();
         channel.basicConsume("q", true, (tag, message) -> {}, cancelled::add);
@@ -217,7 +217,7 @@ class RabbitPermissionsTest {
     }
 
     @Test
-    void shouldRefuseToPublishAsSoonAsThatIsTaken() throws Exception {
+    void shouldRefusePublishWhenWriteIsRevoked() throws Exception {
         broker.grant("", "q", "");
         publish(channel, "", "q");
         broker.grant("", "", "");
@@ -225,13 +225,13 @@ class RabbitPermissionsTest {
     }
 
     @Test
-    void shouldCloseConnectionsOfAUserWhoMayNotBeThereAnyMore() throws Exception {
+    void shouldCloseConnectionsWhenAccessIsRevoked() throws Exception {
         broker.users().revoke(SecuredBroker.ANN, "/", "the test");
         Awaitility.await().atMost(Duration.ofSeconds(5)).until(() -> !ann.isOpen());
         assertThat(ann.getCloseReason().getMessage()).contains("access to vhost '/' refused for user 'ann'");
     }
 
-    // ---- who may come in at all
+    // ---- authentication
 
     @Test
     void shouldRefuseAWrongPasswordAndAnUnknownUserAlike() {
@@ -245,7 +245,7 @@ class RabbitPermissionsTest {
     }
 
     @Test
-    void shouldRefuseAVirtualHostThatTheUserMayNotEnterOrThatIsNotThere() {
+    void shouldRefuseUnauthorizedOrUnknownVirtualHost() {
         for (String host : List.of("other", "nowhere")) {
             var factory = broker.rabbit(SecuredBroker.ANN, SecuredBroker.PASSWORD);
             factory.setVirtualHost(host);

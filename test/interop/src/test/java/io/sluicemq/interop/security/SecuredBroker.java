@@ -17,8 +17,8 @@ import org.apache.qpid.client.AMQConnection;
 import org.apache.qpid.jms.JmsConnectionFactory;
 
 /**
- * A broker with stored users: {@code boss}, who may do everything, and {@code ann}, who may do what a test grants; with the virtual hosts
- * {@code /} and {@code other}, into which ann may not go. For one test class, and one thread.
+ * A broker with two stored users: {@code boss} has all permissions, and {@code ann} has those a test grants in virtual
+ * host {@code /} and no access to {@code other}. Not thread-safe.
  */
 final class SecuredBroker implements AutoCloseable {
 
@@ -34,7 +34,7 @@ final class SecuredBroker implements AutoCloseable {
         this(folder, "{}");
     }
 
-    /** @param configuration more of it, in YAML */
+    /** Starts the broker with additional YAML configuration. */
     SecuredBroker(Path folder, String configuration) {
         broker = SluiceMQ.builder().config(file(folder, configuration)).port(0).data(folder.resolve("data"))
                 .virtualHosts("/", "other", "/other").start();
@@ -58,7 +58,7 @@ final class SecuredBroker implements AutoCloseable {
         return broker.users();
     }
 
-    /** What ann may do from now on: a pattern each, empty for nothing. */
+    /** Sets one pattern per permission for ann; an empty pattern grants nothing. */
     void grant(String configure, String write, String read) {
         users().grant(ANN, "/", new PermissionPatterns(patterns(configure), patterns(write), patterns(read)), BY);
     }
@@ -67,7 +67,7 @@ final class SecuredBroker implements AutoCloseable {
         return text.isEmpty() ? List.of() : List.of(text.split(" "));
     }
 
-    /** Connections of AMQP 0-9-1. */
+    /** Returns an AMQP 0-9-1 connection factory. */
     ConnectionFactory rabbit(String user, String password) {
         var factory = new ConnectionFactory();
         factory.setHost("127.0.0.1");
@@ -82,7 +82,7 @@ final class SecuredBroker implements AutoCloseable {
         return rabbit(user, PASSWORD).newConnection();
     }
 
-    /** A started connection of AMQP 1.0. */
+    /** Returns a started AMQP 1.0 connection. */
     jakarta.jms.Connection jms(String user, String password, String options) throws Exception {
         var factory = new JmsConnectionFactory(user, password, "amqp://127.0.0.1:" + broker.amqpPort() + options);
         jakarta.jms.Connection connection = factory.createConnection();

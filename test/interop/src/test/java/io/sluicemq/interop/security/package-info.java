@@ -1,2 +1,2 @@
-/** Who may do what, and what those see who may not: with clients that applications use, by each protocol. */
+/** Authentication, permissions and user limits, tested with real clients over each protocol. */
 package io.sluicemq.interop.security;

@@ -6,10 +6,10 @@ import io.sluicemq.interop.slow.Subscriber.Mode;
 import java.util.EnumSet;
 import java.util.Set;
 
-/** The clients, and the ways in which their applications deal with messages. */
+/** The client libraries and their acknowledgement modes. */
 enum ClientKind {
 
-    /** Without its no-ack mode, in which it has no prefetch: what is slow then is its socket. */
+    /** Excludes no-ack mode, which has no prefetch and is slow only if its socket is. */
     RABBITMQ(EnumSet.of(Mode.CLIENT, Mode.TRANSACTED)),
     QPID_0_9_1(EnumSet.complementOf(EnumSet.of(Mode.INDIVIDUAL))),
     QPID_1_0(EnumSet.allOf(Mode.class));
@@ -24,7 +24,7 @@ enum ClientKind {
         return modes;
     }
 
-    /** @param cut what the broker cuts there, for the client to know what to expect */
+    /** @param cut the configured disconnect scope, which determines the expected notification */
     Subscriber subscribe(Lab lab, String topic, Mode mode, boolean durable, Cut cut) throws Exception {
         return switch (this) {
             case RABBITMQ -> new RabbitMqSubscriber(lab, topic, mode, durable, cut);

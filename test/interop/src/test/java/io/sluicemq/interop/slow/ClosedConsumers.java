@@ -11,14 +11,14 @@ import org.apache.qpid.jms.JmsConnection;
 import org.apache.qpid.jms.JmsConnectionListener;
 import org.apache.qpid.jms.message.JmsInboundMessageDispatch;
 
-/** Why consumers of a connection of Qpid JMS were closed by the broker, as its own listener tells it. Its threads call it. */
+/** Records why the broker closed a Qpid JMS connection's consumers. Called on the client's threads. */
 final class ClosedConsumers implements JmsConnectionListener {
 
     private final BlockingQueue<Throwable> causes = new LinkedBlockingQueue<>();
 
     private ClosedConsumers() {}
 
-    /** The causes, from now on. */
+    /** Starts recording. */
     static BlockingQueue<Throwable> of(Connection connection) {
         ClosedConsumers listener = new ClosedConsumers();
         ((JmsConnection) connection).addConnectionListener(listener);

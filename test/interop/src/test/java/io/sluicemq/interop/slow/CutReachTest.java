@@ -38,7 +38,7 @@ import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/** How far the cut of a slow consumer reaches: what else of its connection goes on. */
+/** Disconnecting a slow consumer must leave the rest of its connection working. */
 @Execution(ExecutionMode.CONCURRENT)
 @Timeout(60)
 @DisabledIfSystemProperty(named = "interop.uri", matches = ".+",
@@ -68,7 +68,7 @@ class CutReachTest {
         slowLab.leave();
     }
 
-    /** A queue whose name begins as the rule says, with more messages than that allows. */
+    /** Creates a queue that matches the rule and exceeds its threshold. */
     private String slowQueue(String rule) throws Exception {
         String queue = emptyQueue(rule);
         lab.sendNumbers(queue, 1, 20);
@@ -98,7 +98,7 @@ class CutReachTest {
         lab.send(other, "m");
         going.basicAck(mailbox.next().getEnvelope().getDeliveryTag(), false);
         going.exchangeDeclarePassive("amq.direct");
-        Lab.until("what it held is back", () -> lab.depth(slow) == 20);
+        Lab.until("its deliveries are requeued", () -> lab.depth(slow) == 20);
     }
 
     @Test
@@ -120,14 +120,14 @@ class CutReachTest {
         lab.send(other, "after");
         channel.basicAck(going.next().getEnvelope().getDeliveryTag(), false);
         channel.exchangeDeclarePassive("amq.direct");
-        Lab.until("what it held is back", () -> lab.depth(slow) == 20);
+        Lab.until("its deliveries are requeued", () -> lab.depth(slow) == 20);
         assertThat(lab.depth(other)).isZero();
     }
 
-    /** Without a message listener nobody but the next call is told. */
+    /** Without a message listener, only the next call reports the error. */
     @Test
     @Spec("1.0 §2.6.4")
-    void shouldTellAJmsReceiverByItsNextCallAndLeaveItsSessionAlone() throws Exception {
+    void shouldFailNextJmsReceiveAndKeepSession() throws Exception {
         String slow = slowQueue("channel");
         String other = lab.queue();
         jakarta.jms.Connection connection = JmsClient.connect(lab, "jms.prefetchPolicy.all=5");
@@ -135,9 +135,9 @@ class CutReachTest {
         Session session = connection.createSession(Session.CLIENT_ACKNOWLEDGE);
         MessageConsumer going = session.createConsumer(new JmsQueue(other));
         MessageConsumer consumer = session.createConsumer(new JmsQueue(slow));
-        Lab.until("it is cut", () -> broker.counters().consumersCut() == 1);
+        Lab.until("the consumer is disconnected", () -> broker.counters().consumersCut() == 1);
 
-        Lab.until("it knows", () -> {
+        Lab.until("the client is notified", () -> {
             try {
                 consumer.getMessageSelector();
                 return false;
@@ -151,15 +151,15 @@ class CutReachTest {
         assertThat(problems).isEmpty();
         lab.send(other, "m");
         assertThat(going.receive(10_000)).isNotNull();
-        Lab.until("what it held is back", () -> lab.depth(slow) == 20);
+        Lab.until("its deliveries are requeued", () -> lab.depth(slow) == 20);
     }
 
     // ---- transactions
 
-    /** What an application sees of it that waits for messages itself: nothing but that its commit fails, and why. */
+    /** A synchronous consumer sees only the failed commit and its cause. */
     @Test
     @Spec({"1.0 §4.3", "1.0 §2.6.4"})
-    void shouldFailTheCommitOfWhatAJmsReceiverHasTaken() throws Exception {
+    void shouldFailCommitOfJmsReceiver() throws Exception {
         String slow = emptyQueue("channel");
         jakarta.jms.Connection connection = JmsClient.connect(lab, "jms.prefetchPolicy.all=5");
         BlockingQueue<Throwable> closed = ClosedConsumers.of(connection);
@@ -175,7 +175,7 @@ class CutReachTest {
 
     @Test
     @Spec({"1.0 §4.3", "1.0 §2.6.4"})
-    void shouldFailTheCommitOfWhatAJmsListenerHasTaken() throws Exception {
+    void shouldFailCommitOfJmsListener() throws Exception {
         String slow = emptyQueue("channel");
         CountDownLatch go = new CountDownLatch(1);
         lab.closing(go::countDown); // before the connection, whose close waits for the listener
@@ -194,15 +194,15 @@ class CutReachTest {
         lab.sendNumbers(slow, 1, 1);
         assertThat(taken.poll(10, TimeUnit.SECONDS)).isEqualTo("1");
         lab.sendNumbers(slow, 2, 20);
-        Lab.until("it is cut", () -> broker.counters().consumersCut() == 1);
+        Lab.until("the consumer is disconnected", () -> broker.counters().consumersCut() == 1);
         go.countDown();
         shouldUndoAllOf(session, slow, problems);
     }
 
-    /** What it has taken and what it sends: others get the messages, even before it knows. */
+    /** Checks that receives and sends are undone, and that other consumers get the messages before the commit. */
     private void shouldUndoAllOf(Session session, String slow, BlockingQueue<? extends Throwable> told)
             throws Exception {
-        Lab.until("all is back", () -> lab.depth(slow) == 20);
+        Lab.until("all messages are requeued", () -> lab.depth(slow) == 20);
         assertThat(lab.drain(slow)).containsExactly(Lab.numbers(1, 20));
         assertThat(told.poll(10, TimeUnit.SECONDS))
                 .isInstanceOfAny(ResourceAllocationException.class, ProviderResourceAllocationException.class)

@@ -17,15 +17,15 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 
 /**
- * A producer of numbered messages of a topic, transient and confirmed, and a subscriber of it that is never slow, each with a
- * connection of its own. The test's thread uses it, but for what the fast one gets, and while {@link #flow} runs.
+ * A producer of numbered, transient, confirmed topic messages and a fast subscriber, on separate connections. Used by
+ * the test thread, except for the subscriber's deliveries and {@link #flow}.
  */
 final class Feed {
 
     private static final AMQP.BasicProperties TEXT =
             new AMQP.BasicProperties.Builder().contentType("text/plain").deliveryMode(1).build();
 
-    /** The fast one is behind by fewer messages than that, its acknowledgements on their way included. */
+    /** An upper bound for the fast subscriber's lag, including acknowledgements in flight. */
     static final int STEPS_AHEAD = 10;
 
     private final String topic;
@@ -54,7 +54,7 @@ final class Feed {
         });
     }
 
-    /** How many messages are confirmed. */
+    /** Returns the number of confirmed messages. */
     int published() {
         return published;
     }
@@ -65,18 +65,18 @@ final class Feed {
         published++;
     }
 
-    /** Publishes the next messages, each after the fast subscriber has got the one before. */
+    /** Publishes messages in lockstep with the fast subscriber. */
     void step(int count) throws Exception {
         for (int i = 0; i < count; i++) {
             publish();
             shouldHaveArrived();
             if (seen % STEPS_AHEAD == 0) {
-                fast.exchangeDeclarePassive("amq.topic"); // answered when its acknowledgements have come
+                fast.exchangeDeclarePassive("amq.topic"); // a round trip flushes the acknowledgements
             }
         }
     }
 
-    /** Goes on with that until something has happened. */
+    /** Publishes until the condition holds. */
     void until(String what, Callable<Boolean> condition) throws Exception {
         long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(20);
         while (!condition.call()) {
@@ -85,7 +85,7 @@ final class Feed {
         }
     }
 
-    /** Publishes one after the other, by a thread of its own, until {@link #stop}. */
+    /** Publishes on a background thread until {@link #stop}. */
     CompletableFuture<Void> flow() {
         CompletableFuture<Void> done = new CompletableFuture<>();
         Thread.ofPlatform().daemon().name("feed").start(() -> {
@@ -105,10 +105,10 @@ final class Feed {
         stopping = true;
     }
 
-    /** Waits until the fast subscriber has got all that is published, and checks that it is in order. */
+    /** Waits until the fast subscriber has received all messages, and checks their order. */
     void shouldHaveArrived() throws InterruptedException {
         for (; seen < published; seen++) {
-            assertThat(arrived.poll(10, TimeUnit.SECONDS)).as("what the fast one gets").isEqualTo(seen);
+            assertThat(arrived.poll(10, TimeUnit.SECONDS)).as("the fast subscriber's messages").isEqualTo(seen);
         }
     }
 }

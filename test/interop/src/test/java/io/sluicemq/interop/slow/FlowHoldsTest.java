@@ -35,7 +35,7 @@ import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/** How the producers of a queue are held whose consumer is too slow, with AMQP 1.0 by credit, and that they go on when it has caught up. */
+/** The flow policy withholds credit from AMQP 1.0 producers until the slow consumer catches up. */
 @Execution(ExecutionMode.CONCURRENT)
 @Timeout(60)
 @DisabledIfSystemProperty(named = "interop.uri", matches = ".+",
@@ -69,15 +69,14 @@ class FlowHoldsTest {
         return queue;
     }
 
-    /** One that holds its prefetch, and is found to be slow. */
+    /** Starts a consumer that never acknowledges, and waits until it is detected as slow. */
     private Mailbox holder(Channel channel, String queue) throws Exception {
         channel.basicQos(PREFETCH);
         Mailbox mailbox = Lab.consume(channel, queue, false);
-        Lab.until("it is found", () -> broker.counters().slowConsumers() == 1);
+        Lab.until("the consumer is detected as slow", () -> broker.counters().slowConsumers() == 1);
         return mailbox;
     }
 
-    /** Takes and acknowledges so many. */
     private static void take(Channel channel, Mailbox mailbox, int count) throws Exception {
         for (int left = count; left > 0; left -= PREFETCH) {
             List<Delivery> next = mailbox.next(Math.min(left, PREFETCH));
@@ -94,7 +93,7 @@ class FlowHoldsTest {
         return Frames.frame(0, Amqp10Peer.transfer(0, id), Frames.encode(new Data(Long.toString(id).getBytes())));
     }
 
-    /** Reads up to a flow that says how much credit there is. */
+    /** Reads up to a flow frame and returns its credit. */
     private static long awaitCredit(Amqp10Peer peer, boolean some) throws Exception {
         Flow flow;
         do {
@@ -103,10 +102,10 @@ class FlowHoldsTest {
         return flow.getLinkCredit();
     }
 
-    /** What crosses the flow that calls its credit back waits, and does not come in. */
+    /** Messages that cross the credit revocation are parked, not enqueued. */
     @Test
     @Spec({"1.0 §2.6.7", "RabbitMQ publisher confirms"})
-    void shouldCallBackTheCreditOfALinkAndHoldWhatWasUnderWay() throws Exception {
+    void shouldRevokeCreditAndParkMessagesInFlight() throws Exception {
         String queue = slowQueue();
         Amqp10Peer peer = lab.closing(Amqp10Peer.open(broker.port(), 0));
         peer.send(Frames.frame(0, Amqp10Peer.sender(0, queue)));
@@ -119,12 +118,12 @@ class FlowHoldsTest {
         Mailbox mailbox = holder(channel, queue);
 
         for (long id = 0; id < THRESHOLD; id++) {
-            peer.send(message(id)); // it has not read of its credit's end
+            peer.send(message(id)); // the peer has not yet read the revocation
         }
         publisher.basicPublish("", queue, null, "held".getBytes());
         assertThat(awaitCredit(peer, false)).isZero();
         lab.awaitParked(THRESHOLD + 1);
-        assertThat(stored()).as("what was there when it was found").isEqualTo(2 * THRESHOLD);
+        assertThat(stored()).as("the backlog at detection").isEqualTo(2 * THRESHOLD);
 
         take(channel, mailbox, 2 * THRESHOLD);
         take(channel, mailbox, THRESHOLD + 1);
@@ -136,16 +135,15 @@ class FlowHoldsTest {
             accepted += (int) ((outcome.hasLast() ? outcome.getLast() : outcome.getFirst()) - outcome.getFirst() + 1);
         }
         publisher.waitForConfirmsOrDie(10_000);
-        peer.send(message(THRESHOLD)); // credit has come with all that
+        peer.send(message(THRESHOLD)); // credit has been restored
         assertThat(peer.skipTo(Disposition.class).getState()).isInstanceOf(Accepted.class);
         take(channel, mailbox, 1);
-        Lab.until("all is dealt with", () -> stored() == 0);
+        Lab.until("all messages are acknowledged", () -> stored() == 0);
     }
 
-    /** A JMS producer is held in its call, and no message of it comes in. */
     @Test
     @Spec("1.0 §2.6.7")
-    void shouldHoldAProducerOfQpidJms() throws Exception {
+    void shouldBlockQpidJmsProducer() throws Exception {
         String queue = slowQueue();
         Session session = JmsClient.connect(lab).createSession();
         MessageProducer producer = session.createProducer(new JmsQueue(queue));
@@ -163,13 +161,13 @@ class FlowHoldsTest {
                 throw new IllegalStateException(e);
             }
         });
-        Lab.until("somebody waits", () -> !broker.address(queue).waiting().isEmpty());
+        Lab.until("a producer is blocked", () -> !broker.address(queue).waiting().isEmpty());
         assertThat(stored()).isEqualTo(2 * THRESHOLD);
         assertThat(sending).isNotDone();
 
         take(channel, mailbox, 2 * THRESHOLD);
         take(channel, mailbox, THRESHOLD);
         sending.get(10, TimeUnit.SECONDS);
-        Lab.until("all is dealt with", () -> stored() == 0);
+        Lab.until("all messages are acknowledged", () -> stored() == 0);
     }
 }

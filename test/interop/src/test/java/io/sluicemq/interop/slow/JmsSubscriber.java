@@ -23,13 +23,13 @@ import java.util.concurrent.TimeUnit;
 import org.apache.qpid.jms.JmsTopic;
 
 /**
- * A subscriber with Qpid JMS for AMQP 1.0, that has a message listener, since this client tells the connection's ExceptionListener of
- * the end of consumers with one only. The listener waits for the test before it takes a message.
+ * A Qpid JMS (AMQP 1.0) subscriber. It uses a message listener, because the client reports a closed consumer to the
+ * ExceptionListener only in that case. The listener waits for a permit before each message.
  */
 final class JmsSubscriber implements Subscriber {
 
     private static final long SOON = 10_000;
-    /** A mode of this client that JMS does not have. */
+    /** A Qpid JMS extension. */
     private static final int INDIVIDUAL_ACKNOWLEDGE = 101;
 
     private final Lab lab;
@@ -108,15 +108,15 @@ final class JmsSubscriber implements Subscriber {
     }
 
     /**
-     * Only the link ends: its session goes on. While a message listener is busy, this client tells nobody. When it has returned, it
-     * may get what else is in the client's hands, which is given back by then.
+     * Only the link ends. The client reports this after the listener returns, and may first deliver prefetched messages
+     * that the broker has already requeued.
      */
     @Override
     public void shouldHaveBeenCut() throws Exception {
         Lab.until("its link is detached", () -> lab.counters().consumers() == 1);
         letListenerEnd();
         JMSException told = problems.poll(SOON, TimeUnit.MILLISECONDS);
-        assertThat(told).as("what the ExceptionListener is told").isNotNull();
+        assertThat(told).as("the error reported to the ExceptionListener").isNotNull();
         assertThat(told.getClass()).isEqualTo(ResourceAllocationException.class);
         assertThat(told).hasMessage("Consuming too slow. [condition = amqp:resource-limit-exceeded]");
         assertThatThrownBy(consumer::getMessageSelector).isInstanceOf(IllegalStateException.class)

@@ -8,10 +8,7 @@ import io.sluicemq.server.ConsumerSetting;
 import java.time.Duration;
 import java.util.Map;
 
-/**
- * Consumers of queues of their own that are sure to be cut, so that a test knows that the time of a check has passed, and need not
- * sleep. One is cut a whole period after it came, at least. The test's thread uses it.
- */
+/** Deliberately slow consumers whose disconnection proves that a full check period has passed, without sleeping. */
 final class Markers {
 
     private final Lab lab;
@@ -21,13 +18,13 @@ final class Markers {
         this.lab = lab;
     }
 
-    /** What has them cut; the period should be that of what is tested. */
+    /** Returns the sentinels' rule. Use the same period as the rule under test. */
     static AddressSetting setting(Duration period) {
         return AddressSetting.match("marker.#")
                 .consumer(ConsumerSetting.policy(ConsumerPolicy.DELETE).messageCount(1).checkPeriod(period));
     }
 
-    /** Starts one; its channel closes. */
+    /** Starts a sentinel and returns its channel, which the broker will close. */
     Channel begin() throws Exception {
         String queue = "marker." + lab.name("m");
         Channel channel = lab.connect().createChannel();
@@ -38,15 +35,15 @@ final class Markers {
         return channel;
     }
 
-    /** Waits until every consumer of the broker has been looked at over a whole period. */
+    /** Waits until every consumer has been checked over a full period. */
     void awaitChecks() throws Exception {
         for (int i = 0; i < 3; i++) {
             Channel channel = begin();
-            Lab.until("the marker is cut", () -> !channel.isOpen());
+            Lab.until("the sentinel is disconnected", () -> !channel.isOpen());
         }
     }
 
-    /** How many were cut, or are about to be. */
+    /** Returns the number of sentinels started. */
     int cut() {
         return cut;
     }

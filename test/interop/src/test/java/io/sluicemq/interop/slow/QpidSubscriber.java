@@ -94,11 +94,11 @@ final class QpidSubscriber implements Subscriber {
         return numbers;
     }
 
-    /** This client closes all sessions of its connection, and what they had. */
+    /** This client closes all sessions of its connection. */
     @Override
     public void shouldHaveBeenCut() throws Exception {
         JMSException told = problems.poll(SOON, TimeUnit.MILLISECONDS);
-        assertThat(told).as("what the ExceptionListener is told").isNotNull();
+        assertThat(told).as("the error reported to the ExceptionListener").isNotNull();
         assertThat(told.getClass()).isEqualTo(JMSException.class);
         assertThat(told.getErrorCode()).isEqualTo("506");
         assertThat(told).hasMessageContaining("Consuming too slow.");

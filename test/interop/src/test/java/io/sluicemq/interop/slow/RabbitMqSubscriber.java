@@ -18,7 +18,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/** A subscriber with the RabbitMQ Java client: a queue of its own, exclusive or durable, bound to amq.topic. */
+/** A RabbitMQ Java client subscriber with an exclusive or durable queue bound to amq.topic. */
 final class RabbitMqSubscriber implements Subscriber {
 
     private final Lab lab;
@@ -62,7 +62,7 @@ final class RabbitMqSubscriber implements Subscriber {
         return taken;
     }
 
-    /** In a transaction they are acknowledged and not committed. */
+    /** In a transaction, the messages are acknowledged but not committed. */
     @Override
     public List<Integer> hold(int count) throws Exception {
         List<Delivery> next = mailbox.next(count);
@@ -77,7 +77,7 @@ final class RabbitMqSubscriber implements Subscriber {
     public void shouldHaveBeenCut() throws Exception {
         if (cut == Cut.CONSUMER) {
             mailbox.shouldBeCancelled();
-            // The channel goes on, and what the application does about the messages that it holds is no fault.
+            // The channel stays open, and acknowledging the revoked deliveries is not an error.
             if (mode == Mode.TRANSACTED) {
                 channel.txCommit();
             } else {

@@ -34,7 +34,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 
-/** Reported faults of finding slow consumers: who is not found, who is for nothing, and what is told of it. */
+/** Regression tests for slow consumer detection: false negatives, false positives and logging. */
 @Timeout(60)
 @DisabledIfSystemProperty(named = "interop.uri", matches = ".+",
         disabledReason = "needs a broker that is set up for it")
@@ -68,11 +68,11 @@ class ReportedSlowTest {
         slowLab.rule(PERIOD, setting);
     }
 
-    // ---- queues on the disk
+    // ---- paged queues
 
     @Test
     @Reported("ARTEMIS-913")
-    void shouldFindASlowConsumerOfAQueueThatIsMostlyOnTheDisk() throws Exception {
+    void shouldDetectSlowConsumerOfPagedQueue() throws Exception {
         String queue = lab.queue();
         AddressSetting paged = AddressSetting.match(queue).maxSizeBytes(1 << 20).fullPolicy(FullPolicy.PAGE);
         rule(paged.consumer(rate(ConsumerPolicy.NOTIFY)));
@@ -88,17 +88,17 @@ class ReportedSlowTest {
         Mailbox mailbox = Lab.consume(channel, queue, false);
         mailbox.next(10);
         long start = System.nanoTime();
-        Lab.until("it is found", () -> broker.counters().slowConsumers() == 1);
-        // Two periods, and what a busy machine adds.
+        Lab.until("the consumer is detected as slow", () -> broker.counters().slowConsumers() == 1);
+        // Two periods, plus a margin for a busy machine.
         assertThat(Duration.ofNanos(System.nanoTime() - start)).isLessThan(PERIOD.multipliedBy(2).plusSeconds(2));
         assertThat(channel.isOpen()).isTrue();
 
         Refusal.of(channel, () -> rule(paged.consumer(rate(ConsumerPolicy.DELETE))))
                 .shouldBe(Refusal.channel(506, "Consuming too slow.", "0.0"));
-        Lab.until("all is there", () -> lab.depth(queue) == 1_000);
+        Lab.until("all messages are enqueued", () -> lab.depth(queue) == 1_000);
     }
 
-    // ---- those who acknowledge nothing
+    // ---- consumers without acknowledgements
 
     /** Reads a delivery of one body frame. */
     private static void readDelivery(RawAmqp client) throws Exception {
@@ -109,7 +109,7 @@ class ReportedSlowTest {
 
     @Test
     @Reported("ARTEMIS-767")
-    void shouldSpareANoAckConsumerUnlessItsSocketTakesNothing() throws Exception {
+    void shouldDetectNoAckConsumerOnlyWhenSocketIsFull() throws Exception {
         String queue = lab.queue();
         rule(AddressSetting.match(queue).consumer(rate(ConsumerPolicy.DELETE)));
         RawAmqp client = lab.closing(RawAmqp.dial(broker, 32 << 10));
@@ -131,13 +131,13 @@ class ReportedSlowTest {
         assertThat(broker.counters().slowConsumersFound()).isEqualTo(markers.cut());
 
         sendLarge(queue, 300);
-        Lab.until("it is cut", () -> broker.counters().consumersCut() == markers.cut() + 1);
+        Lab.until("the consumer is disconnected", () -> broker.counters().consumersCut() == markers.cut() + 1);
         Method close = client.skipTo(1, AMQP.Channel.Close.class);
         assertThat(((AMQP.Channel.Close) close).getReplyCode()).isEqualTo(506);
         assertThat(((AMQP.Channel.Close) close).getReplyText()).isEqualTo("Consuming too slow.");
     }
 
-    /** More than sockets take. */
+    /** Sends more than the socket buffers hold. */
     private void sendLarge(String queue, int count) throws Exception {
         Channel publisher = lab.connect().createChannel();
         publisher.confirmSelect();
@@ -149,7 +149,7 @@ class ReportedSlowTest {
 
     @Test
     @Reported("ARTEMIS-767")
-    void shouldSpareAReceiverOfSettledMessagesUnlessItsSocketTakesNothing() throws Exception {
+    void shouldDetectPresettledReceiverOnlyWhenSocketIsFull() throws Exception {
         String queue = lab.queue();
         rule(AddressSetting.match(queue).consumer(rate(ConsumerPolicy.DELETE)));
         Amqp10Peer peer = lab.closing(Amqp10Peer.open(broker.port(), 32 << 10));
@@ -170,7 +170,7 @@ class ReportedSlowTest {
         assertThat(broker.counters().slowConsumersFound()).isEqualTo(markers.cut());
 
         sendLarge(queue, 300);
-        Lab.until("it is cut", () -> broker.counters().consumersCut() == markers.cut() + 1);
+        Lab.until("the consumer is disconnected", () -> broker.counters().consumersCut() == markers.cut() + 1);
         Detach detach = peer.skipTo(Detach.class);
         assertThat(detach.getClosed()).isTrue();
         assertThat(detach.getError().getCondition()).hasToString("amqp:resource-limit-exceeded");
@@ -185,7 +185,7 @@ class ReportedSlowTest {
 
     @Test
     @Reported({"AMQ-9153", "AMQ-7077"})
-    void shouldTellOfEachEpisodeOnceAndOfItsEnd() throws Exception {
+    void shouldLogStartAndEndOfEachIncidentOnce() throws Exception {
         String queue = lab.queue();
         rule(AddressSetting.match(queue).consumer(
                 ConsumerSetting.policy(ConsumerPolicy.NOTIFY).messageCount(10).checkPeriod(PERIOD)));
@@ -196,9 +196,9 @@ class ReportedSlowTest {
             channel.basicQos(5);
             Mailbox mailbox = Lab.consume(channel, queue, false, Map.of());
             mailbox.next(5);
-            Lab.until("it is told of", () -> lines(log, queue, "is too slow since") > 0);
+            Lab.until("the slow consumer is reported", () -> lines(log, queue, "Slow consumer detected") > 0);
             markers.awaitChecks();
-            assertThat(lines(log, queue, "is too slow since")).as("once an episode").isEqualTo(1);
+            assertThat(lines(log, queue, "Slow consumer detected")).as("once an episode").isEqualTo(1);
             String line =
                     log.messages(Level.WARN).stream().filter(each -> each.contains(queue)).findFirst().orElseThrow();
             int port = ((com.rabbitmq.client.impl.AMQConnection) connection).getLocalPort();
@@ -206,22 +206,22 @@ class ReportedSlowTest {
                     .contains("127.0.0.1:" + port + " -> ").contains("message-count 20 > 10").contains(" ms: ");
 
             lab.cut(connection);
-            Lab.until("its end is told of", () -> lines(log, queue, "is not too slow any more") == 1);
-            assertThat(lines(log, queue, "it has gone")).isEqualTo(1);
+            Lab.until("the recovery is logged", () -> lines(log, queue, "Slow consumer cleared") == 1);
+            assertThat(lines(log, queue, "the consumer or queue was removed")).isEqualTo(1);
             Channel next = lab.connect().createChannel();
             next.basicQos(50);
             List<Delivery> all = Lab.consume(next, queue, false).next(20);
             next.basicAck(all.getLast().getEnvelope().getDeliveryTag(), true);
             markers.awaitChecks();
-            assertThat(lines(log, queue, "is too slow since")).as("nobody is slow now").isEqualTo(1);
+            assertThat(lines(log, queue, "Slow consumer detected")).as("nobody is slow now").isEqualTo(1);
             next.exchangeDeclarePassive("amq.direct");
         }
     }
 
-    /** It goes while it is about to be cut, and one of the same name takes its place at once. */
+    /** A slow consumer leaves just before its disconnection and is replaced by one with the same name. */
     @Test
     @Reported({"AMQ-9153", "AMQ-7077"})
-    void shouldDoNothingToTheNextConsumer() throws Exception {
+    void shouldNotAffectReplacementConsumer() throws Exception {
         String queue = lab.queue();
         rule(AddressSetting.match(queue).consumer(
                 ConsumerSetting.policy(ConsumerPolicy.DELETE).messageCount(10).checkPeriod(PERIOD)));
@@ -234,7 +234,7 @@ class ReportedSlowTest {
             channel.basicConsume(queue, false, "the same tag", mailbox);
             mailbox.next(5);
             long found = broker.counters().slowConsumersFound();
-            Lab.until("it is found", () -> broker.counters().slowConsumersFound() > found);
+            Lab.until("the consumer is detected as slow", () -> broker.counters().slowConsumersFound() > found);
             lab.cut(first);
 
             Channel next = lab.connect().createChannel();

@@ -28,8 +28,8 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * What a subscriber that does not keep up experiences under each policy, for each client, acknowledge mode and kind of subscription;
- * and that a producer and a fast subscriber of the same topic do not notice.
+ * Every slow consumer policy, for each client, acknowledgement mode and subscription type, together with a producer and
+ * a fast subscriber of the same topic.
  */
 @Execution(ExecutionMode.CONCURRENT)
 @Timeout(60)
@@ -76,7 +76,7 @@ class SlowConsumerMatrixTest {
         return matrix(Cut.CHANNEL);
     }
 
-    /** What is cut makes a difference to one client only. */
+    /** The disconnect scope affects only one client. */
     static Stream<Arguments> cuts() {
         return Stream.concat(matrix(Cut.CHANNEL), matrix(Cut.CONSUMER).filter(each -> each.get()[0]
                 == ClientKind.RABBITMQ));
@@ -94,7 +94,7 @@ class SlowConsumerMatrixTest {
     @ParameterizedTest(name = "{0} {1} durable={2} cut={3}")
     @MethodSource("cuts")
     @Spec({"0-9-1 channel.close 506", "1.0 §2.6.4", "1.0 §2.8.15", "1.0 §4.3", "RabbitMQ consumer_cancel_notify"})
-    void shouldCutAndNobodyElseNotices(ClientKind client, Mode mode, boolean durable, Cut cut) throws Exception {
+    void shouldDisconnectOnlySlowSubscriber(ClientKind client, Mode mode, boolean durable, Cut cut) throws Exception {
         String topic = lab.name(cut == Cut.CHANNEL ? "delete.channel.t" : "delete.consumer.t");
         Feed feed = new Feed(lab, topic);
         Subscriber slow = subscribe(client, topic, mode, durable, cut);
@@ -102,7 +102,7 @@ class SlowConsumerMatrixTest {
         assertThat(slow.take(1)).containsExactly(0);
         assertThat(slow.hold(1)).containsExactly(1);
 
-        feed.until("it is cut", () -> broker.counters().consumersCut() > 0);
+        feed.until("the consumer is disconnected", () -> broker.counters().consumersCut() > 0);
         slow.shouldHaveBeenCut();
         feed.step(100);
 
@@ -110,7 +110,7 @@ class SlowConsumerMatrixTest {
         assertThat(after.consumersCut()).isEqualTo(1);
         assertThat(after.slowConsumersFound()).isPositive();
         if (durable) {
-            Lab.until("it has given back what it held", () -> broker.counters().unsettledMessages() == 0);
+            Lab.until("its deliveries are requeued", () -> broker.counters().unsettledMessages() == 0);
             slow.close();
             List<Integer> left = lab.drain(slow.queue()).stream().map(Integer::valueOf).toList();
             assertThat(left).containsExactlyElementsOf(numbers(left.getFirst(), feed.published()));
@@ -125,15 +125,15 @@ class SlowConsumerMatrixTest {
         }
     }
 
-    /** What the first message is that is left of one that has dealt with one and has taken another. */
+    /** Returns the possible first remaining messages after one was acknowledged and another received. */
     private static List<Integer> firstLeft(ClientKind client, Mode mode, Cut cut) {
         return switch (mode) {
             case AUTO -> List.of(2);
             case DUPS_OK -> List.of(0, 1, 2);
-            // Where there is a message listener, one more may be in its hands, and acknowledged with the one before.
+            // A message listener may hold one more message, which is acknowledged with the previous one.
             case CLIENT -> client == ClientKind.QPID_1_0 ? List.of(1, 2) : List.of(1);
             case INDIVIDUAL -> List.of(1);
-            // Only where the channel goes on, which the deliveries are of, its transaction can be committed afterwards.
+            // The transaction can still commit only if the channel stays open.
             case TRANSACTED -> client == ClientKind.QPID_1_0 ? List.of(1, 2) : List.of(cut == Cut.CONSUMER ? 2 : 1);
         };
     }
@@ -150,9 +150,9 @@ class SlowConsumerMatrixTest {
         Subscriber slow = subscribe(client, topic, mode, true, Cut.CHANNEL);
 
         feed.step(1);
-        // Before the first call, one of these clients has stopped its session's messages, and is not slow.
+        // One of the clients pauses its session until the first receive, and a paused consumer is not slow.
         slow.take(1);
-        feed.until("it is cut", () -> broker.counters().consumersCut() > 0);
+        feed.until("the consumer is disconnected", () -> broker.counters().consumersCut() > 0);
 
         Lab.until("its queue is deleted, and the memory of its messages free", () -> {
             BrokerCounters counters = broker.counters();
@@ -166,7 +166,7 @@ class SlowConsumerMatrixTest {
 
     @ParameterizedTest(name = "{0} {1} durable={2}")
     @MethodSource("all")
-    void shouldGiveOnlyTheNewestToOneInACycle(ClientKind client, Mode mode, boolean durable) throws Exception {
+    void shouldDeliverOnlyNewestMessagesWithCycle(ClientKind client, Mode mode, boolean durable) throws Exception {
         String topic = lab.name("cycle.t");
         Feed feed = new Feed(lab, topic);
         Subscriber slow = subscribe(client, topic, mode, durable, Cut.CHANNEL);
@@ -194,7 +194,7 @@ class SlowConsumerMatrixTest {
     private void endSubscription(Subscriber slow, boolean durable) throws Exception {
         if (durable) {
             slow.close();
-            lab.drain(slow.queue()); // what it has dealt with and has not told of
+            lab.drain(slow.queue()); // consumed but not yet acknowledged
             slow.unsubscribe();
         }
     }
@@ -204,7 +204,7 @@ class SlowConsumerMatrixTest {
     @ParameterizedTest(name = "{0} {1} durable={2}")
     @MethodSource("all")
     @Spec("0-9-1 channel.flow")
-    void shouldHoldTheProducerUntilItHasCaughtUp(ClientKind client, Mode mode, boolean durable) throws Exception {
+    void shouldBlockProducerUntilSubscriberCatchesUp(ClientKind client, Mode mode, boolean durable) throws Exception {
         String topic = lab.name("flow.t");
         Feed feed = new Feed(lab, topic);
         Subscriber slow = subscribe(client, topic, mode, durable, Cut.CHANNEL);
@@ -235,13 +235,13 @@ class SlowConsumerMatrixTest {
 
     @ParameterizedTest(name = "{0} {1} durable={2}")
     @MethodSource("all")
-    void shouldOnlyTellOfItWhereThatIsConfigured(ClientKind client, Mode mode, boolean durable) throws Exception {
+    void shouldOnlyReportWithNotifyPolicy(ClientKind client, Mode mode, boolean durable) throws Exception {
         String topic = lab.name("notify.t");
         Feed feed = new Feed(lab, topic);
         Subscriber slow = subscribe(client, topic, mode, durable, Cut.CHANNEL);
         feed.step(1);
         List<Integer> got = new ArrayList<>(slow.take(1));
-        feed.until("it is found", () -> broker.counters().slowConsumersFound() > 0);
+        feed.until("the consumer is detected as slow", () -> broker.counters().slowConsumersFound() > 0);
         assertThat(broker.counters().slowConsumers()).isEqualTo(1);
         slow.shouldBeUnharmed();
 

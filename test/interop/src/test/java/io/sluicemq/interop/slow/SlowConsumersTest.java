@@ -30,7 +30,7 @@ import org.apache.qpid.jms.JmsConnectionFactory;
 import org.apache.qpid.jms.JmsTopic;
 import org.junit.jupiter.api.Test;
 
-/** What clients see of rules about slow consumers, each policy by RabbitMQ's Java client and the first by Qpid JMS for AMQP 1.0. */
+/** Each slow consumer policy with the RabbitMQ Java client, and the delete policy with Qpid JMS for AMQP 1.0. */
 class SlowConsumersTest {
 
     private static final int COUNT = 50;
@@ -130,7 +130,7 @@ class SlowConsumersTest {
     }
 
     @Test
-    void shouldCancelTheConsumerAloneIfAskedTo() throws Exception {
+    void shouldCancelOnlyConsumerIfConfigured() throws Exception {
         try (EmbeddedBroker broker = start(ConsumerSetting.policy(ConsumerPolicy.DELETE).cut(Cut.CONSUMER))) {
             Lab lab = Lab.at(broker);
             Connection connection = lab.connect();
@@ -170,7 +170,7 @@ class SlowConsumersTest {
     }
 
     @Test
-    void shouldHoldProducersWithFlowUntilTheConsumerHasCaughtUp() throws Exception {
+    void shouldBlockProducersUntilConsumerCatchesUp() throws Exception {
         try (EmbeddedBroker broker = start(ConsumerSetting.policy(ConsumerPolicy.FLOW))) {
             Lab lab = Lab.at(broker);
             Channel slow = lab.connect().createChannel();
@@ -195,7 +195,7 @@ class SlowConsumersTest {
     }
 
     @Test
-    void shouldTellAReceiverOfQpidJmsByItsListener() throws Exception {
+    void shouldNotifyQpidJmsExceptionListener() throws Exception {
         try (EmbeddedBroker broker = start(ConsumerSetting.policy(ConsumerPolicy.DELETE))) {
             var factory = new JmsConnectionFactory("guest", "guest", "amqp://127.0.0.1:" + broker.port());
             try (jakarta.jms.Connection connection = factory.createConnection()) {

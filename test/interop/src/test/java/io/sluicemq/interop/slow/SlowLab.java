@@ -12,8 +12,7 @@ import java.util.List;
 import java.util.function.UnaryOperator;
 
 /**
- * A broker of a test's own that looks for slow consumers, with a lab at it. The test's thread uses it. With its end nothing is left at
- * the broker: nobody who is slow, no message, no memory.
+ * A per-test broker with slow consumer detection. Teardown checks that no slow consumers, messages or memory remain.
  */
 final class SlowLab {
 
@@ -31,7 +30,7 @@ final class SlowLab {
         return new SlowLab(EmbeddedBroker.start(settings));
     }
 
-    /** One that knows nothing but markers yet. */
+    /** Starts a broker with only the sentinel rule. */
     static SlowLab start(Duration period) {
         return start(builder -> builder.addressSettings(Markers.setting(period)));
     }
@@ -44,12 +43,12 @@ final class SlowLab {
         return lab;
     }
 
-    /** Consumers that are cut, where the settings know them. */
+    /** Returns the sentinels, which work only if their rule is configured. */
     Markers markers() {
         return markers;
     }
 
-    /** The one rule from now on, beside the markers'. */
+    /** Replaces all rules except the sentinels'. */
     void rule(Duration markersPeriod, AddressSetting setting) {
         broker.addressSettings(List.of(Markers.setting(markersPeriod), setting));
     }

@@ -2,47 +2,42 @@ package io.sluicemq.interop.slow;
 
 import java.util.List;
 
-/**
- * A subscription to a topic by one of the clients, with a prefetch of {@link #PREFETCH}, that gets numbered messages. Its application
- * takes none by itself: the test says when, and so how slow it is. The test's thread uses it.
- */
+/** A topic subscriber that consumes numbered messages only when the test tells it to. Used by the test thread. */
 interface Subscriber {
 
-    /** How many messages are given to it without its having dealt with any. */
+    /** The maximum number of unacknowledged messages. */
     int PREFETCH = 5;
 
-    /** What an application has to do for a message to be dealt with. */
+    /** The acknowledgement mode. */
     enum Mode {
-        /** To take it. */
         AUTO,
-        /** To acknowledge it, with all that it took before. */
+        /** Explicit, cumulative acknowledgement. */
         CLIENT,
-        /** To take it, and it may be that the broker learns of it later. */
+        /** Automatic acknowledgement that may be delayed. */
         DUPS_OK,
-        /** To commit. */
+        /** Acknowledgement by commit. */
         TRANSACTED,
-        /** To acknowledge each. */
+        /** Explicit acknowledgement of each message. */
         INDIVIDUAL
     }
 
-    /** Takes the next messages and deals with them as its mode asks for. */
+    /** Receives and acknowledges messages. */
     List<Integer> take(int count) throws Exception;
 
-    /** Takes the next messages, and stops before that which its mode asks for beyond the taking. */
+    /** Receives messages but omits the mode's final acknowledge or commit. */
     List<Integer> hold(int count) throws Exception;
 
-    /** Waits until the client has told that it was cut, in every way that it has, and checks how. */
+    /** Waits for and checks every notification that the client gives for a disconnect. */
     void shouldHaveBeenCut() throws Exception;
 
-    /** Checks that the client has told nothing and has a working subscription. */
+    /** Checks that the client reported no error and that its subscription works. */
     void shouldBeUnharmed() throws Exception;
 
-    /** Comes back to a durable subscription, which must be there, and ends it. */
+    /** Reconnects and deletes the durable subscription, which must exist. */
     void unsubscribe() throws Exception;
 
     /** The name of a durable subscription's queue. */
     String queue();
 
-    /** Ends its connection. */
     void close() throws Exception;
 }

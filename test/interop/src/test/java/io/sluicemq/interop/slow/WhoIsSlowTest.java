@@ -29,7 +29,7 @@ import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/** Which consumers are too slow and which are not: edges of thresholds, those who recover, and ten among a thousand. */
+/** Slow consumer detection at threshold boundaries, after recovery, and among a thousand subscribers. */
 @Execution(ExecutionMode.CONCURRENT)
 @Timeout(60)
 @DisabledIfSystemProperty(named = "interop.uri", matches = ".+",
@@ -63,12 +63,12 @@ class WhoIsSlowTest {
         return ConsumerSetting.policy(ConsumerPolicy.DELETE).checkPeriod(PERIOD);
     }
 
-    /** The queue's rule, in place of all others but the markers'. */
+    /** Replaces all rules except the sentinels'. */
     private void rule(String queue, ConsumerSetting setting) {
         slowLab.rule(PERIOD, AddressSetting.match(queue).consumer(setting));
     }
 
-    /** A consumer that takes its prefetch into its hands and no more. */
+    /** Starts a consumer that fills its prefetch and never acknowledges. */
     private Channel holder(String queue) throws Exception {
         Channel channel = lab.connect().createChannel();
         channel.basicQos(PREFETCH);
@@ -83,11 +83,11 @@ class WhoIsSlowTest {
         assertThat(broker.counters().slowConsumersFound()).isEqualTo(markers.cut());
 
         Refusal.of(channel, () -> lab.send(queue, "0")).shouldBe(TOO_SLOW);
-        Lab.until("it has given back what it held", () -> lab.depth(queue) == THRESHOLD + 1);
+        Lab.until("its deliveries are requeued", () -> lab.depth(queue) == THRESHOLD + 1);
     }
 
     @Test
-    void shouldSpareOneAtTheMessageCountAndCutOneOver() throws Exception {
+    void shouldDisconnectOnlyAboveMessageCount() throws Exception {
         String queue = lab.queue();
         rule(queue, setting().messageCount(THRESHOLD));
         lab.sendNumbers(queue, 0, THRESHOLD - 1);
@@ -95,16 +95,16 @@ class WhoIsSlowTest {
     }
 
     @Test
-    void shouldSpareOneAtTheDepthAndCutOneOver() throws Exception {
+    void shouldDisconnectOnlyAboveDepth() throws Exception {
         String queue = lab.queue();
         lab.sendNumbers(queue, 0, THRESHOLD - 1);
         rule(queue, setting().depth(broker.address(queue).usedBytes()));
         shouldBeSparedAtTheThresholdAndCutOneOver(queue);
     }
 
-    /** It is the age of the oldest message, and not the moment of its arrival, that is beyond the threshold. */
+    /** The threshold applies to the age of the oldest message. */
     @Test
-    void shouldNotCutOneBeforeItsOldestMessageIsTooOld() throws Exception {
+    void shouldDisconnectOnlyAboveMessageAge() throws Exception {
         String queue = lab.queue();
         Duration age = Duration.ofSeconds(1);
         rule(queue, setting().messageAge(age));
@@ -117,18 +117,18 @@ class WhoIsSlowTest {
     }
 
     @Test
-    void shouldCutOneThatDealsWithLessThanTheRate() throws Exception {
+    void shouldDisconnectBelowMinimumRate() throws Exception {
         String queue = lab.queue();
         rule(queue, setting().rate(10));
         lab.sendNumbers(queue, 1, PREFETCH);
         Channel channel = lab.connect().createChannel();
         channel.basicQos(PREFETCH);
         Refusal.of(channel, () -> Lab.consume(channel, queue, false)).shouldBe(TOO_SLOW);
-        Lab.until("it has given back what it held", () -> lab.depth(queue) == PREFETCH);
+        Lab.until("its deliveries are requeued", () -> lab.depth(queue) == PREFETCH);
     }
 
     @Test
-    void shouldNeverCutOneThatHasNothingToDo() throws Exception {
+    void shouldNeverDisconnectIdleConsumer() throws Exception {
         String queue = lab.queue();
         rule(queue, setting().rate(1_000_000).messageAge(PERIOD));
         Channel channel = lab.connect().createChannel();
@@ -139,9 +139,9 @@ class WhoIsSlowTest {
         channel.exchangeDeclarePassive("amq.direct");
     }
 
-    /** It holds twice the threshold most of the time, and nothing at some moment of each period. */
+    /** The backlog is usually twice the threshold, but reaches zero in every period. */
     @Test
-    void shouldSpareOneThatRecoversBeforeTheCheck() throws Exception {
+    void shouldNotDisconnectConsumerThatRecovers() throws Exception {
         String queue = lab.queue();
         rule(queue, setting().messageCount(THRESHOLD).checkPeriod(Duration.ofMillis(500)));
         Channel channel = lab.connect().createChannel();
@@ -164,7 +164,7 @@ class WhoIsSlowTest {
 
     // ---- many
 
-    /** One of the thousand: it acknowledges each message, or, if it is slow, none. */
+    /** A subscriber that acknowledges every message or, if slow, none. */
     private static final class One extends DefaultConsumer {
         private final boolean slow;
         private final AtomicInteger got = new AtomicInteger();
@@ -189,7 +189,7 @@ class WhoIsSlowTest {
     }
 
     @Test
-    void shouldCutExactlyTheTenSlowOnesOfAThousandSubscribers() throws Exception {
+    void shouldDisconnectExactlyTenSlowSubscribersOfAThousand() throws Exception {
         slowLab.leave();
         slowLab = SlowLab.start(builder -> builder.topic("stocks.us.*",
                 setting().messageCount(THRESHOLD).checkPeriod(Duration.ofMillis(200))));
@@ -216,7 +216,7 @@ class WhoIsSlowTest {
             Lab.until("all fast ones have got message " + published,
                     () -> fast.stream().allMatch(each -> each.got.get() == expected));
         }
-        Lab.until("the slow ones know", () -> all.stream().noneMatch(each -> each.slow && each.getChannel().isOpen()));
+        Lab.until("the slow consumers are notified", () -> all.stream().noneMatch(each -> each.slow && each.getChannel().isOpen()));
 
         assertThat(broker.counters().consumersCut()).isEqualTo(10);
         assertThat(broker.counters().slowConsumersFound()).isEqualTo(10);

@@ -1,2 +1,2 @@
-/** Consumers that are too slow: who is found, and what real clients and their neighbours experience under each policy. */
+/** Slow consumer detection and policies, tested with real clients. */
 package io.sluicemq.interop.slow;

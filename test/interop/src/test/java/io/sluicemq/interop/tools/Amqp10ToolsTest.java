@@ -18,8 +18,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Clients of AMQP 1.0 in other languages: outcomes of every kind, browsing, drain, replies, transactions, and an address that is full,
- * past which the other links of the session go on.
+ * Python and Node.js AMQP 1.0 clients: outcomes, browsing, drain, replies, transactions, and a full address that must
+ * not block the session's other links.
  */
 @ExtendWith(LabExtension.class)
 class Amqp10ToolsTest {

@@ -93,7 +93,7 @@ class AmqpToolsTest {
 
     @Test
     @Spec("0-9-1 channel.close")
-    void shouldSayWhatWasWrong(Lab lab) throws Exception {
+    void shouldReportErrors(Lab lab) throws Exception {
         try (Tool getting = Tool.start("", command(lab, "amqp-get", "--queue=nothing"))) {
             assertThat(getting.joinFailed()).contains("NOT_FOUND - no queue 'nothing' in vhost '/'");
         }

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** Clients of other languages whose queue is full: those that do not know channel.flow, or can't bear it. */
+/** Full queues with Python and Node.js clients, which do not support channel.flow. */
 @ExtendWith(LabExtension.class)
 @BeyondRabbitMq("has no limits of addresses")
 class FullAddressToolsTest {
@@ -32,7 +32,7 @@ class FullAddressToolsTest {
     private static final int SMALL = 100;
     private static final int BODY_BYTES = 4_096;
 
-    /** A client, and the program that uses it. */
+    /** A client library and its test script. */
     enum Client {
         PIKA("pika_full.py") {
             @Override
@@ -77,11 +77,11 @@ class FullAddressToolsTest {
         return AddressSetting.match(queue).maxMessages(LIMIT).fullPolicy(policy);
     }
 
-    /** A consumer of the same connection makes the room that its publisher waits for. */
+    /** A consumer on the same connection frees the capacity. */
     @ParameterizedTest
     @EnumSource
     @Spec("RabbitMQ publisher confirms")
-    void shouldHoldConfirmsUntilThereIsRoom(Client client, Lab lab) throws Exception {
+    void shouldDelayConfirmsUntilCapacityIsAvailable(Client client, Lab lab) throws Exception {
         String queue = lab.queue();
         lab.limit(limited(queue, FullPolicy.BLOCK));
 
@@ -91,11 +91,11 @@ class FullAddressToolsTest {
         assertThat(lab.depth(queue)).isZero();
     }
 
-    /** One that goes on publishing: parked up to what may be parked, then read in slices, and told so. */
+    /** Publishes are parked up to the limit; the client is then read in slices and receives connection.blocked. */
     @ParameterizedTest
     @EnumSource
     @Spec({"RabbitMQ connection.blocked", "0-9-1 §4.2.7"})
-    void shouldReadInSlicesFromOneThatGoesOn(Client client, Lab lab) throws Exception {
+    void shouldReadAnUncooperativePublisherInSlices(Client client, Lab lab) throws Exception {
         String queue = lab.queue();
         lab.limit(limited(queue, FullPolicy.BLOCK));
 
@@ -130,16 +130,16 @@ class FullAddressToolsTest {
     @ParameterizedTest
     @EnumSource
     @Spec("0-9-1 channel.close")
-    void shouldCloseTheChannelOfOneThatGoesOnIfItIsToldTo(Client client, Lab lab) throws Exception {
+    void shouldCloseAnUncooperativeChannelIfConfigured(Client client, Lab lab) throws Exception {
         String queue = lab.queue();
         lab.limit(limited(queue, FullPolicy.BLOCK).uncooperativeProducers(UncooperativeProducers.CLOSE_CHANNEL));
 
         Tool tool = start(lab, client, queue, "uncooperative", 2_000, BODY_BYTES);
 
         assertThat(tool.awaitLine("")).contains("RESOURCE_ERROR - address '" + queue
-                + "' in vhost '/' is full: max-messages " + LIMIT + ", and more was published than may wait for room");
+                + "' in vhost '/' is full: max-messages " + LIMIT + ", and the limit on blocked publishes is exceeded");
         tool.awaitLine("goes on");
-        // What was parked came before the close, and is stored when there is room.
+        // Publishes parked before the close are still stored when capacity is freed.
         assertThat(lab.counters().parkedMessages()).isPositive();
         assertThat(lab.take(queue)).hasSizeGreaterThan(LIMIT);
         Lab.until("nothing waits", () -> {

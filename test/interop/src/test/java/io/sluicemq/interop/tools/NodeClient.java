@@ -7,7 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 
-/** Clients on Node.js, which npm fetches once into the build's folder. */
+/** Node.js client libraries, installed once into the build directory by npm. */
 enum NodeClient {
     AMQPLIB("amqplib", "2.3.1"),
     RHEA("rhea", "3.0.5");
@@ -16,7 +16,7 @@ enum NodeClient {
 
     private final String name;
     private final String version;
-    /** Whether it could not be fetched: the next test need not wait for that again. */
+    /** Set after a failed download, so that later tests do not wait for it again. */
     private boolean outOfReach;
 
     NodeClient(String name, String version) {
@@ -24,9 +24,7 @@ enum NodeClient {
         this.version = version;
     }
 
-    /**
-     * Where it is. The test is skipped if there is no Node.js, or no registry to fetch it from.
-     */
+    /** Returns the installation path. Skips the test if Node.js or the npm registry is unavailable. */
     synchronized Path installed() throws IOException, InterruptedException {
         Path folder = Path.of("target", name + "-" + version);
         Tool.assumeInstalled("node", "nodejs");

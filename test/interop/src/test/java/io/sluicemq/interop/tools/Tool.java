@@ -18,7 +18,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 
-/** A program run to its end, or started and waited for. */
+/** Runs a client program as a child process and captures its output. */
 final class Tool implements AutoCloseable {
 
     private static final int LIMIT_SECONDS = 20;
@@ -73,21 +73,21 @@ final class Tool implements AutoCloseable {
         return tool;
     }
 
-    /** Waits for the next line that it prints, which must begin like that. */
+    /** Waits for the next output line and checks its prefix. */
     String awaitLine(String beginning) throws Exception {
         String line = lines.poll(LIMIT_SECONDS, TimeUnit.SECONDS);
         assertThat(line).as("a line of %s; it has ended: %s", command, ended()).startsWith(beginning);
         return line;
     }
 
-    /** Runs a program to its successful end and returns what it has printed. */
+    /** Runs a program, checks that it succeeds and returns its output. */
     static String run(String input, String... command) throws Exception {
         try (Tool tool = start(input, command)) {
             return tool.join();
         }
     }
 
-    /** Waits for the successful end and returns what was printed. */
+    /** Waits for a zero exit code and returns the output. */
     String join() throws Exception {
         boolean ended = process.waitFor(LIMIT_SECONDS, TimeUnit.SECONDS);
         if (!ended) {
@@ -99,7 +99,7 @@ final class Tool implements AutoCloseable {
         return printed;
     }
 
-    /** Waits for an end that is no success and returns what was printed. */
+    /** Waits for a non-zero exit code and returns the output. */
     String joinFailed() throws Exception {
         assertThat(process.waitFor(LIMIT_SECONDS, TimeUnit.SECONDS)).as("%s ends", command).isTrue();
         String printed = output.get(LIMIT_SECONDS, TimeUnit.SECONDS);
@@ -107,7 +107,6 @@ final class Tool implements AutoCloseable {
         return printed;
     }
 
-    /** Whether it has come to its end. */
     boolean ended() {
         return !process.isAlive();
     }

@@ -1,2 +1,2 @@
-/** Clients of other languages, run as processes of their own; skipped where they are not installed. */
+/** Tests with non-Java clients, run as child processes and skipped if not installed. */
 package io.sluicemq.interop.tools;

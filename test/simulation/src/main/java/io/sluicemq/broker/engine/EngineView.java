@@ -11,14 +11,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/**
- * What the simulation sees of an engine between two turns, when no loop runs and all may be looked at. It changes nothing, and
- * has no turn run.
- */
+/** Read-only access to the engine's internals between loop iterations. */
 public final class EngineView {
 
     private final BrokerEngine engine;
-    /** Known since a client was there. */
+    /** Null until a client has connected. */
     private VirtualHost host;
 
     /** @param engine has one virtual host */
@@ -35,7 +32,6 @@ public final class EngineView {
         return host;
     }
 
-    /** All queues that there are. */
     public List<Queue> queues() {
         List<Queue> all = new ArrayList<>();
         for (int i = 0; i < engine.loops(); i++) {
@@ -44,17 +40,17 @@ public final class EngineView {
         return all;
     }
 
-    /** The accounts of exchanges; none before a client has come. */
+    /** The exchange accounts; empty until a client has connected. */
     public Collection<Account> exchanges() {
         return host() == null ? List.of() : host().exchangeAccounts().values();
     }
 
-    /** The virtual host's account; null if it has none, or if no client has come yet. */
+    /** The virtual host's account; null if it has none or no client has connected. */
     public Account virtualHost() {
         return host() == null ? null : host().account();
     }
 
-    /** What is reserved in an account for messages that clients have credit for: bytes and messages. */
+    /** The bytes and messages reserved in the account as producer credit. */
     public long[] credit(Account account) {
         long[] sum = {0, 0};
         for (int i = 0; i < engine.loops(); i++) {
@@ -65,7 +61,6 @@ public final class EngineView {
         return sum;
     }
 
-    /** Whether a publish waits for room in the log. */
     public boolean waitsForLog() {
         for (int i = 0; i < engine.loops(); i++) {
             if (engine.context(i).isParking()) {
@@ -75,23 +70,20 @@ public final class EngineView {
         return false;
     }
 
-    /** Whether dead letters of a queue wait, for room in their addresses or in the log. */
+    /** Whether dead-lettering from the queue waits for address or journal capacity. */
     public boolean lettersWait(Queue queue) {
         return host() != null && host().effects(queue.loop().index()).deadLettersWait(queue);
     }
 
     /**
-     * Something that waits for room in its addresses.
+     * A request waiting for address capacity.
      *
-     * @param holder stands for it in gates
-     * @param internal whether it is a dead letter
-     * @param queues the names of those it is for
-     * @param accounts those in which it counts
-     * @param publishes how many messages it is: none if it is a link that waits for credit
-     * @param bytes of memory that it takes
-     * @param behind whether it stands behind another and asks for nothing
-     * @param mustBeBehind whether it has to, as an earlier one of the same producer waits for one of its queues
-     * @param aside whether it has left the gates to others for a moment
+     * @param holder identifies the request at gates
+     * @param internal whether it is a dead-lettered message
+     * @param publishes its message count; 0 for a credit request
+     * @param bytes its message memory
+     * @param behind whether it has a predecessor
+     * @param mustBeBehind whether an earlier request of its producer is blocked on one of its queues
      */
     public record Waiting(
             Ticket.Holder holder,
@@ -113,7 +105,7 @@ public final class EngineView {
         }
     }
 
-    /** All that waits, what is of one producer in the order in which it came. When no loop has anything to do. */
+    /** All blocked requests, in order per producer. Call only when all loops are idle. */
     public List<Waiting> waiting() {
         List<Waiting> all = new ArrayList<>();
         for (int i = 0; i < engine.loops(); i++) {
@@ -125,7 +117,7 @@ public final class EngineView {
         return all;
     }
 
-    /** What waits of one client. Between two turns, or in a turn of its loop. */
+    /** One client's blocked requests. Call between iterations or on the client's loop. */
     public List<Waiting> waiting(String connection) {
         List<Waiting> all = new ArrayList<>();
         for (int i = 0; i < engine.loops(); i++) {
@@ -164,7 +156,6 @@ public final class EngineView {
         }
     }
 
-    /** The numbers of all loops together. */
     public BrokerCounters counters() {
         Tally sum = new Tally();
         for (int i = 0; i < engine.loops(); i++) {

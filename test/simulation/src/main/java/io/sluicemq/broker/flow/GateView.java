@@ -3,15 +3,12 @@ package io.sluicemq.broker.flow;
 import io.sluicemq.base.Allowance;
 import java.util.List;
 
-/**
- * What the simulation must know of an account and its gate to say whether somebody waits there in vain: worked out anew from
- * limits and usage, beside what the gate itself does. Stateless; nothing of it changes anything.
- */
+/** Decides from limits and usage, independently of the gate, whether a producer should be blocked. */
 public final class GateView {
 
     private GateView() {}
 
-    /** The bytes at which whoever comes must wait, or is refused or dropped; {@link Allowance#UNLIMITED} for none. */
+    /** The size at which the account is full, or {@link Allowance#UNLIMITED}. */
     public static long mostBytes(AddressLimits limits) {
         return switch (limits.policy()) {
             case BLOCK, DROP, FAIL, RING -> limit(limits.maxBytes());
@@ -19,7 +16,6 @@ public final class GateView {
         };
     }
 
-    /** The messages, likewise. */
     public static long mostMessages(AddressLimits limits) {
         return limits.policy() == FullPolicy.PAGE ? Allowance.UNLIMITED : limit(limits.maxMessages());
     }
@@ -28,16 +24,14 @@ public final class GateView {
         return configured == AddressLimits.NONE ? Allowance.UNLIMITED : configured;
     }
 
-    /** Whether a ticket is the broker's own. */
     public static boolean isInternal(Ticket ticket) {
         return ticket.internal();
     }
 
     /**
-     * Why the first of those who wait is to wait, in words; null if it waits in vain.
+     * Returns why the first ticket must wait, or null if it should have been served.
      *
-     * @param tickets those who wait in the account's gate, the first first
-     * @param drained whether consumers have nothing to take that would make room
+     * @param drained whether no ready message is left for consumers to take
      */
     public static String reason(Account account, List<Ticket> tickets, boolean drained) {
         Ticket first = tickets.getFirst();
@@ -53,7 +47,7 @@ public final class GateView {
         }
         boolean belowMark = isBelowMark(account.usedBytes(), bytes, limits.lowWaterPercent())
                 && isBelowMark(account.usedMessages(), messages, limits.lowWaterPercent());
-        return first.internal() || belowMark || drained ? null : "it is above its low-water mark";
+        return first.internal() || belowMark || drained ? null : "usage is above the resume threshold";
     }
 
     private static boolean isTooMuch(long used, long more, long limit) {

@@ -6,17 +6,15 @@ import java.util.Arrays;
 import java.util.Map;
 
 /**
- * The properties of a message: a lazy view over their original bytes. Immutable, so it may be shared between loops.
+ * An immutable, lazily decoded view of a message's property bytes. May be shared between event loops.
  *
- * <p>The bytes are those of a content header frame after the body size (spec §4.2.6.1):
- * {@code flags(u16) property*}, each property whose flag is set in the order of {@link BasicProperty}. They have been
- * checked once when the instance was made; an accessor finds its property by walking over the ones before it, and
- * decodes only that. Continuation words of the flags are dropped on arrival if they are empty and refused if not: no
- * property is defined for them.
+ * <p>The bytes follow the body size in a content header (spec §4.2.6.1): {@code flags(u16) property*}, in the order of
+ * {@link BasicProperty}. They are validated once, and each accessor decodes only its own property. String accessors
+ * return null if the property is absent. Flag continuation words define no properties, so they are dropped if empty and
+ * rejected otherwise.
  */
 public final class BasicProperties {
 
-    /** No properties. */
     public static final BasicProperties EMPTY = new BasicProperties(new byte[2], (byte) 0, (byte) 0);
 
     private static final BasicProperty[] PROPERTIES = BasicProperty.values();
@@ -35,13 +33,13 @@ public final class BasicProperties {
     }
 
     /**
-     * Checks {@code bytes}, flags and properties, and wraps them; they are not to be changed afterwards.
+     * Validates and wraps flags and properties. The caller must not modify the array afterwards.
      *
-     * @throws ProtocolFaultException 502 if they are malformed
+     * @throws ProtocolFaultException 502 if the bytes are malformed
      */
     public static BasicProperties of(byte[] bytes) {
         if (bytes.length < FLAGS) {
-            throw ProtocolFaultException.syntax("the property flags are missing");
+            throw ProtocolFaultException.syntax("content header has no property flags");
         }
         if ((bytes[1] & CONTINUATION) != 0) {
             return of(withoutContinuation(bytes));
@@ -64,7 +62,7 @@ public final class BasicProperties {
             at = end;
         }
         if (at != bytes.length) {
-            throw ProtocolFaultException.syntax((bytes.length - at) + " bytes after the last property");
+            throw ProtocolFaultException.syntax((bytes.length - at) + " unexpected bytes after the last property");
         }
         return new BasicProperties(bytes, deliveryMode, priority);
     }
@@ -81,7 +79,7 @@ public final class BasicProperties {
             }
         };
         if (end > bytes.length) {
-            throw ProtocolFaultException.syntax("the properties are cut short");
+            throw ProtocolFaultException.syntax("message properties are truncated");
         }
         return end;
     }
@@ -91,7 +89,7 @@ public final class BasicProperties {
         int word;
         do {
             if (at + FLAGS > bytes.length) {
-                throw ProtocolFaultException.syntax("the property flags are cut short");
+                throw ProtocolFaultException.syntax("message property flags are truncated");
             }
             word = FieldTable.shortAt(bytes, at);
             at += FLAGS;
@@ -107,30 +105,25 @@ public final class BasicProperties {
     }
 
     private static ProtocolFaultException undefinedFlag() {
-        return ProtocolFaultException.syntax("a property flag that no property has");
+        return ProtocolFaultException.syntax("content header has an undefined property flag");
     }
 
     // ---- the bytes ---------------------------------------------------------------------------------------------
 
-    /** Flags and properties as they were on the wire. Shared: not to be changed. */
+    /** Returns the encoded flags and properties. The array is shared and must not be modified. */
     public byte[] bytes() {
         return bytes;
     }
 
-    /** Bytes of flags and properties. */
     public int length() {
         return bytes.length;
     }
 
-    /**
-     * Bytes of the whole content header frame. A header cannot be split over frames, so a message whose header is
-     * larger than a consumer's frame-max cannot be sent to it.
-     */
+    /** Returns the content header frame size in bytes. The frame cannot be split, so it must fit frame-max. */
     public int headerFrameLength() {
         return FrameFormat.OVERHEAD + FrameFormat.CONTENT_HEADER_FIXED + bytes.length;
     }
 
-    /** Whether flags and properties are these bytes of {@code in}. */
     boolean sameBytes(ByteBuf in, int index, int length) {
         if (length != bytes.length) {
             return false;
@@ -153,7 +146,7 @@ public final class BasicProperties {
         return FieldTable.shortAt(bytes, 0);
     }
 
-    /** Where {@code property}, which is present, begins; or would begin. */
+    /** Returns the offset at which the property starts, or would start if it were present. */
     int offsetOf(BasicProperty property) {
         int at = FLAGS;
         int before = flags() & -(property.flag << 1);
@@ -163,7 +156,7 @@ public final class BasicProperties {
         return at;
     }
 
-    /** The end of {@code property}, which begins at {@code at}. */
+    /** Returns the end offset of the property that starts at {@code at}. */
     int endOf(BasicProperty property, int at) {
         return switch (property.kind) {
             case SHORT_STRING -> at + 1 + (bytes[at] & 0xFF);
@@ -175,12 +168,11 @@ public final class BasicProperties {
 
     // ---- the properties ----------------------------------------------------------------------------------------
 
-    /** Whether the message has this property. */
     public boolean has(BasicProperty property) {
         return (flags() & property.flag) != 0;
     }
 
-    /** 1 transient, 2 persistent, 0 if absent; other octets are passed on as they came, 0 to 255. */
+    /** Returns 1 for transient, 2 for persistent, or 0 if absent. Other values up to 255 are passed through. */
     public int deliveryMode() {
         return deliveryMode & 0xFF;
     }
@@ -195,65 +187,53 @@ public final class BasicProperties {
         return priority & 0xFF;
     }
 
-    /** The MIME type, or null. */
     public String contentType() {
         return shortString(BasicProperty.CONTENT_TYPE);
     }
 
-    /** The MIME encoding, or null. */
     public String contentEncoding() {
         return shortString(BasicProperty.CONTENT_ENCODING);
     }
 
-    /** The correlation id, or null. */
     public String correlationId() {
         return shortString(BasicProperty.CORRELATION_ID);
     }
 
-    /** The address to reply to, or null. */
     public String replyTo() {
         return shortString(BasicProperty.REPLY_TO);
     }
 
-    /** The expiration as it was sent, by convention milliseconds in decimal and not checked here; or null. */
+    /** Returns the unvalidated expiration, by convention a decimal number of milliseconds. */
     public String expiration() {
         return shortString(BasicProperty.EXPIRATION);
     }
 
-    /** The message id, or null. */
     public String messageId() {
         return shortString(BasicProperty.MESSAGE_ID);
     }
 
-    /** The application's type of the message, or null. */
     public String type() {
         return shortString(BasicProperty.TYPE);
     }
 
-    /** The user who claims to have sent the message, or null. */
     public String userId() {
         return shortString(BasicProperty.USER_ID);
     }
 
-    /** The application's id, or null. */
     public String appId() {
         return shortString(BasicProperty.APP_ID);
     }
 
-    /** The reserved last property, or null. */
     public String clusterId() {
         return shortString(BasicProperty.CLUSTER_ID);
     }
 
-    /** Seconds since 1970-01-01T00:00Z, or 0 if absent: ask {@link #has}. */
+    /** Returns epoch seconds, or 0 if absent; use {@link #has} to tell the difference. */
     public long timestamp() {
         return has(BasicProperty.TIMESTAMP) ? FieldTable.longAt(bytes, offsetOf(BasicProperty.TIMESTAMP)) : 0;
     }
 
-    /**
-     * The text of a short string property, or null if absent. Bytes that are not UTF-8 become U+FFFD: clients put
-     * binary ids there, and {@link #bytes()} still passes them on untouched.
-     */
+    /** Invalid UTF-8 decodes to U+FFFD, because clients send binary ids. The original bytes are still forwarded. */
     private String shortString(BasicProperty property) {
         if (!has(property)) {
             return null;
@@ -264,7 +244,7 @@ public final class BasicProperties {
 
     // ---- the headers -------------------------------------------------------------------------------------------
 
-    /** All headers, decoded at each call; empty if absent. The types are those of {@link FieldTable}. */
+    /** Decodes all headers to {@link FieldTable} types on each call; empty if there are none. */
     public Map<String, Object> headers() {
         if (!has(BasicProperty.HEADERS)) {
             return Map.of();
@@ -273,18 +253,17 @@ public final class BasicProperties {
         return FieldTable.decode(bytes, at, endOf(BasicProperty.HEADERS, at));
     }
 
-    /** The value of one header, null if it is absent or void; decodes only that one. */
+    /** Decodes a single header; returns null if it is absent or void. */
     public Object header(String name) {
         int at = headerValueAt(name);
         return at < 0 ? null : FieldTable.readValue(bytes, at, FieldTable.valueEnd(bytes, at, bytes.length), 1);
     }
 
-    /** Whether there is a header of that name. */
     public boolean hasHeader(String name) {
         return headerValueAt(name) >= 0;
     }
 
-    /** Where the type octet of the header's last occurrence is, or −1. */
+    /** Returns the offset of the type octet of the header's last occurrence, or −1. */
     private int headerValueAt(String name) {
         if (!has(BasicProperty.HEADERS)) {
             return -1;
@@ -304,12 +283,11 @@ public final class BasicProperties {
         return found;
     }
 
-    /** An editor that starts from these properties; {@code EMPTY.edit()} builds new ones. */
+    /** Returns an editor initialized with these properties. Use {@code EMPTY.edit()} to start from scratch. */
     public BasicPropertiesEditor edit() {
         return new BasicPropertiesEditor(this);
     }
 
-    /** Equal if the bytes are. */
     @Override
     public boolean equals(Object other) {
         return other instanceof BasicProperties that && Arrays.equals(bytes, that.bytes);

@@ -6,9 +6,8 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 
 /**
- * Makes {@link BasicProperties} out of others: properties and headers that are not named keep their bytes and their
- * order, whatever they are. A header that is set takes the place of its first occurrence, or goes to the end; further
- * occurrences of its name go. Used by one thread, once.
+ * Builds a modified copy of {@link BasicProperties}, preserving the bytes and order of everything unchanged. Setting a
+ * header replaces its first occurrence and removes duplicates, or appends it. Single use; not thread-safe.
  */
 public final class BasicPropertiesEditor {
 
@@ -26,9 +25,9 @@ public final class BasicPropertiesEditor {
     }
 
     /**
-     * Sets a property that is a short string.
+     * Sets a short string property.
      *
-     * @throws IllegalArgumentException if {@code property} is not one, or {@code value} has more than 255 bytes
+     * @throws IllegalArgumentException if the property has another type or the value exceeds 255 bytes
      */
     public BasicPropertiesEditor set(BasicProperty property, String value) {
         require(property.kind == BasicProperty.Kind.SHORT_STRING, property);
@@ -36,9 +35,9 @@ public final class BasicPropertiesEditor {
     }
 
     /**
-     * Sets the delivery mode, the priority (both 0 to 255) or the timestamp (seconds).
+     * Sets the delivery mode or priority (0 to 255), or the timestamp (epoch seconds).
      *
-     * @throws IllegalArgumentException if {@code property} is none of them, or the value does not fit
+     * @throws IllegalArgumentException if the property has another type or the value is out of range
      */
     public BasicPropertiesEditor set(BasicProperty property, long value) {
         if (property.kind == BasicProperty.Kind.TIMESTAMP) {
@@ -50,7 +49,7 @@ public final class BasicPropertiesEditor {
         return replace(property, new byte[] {(byte) value});
     }
 
-    /** Removes a property; of {@link BasicProperty#HEADERS} all headers, with those set before this call. */
+    /** Removes a property. Removing {@link BasicProperty#HEADERS} also discards headers set on this editor. */
     public BasicPropertiesEditor remove(BasicProperty property) {
         if (property == BasicProperty.HEADERS) {
             headers.clear();
@@ -60,7 +59,7 @@ public final class BasicPropertiesEditor {
         return this;
     }
 
-    /** Sets a header to a value of a type of {@link FieldTable}; null is the void value. */
+    /** Sets a header to any {@link FieldTable} value; null is encoded as void. */
     public BasicPropertiesEditor setHeader(String name, Object value) {
         headers.put(name, value);
         return this;
@@ -80,14 +79,14 @@ public final class BasicPropertiesEditor {
 
     private static void require(boolean condition, BasicProperty property) {
         if (!condition) {
-            throw new IllegalArgumentException("not a value for " + property);
+            throw new IllegalArgumentException("invalid value for message property " + property);
         }
     }
 
     /**
-     * The result. A header table that becomes empty stays, empty, if there was one.
+     * Builds the properties. An existing header table is kept even if it has become empty.
      *
-     * @throws IllegalArgumentException if a header cannot be encoded, as in {@link FieldTable#write}
+     * @throws IllegalArgumentException if a header cannot be encoded; see {@link FieldTable#write}
      */
     public BasicProperties build() {
         boolean keepsTable = (flags & BasicProperty.HEADERS.flag) != 0;
@@ -119,7 +118,7 @@ public final class BasicPropertiesEditor {
         return BasicProperties.of(bytes);
     }
 
-    /** Writes the table: the original entries in [from, end) with the edits applied to them, then what is new. */
+    /** Writes the original entries in [from, end) with edits applied, followed by the new entries. */
     private void writeHeaders(ByteBuf out, int from, int end) {
         byte[] bytes = original.bytes();
         Map<String, Object> left = new LinkedHashMap<>(headers);

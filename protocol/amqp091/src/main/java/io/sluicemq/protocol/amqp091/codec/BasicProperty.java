@@ -1,8 +1,6 @@
 package io.sluicemq.protocol.amqp091.codec;
 
-/**
- * The properties of a message (spec §1.8.3, class basic) in the order of the wire; the n-th has flag bit 15 − n.
- */
+/** The message properties in wire order (spec §1.8.3, class basic). Property n uses flag bit 15 − n. */
 public enum BasicProperty {
     CONTENT_TYPE(Kind.SHORT_STRING),
     CONTENT_ENCODING(Kind.SHORT_STRING),
@@ -17,10 +15,9 @@ public enum BasicProperty {
     TYPE(Kind.SHORT_STRING),
     USER_ID(Kind.SHORT_STRING),
     APP_ID(Kind.SHORT_STRING),
-    /** Reserved; was the cluster id. Passed through. */
+    /** Reserved in AMQP 0-9-1; passed through unchanged. */
     CLUSTER_ID(Kind.SHORT_STRING);
 
-    /** How a property is laid out. */
     enum Kind {
         SHORT_STRING,
         TABLE,

@@ -3,13 +3,12 @@ package io.sluicemq.protocol.amqp091.codec;
 import java.util.Map;
 
 /**
- * The methods that a client may send on a channel, without publish, ack, nack and reject, which are callbacks of
- * {@link FrameHandler}. Immutable, tables included. Components are named and ordered as in the specification, the
- * reserved ones left out; strings are as they came, so an empty queue name still means "the last one declared".
+ * The methods a client can send on a channel, except publish, ack, nack and reject, which are {@link FrameHandler}
+ * callbacks. Deeply immutable. Components follow the specification, without the reserved fields. Names are not
+ * resolved: an empty queue name still means the last queue declared.
  */
 public sealed interface ChannelMethod extends ClientMethod {
 
-    /** channel.open. */
     record ChannelOpen() implements ChannelMethod {
         @Override
         public int id() {
@@ -17,7 +16,7 @@ public sealed interface ChannelMethod extends ClientMethod {
         }
     }
 
-    /** channel.flow by the client: whether it wants deliveries. */
+    /** Pauses or resumes deliveries to the client. */
     record ChannelFlow(boolean active) implements ChannelMethod {
         @Override
         public int id() {
@@ -25,7 +24,6 @@ public sealed interface ChannelMethod extends ClientMethod {
         }
     }
 
-    /** channel.flow-ok: the client's answer to ours. */
     record ChannelFlowOk(boolean active) implements ChannelMethod {
         @Override
         public int id() {
@@ -33,7 +31,6 @@ public sealed interface ChannelMethod extends ClientMethod {
         }
     }
 
-    /** channel.close by the client. */
     record ChannelClose(int replyCode, String replyText, int classId, int methodId) implements ChannelMethod {
         @Override
         public int id() {
@@ -41,7 +38,6 @@ public sealed interface ChannelMethod extends ClientMethod {
         }
     }
 
-    /** channel.close-ok. */
     record ChannelCloseOk() implements ChannelMethod {
         @Override
         public int id() {
@@ -49,7 +45,7 @@ public sealed interface ChannelMethod extends ClientMethod {
         }
     }
 
-    /** access.request, of 0-8 and old clients; answered with a ticket that means nothing. */
+    /** An obsolete method that some clients still send; the response carries a dummy ticket. */
     record AccessRequest(
             String realm, boolean exclusive, boolean passive, boolean active, boolean write, boolean read)
             implements ChannelMethod {
@@ -59,7 +55,7 @@ public sealed interface ChannelMethod extends ClientMethod {
         }
     }
 
-    /** exchange.declare with the auto-delete and internal bits, which RabbitMQ gives their 0-9 meaning. */
+    /** Includes the reserved auto-delete and internal bits, interpreted as RabbitMQ does. */
     record ExchangeDeclare(
             String exchange, String type, boolean passive, boolean durable, boolean autoDelete, boolean internal,
             boolean noWait, Map<String, Object> arguments)
@@ -70,7 +66,6 @@ public sealed interface ChannelMethod extends ClientMethod {
         }
     }
 
-    /** exchange.delete. */
     record ExchangeDelete(String exchange, boolean ifUnused, boolean noWait) implements ChannelMethod {
         @Override
         public int id() {
@@ -78,7 +73,7 @@ public sealed interface ChannelMethod extends ClientMethod {
         }
     }
 
-    /** exchange.bound, Qpid's: does the binding exist; an empty name is not asked about. */
+    /** Qpid extension that tests whether a binding exists; an empty queue or key is not checked. */
     record ExchangeBound(String exchange, String routingKey, String queue) implements ChannelMethod {
         @Override
         public int id() {
@@ -86,7 +81,7 @@ public sealed interface ChannelMethod extends ClientMethod {
         }
     }
 
-    /** exchange.bind, RabbitMQ's. */
+    /** RabbitMQ extension. */
     record ExchangeBind(
             String destination, String source, String routingKey, boolean noWait, Map<String, Object> arguments)
             implements ChannelMethod {
@@ -96,7 +91,7 @@ public sealed interface ChannelMethod extends ClientMethod {
         }
     }
 
-    /** exchange.unbind, RabbitMQ's. */
+    /** RabbitMQ extension. */
     record ExchangeUnbind(
             String destination, String source, String routingKey, boolean noWait, Map<String, Object> arguments)
             implements ChannelMethod {
@@ -106,7 +101,7 @@ public sealed interface ChannelMethod extends ClientMethod {
         }
     }
 
-    /** queue.declare; an empty name asks for a generated one. */
+    /** An empty name requests a server-generated name. */
     record QueueDeclare(
             String queue, boolean passive, boolean durable, boolean exclusive, boolean autoDelete, boolean noWait,
             Map<String, Object> arguments)
@@ -117,7 +112,6 @@ public sealed interface ChannelMethod extends ClientMethod {
         }
     }
 
-    /** queue.bind. */
     record QueueBind(
             String queue, String exchange, String routingKey, boolean noWait, Map<String, Object> arguments)
             implements ChannelMethod {
@@ -127,7 +121,6 @@ public sealed interface ChannelMethod extends ClientMethod {
         }
     }
 
-    /** queue.purge. */
     record QueuePurge(String queue, boolean noWait) implements ChannelMethod {
         @Override
         public int id() {
@@ -135,7 +128,6 @@ public sealed interface ChannelMethod extends ClientMethod {
         }
     }
 
-    /** queue.delete. */
     record QueueDelete(String queue, boolean ifUnused, boolean ifEmpty, boolean noWait) implements ChannelMethod {
         @Override
         public int id() {
@@ -143,7 +135,6 @@ public sealed interface ChannelMethod extends ClientMethod {
         }
     }
 
-    /** queue.unbind. */
     record QueueUnbind(
             String queue, String exchange, String routingKey, Map<String, Object> arguments)
             implements ChannelMethod {
@@ -153,7 +144,7 @@ public sealed interface ChannelMethod extends ClientMethod {
         }
     }
 
-    /** basic.qos: size in bytes and count in messages, 0 for no limit. */
+    /** The size is in bytes and the count in messages; 0 means unlimited. */
     record BasicQos(long prefetchSize, int prefetchCount, boolean global) implements ChannelMethod {
         @Override
         public int id() {
@@ -161,7 +152,7 @@ public sealed interface ChannelMethod extends ClientMethod {
         }
     }
 
-    /** basic.consume; an empty tag asks for a generated one. */
+    /** An empty tag requests a server-generated tag. */
     record BasicConsume(
             String queue, String consumerTag, boolean noLocal, boolean noAck, boolean exclusive, boolean noWait,
             Map<String, Object> arguments)
@@ -172,7 +163,6 @@ public sealed interface ChannelMethod extends ClientMethod {
         }
     }
 
-    /** basic.cancel. */
     record BasicCancel(String consumerTag, boolean noWait) implements ChannelMethod {
         @Override
         public int id() {
@@ -180,7 +170,7 @@ public sealed interface ChannelMethod extends ClientMethod {
         }
     }
 
-    /** basic.cancel-ok: some clients answer a cancel by the broker. */
+    /** Sent by some clients in response to a cancellation by the broker. */
     record BasicCancelOk(String consumerTag) implements ChannelMethod {
         @Override
         public int id() {
@@ -188,7 +178,6 @@ public sealed interface ChannelMethod extends ClientMethod {
         }
     }
 
-    /** basic.get. */
     record BasicGet(String queue, boolean noAck) implements ChannelMethod {
         @Override
         public int id() {
@@ -196,7 +185,7 @@ public sealed interface ChannelMethod extends ClientMethod {
         }
     }
 
-    /** basic.recover-async (60.100, once basic.recover): has no answer. */
+    /** Method 60.100, formerly basic.recover; has no response. */
     record BasicRecoverAsync(boolean requeue) implements ChannelMethod {
         @Override
         public int id() {
@@ -212,7 +201,7 @@ public sealed interface ChannelMethod extends ClientMethod {
         }
     }
 
-    /** confirm.select, RabbitMQ's. */
+    /** RabbitMQ extension. */
     record ConfirmSelect(boolean noWait) implements ChannelMethod {
         @Override
         public int id() {
@@ -220,7 +209,6 @@ public sealed interface ChannelMethod extends ClientMethod {
         }
     }
 
-    /** tx.select. */
     record TxSelect() implements ChannelMethod {
         @Override
         public int id() {
@@ -228,7 +216,6 @@ public sealed interface ChannelMethod extends ClientMethod {
         }
     }
 
-    /** tx.commit. */
     record TxCommit() implements ChannelMethod {
         @Override
         public int id() {
@@ -236,7 +223,6 @@ public sealed interface ChannelMethod extends ClientMethod {
         }
     }
 
-    /** tx.rollback. */
     record TxRollback() implements ChannelMethod {
         @Override
         public int id() {

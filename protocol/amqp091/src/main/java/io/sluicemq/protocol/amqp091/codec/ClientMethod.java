@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.amqp091.codec;
 
-/** A method that a client may send, except the four that have callbacks of their own in {@link FrameHandler}. */
+/** A method sent by a client, other than the four with dedicated {@link FrameHandler} callbacks. */
 public sealed interface ClientMethod permits ConnectionMethod, ChannelMethod {
 
-    /** Which method this is, one of {@link MethodId}: for the class and method id of a close. */
+    /** Returns the {@link MethodId} constant, which a close reports as the failed method. */
     int id();
 }

@@ -3,12 +3,12 @@ package io.sluicemq.protocol.amqp091.codec;
 import java.util.Map;
 
 /**
- * The methods of class connection that a client may send; they come on channel 0. Immutable, tables included. Names and
- * order of the components are the specification's (§1.4 of the reference); unsigned fields are widened.
+ * The connection methods a client can send on channel 0. Components follow the specification (reference §1.4), with
+ * unsigned fields widened. Tables are immutable.
  */
 public sealed interface ConnectionMethod extends ClientMethod {
 
-    /** connection.start-ok: the chosen mechanism and its first response (a secret: bytes are never printed). */
+    /** The selected SASL mechanism and its initial response, which is secret and never printed. */
     record StartOk(
             Map<String, Object> clientProperties, String mechanism, byte[] response, String locale)
             implements ConnectionMethod {
@@ -18,7 +18,7 @@ public sealed interface ConnectionMethod extends ClientMethod {
         }
     }
 
-    /** connection.secure-ok: the answer to a challenge (a secret). */
+    /** The secret response to a SASL challenge. */
     record SecureOk(byte[] response) implements ConnectionMethod {
         @Override
         public int id() {
@@ -26,7 +26,7 @@ public sealed interface ConnectionMethod extends ClientMethod {
         }
     }
 
-    /** connection.tune-ok: what the client accepts; 0 stands for no limit, or no heartbeats (seconds). */
+    /** The client's limits; 0 means no limit or no heartbeats. The heartbeat is in seconds. */
     record TuneOk(int channelMax, long frameMax, int heartbeat) implements ConnectionMethod {
         @Override
         public int id() {
@@ -34,7 +34,6 @@ public sealed interface ConnectionMethod extends ClientMethod {
         }
     }
 
-    /** connection.open; its two reserved fields are dropped. */
     record Open(String virtualHost) implements ConnectionMethod {
         @Override
         public int id() {
@@ -42,7 +41,6 @@ public sealed interface ConnectionMethod extends ClientMethod {
         }
     }
 
-    /** connection.close by the client. */
     record Close(int replyCode, String replyText, int classId, int methodId) implements ConnectionMethod {
         @Override
         public int id() {
@@ -50,7 +48,6 @@ public sealed interface ConnectionMethod extends ClientMethod {
         }
     }
 
-    /** connection.close-ok: the client has read our close. */
     record CloseOk() implements ConnectionMethod {
         @Override
         public int id() {
@@ -58,7 +55,7 @@ public sealed interface ConnectionMethod extends ClientMethod {
         }
     }
 
-    /** connection.update-secret, RabbitMQ's: a new secret for a connection that lives on. */
+    /** RabbitMQ extension that renews the credentials of an open connection. */
     record UpdateSecret(byte[] newSecret, String reason) implements ConnectionMethod {
         @Override
         public int id() {

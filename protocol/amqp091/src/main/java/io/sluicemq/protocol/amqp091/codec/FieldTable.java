@@ -17,7 +17,7 @@ import java.util.Map;
 import java.util.OptionalLong;
 
 /**
- * Field tables (spec §4.2.5.5) with the types as RabbitMQ reads them, which is what clients write:
+ * Encodes and decodes field tables (spec §4.2.5.5) with RabbitMQ's type codes, which clients use in practice:
  *
  * <pre>
  *  t Boolean                 I Integer (signed 32)         S String, or {@link LongString} if not UTF-8
@@ -28,14 +28,14 @@ import java.util.OptionalLong;
  *                                                          V null
  * </pre>
  *
- * <p>The layout: {@code table = length(u32) { name(shortstr) type(octet) value }*}, {@code A = length(u32) { type value
- * }*}. A name that occurs twice has the value of its last occurrence, at the place of its first. Names have to be
- * UTF-8; values may be anything. Tables and arrays nest at most {@link #MAX_DEPTH} deep. Decoding allocates in
- * proportion to the bytes that have arrived and never by a length that was only announced. Stateless.
+ * <p>Layout: {@code table = length(u32) { name(shortstr) type(octet) value }*}, {@code A = length(u32) { type value
+ * }*}. A duplicate name keeps its first position and its last value. Names must be valid
+ * UTF-8. Nesting is limited to {@link #MAX_DEPTH}. Decoding allocates in
+ * proportion to the bytes received, never according to a declared length.
  */
 public final class FieldTable {
 
-    /** How deep tables and arrays may nest, the outermost table included. */
+    /** The maximum nesting depth of tables and arrays, including the outermost table. */
     public static final int MAX_DEPTH = 64;
 
     private FieldTable() {}
@@ -43,51 +43,51 @@ public final class FieldTable {
     // ---- reading; positions are indexes into the array, `end` is exclusive -------------------------------------
 
     /**
-     * Decodes the table whose length field is at {@code from} and which has to end at {@code end}.
+     * Decodes the table in {@code bytes[from, end)}, starting with its length field.
      *
-     * @throws ProtocolFaultException 502 if it is malformed
+     * @throws ProtocolFaultException 502 if the table is malformed
      */
     public static Map<String, Object> decode(byte[] bytes, int from, int end) {
         int start = bodyOf(bytes, from, end);
         return readTable(bytes, start, end, 1);
     }
 
-    /** Checks what {@link #decode} checks, without allocating. */
+    /** Performs the checks of {@link #decode} without allocating. */
     static void validate(byte[] bytes, int from, int end) {
         int start = bodyOf(bytes, from, end);
         skipTable(bytes, start, end, 1);
     }
 
-    /** Where the body of the table at {@code from} starts, which has to end exactly at {@code end}. */
+    /** Returns the offset of the first entry, after checking that the table ends exactly at {@code end}. */
     private static int bodyOf(byte[] bytes, int from, int end) {
         if (blockEnd(bytes, from, end) != end) {
-            throw ProtocolFaultException.syntax("a table ends before its enclosing field");
+            throw ProtocolFaultException.syntax("field table is shorter than its enclosing field");
         }
         return from + Integer.BYTES;
     }
 
-    /** The end of the block whose u32 length is at {@code from}; it has to lie within {@code end}. */
+    /** Returns the bounds-checked end offset of the block whose u32 length is at {@code from}. */
     static int blockEnd(byte[] bytes, int from, int end) {
         require(from, Integer.BYTES, end);
         int length = intAt(bytes, from);
         if (length < 0 || length > end - from - Integer.BYTES) {
-            throw ProtocolFaultException.syntax("a length of " + Integer.toUnsignedString(length)
-                    + " runs past the end");
+            throw ProtocolFaultException.syntax("field length " + Integer.toUnsignedString(length)
+                    + " exceeds the remaining bytes");
         }
         return from + Integer.BYTES + length;
     }
 
-    /** The end of the shortstr whose length octet is at {@code from}; it has to lie within {@code end}. */
+    /** Returns the bounds-checked end offset of the shortstr whose length octet is at {@code from}. */
     static int shortStringEnd(byte[] bytes, int from, int end) {
         require(from, 1, end);
         int stringEnd = from + 1 + (bytes[from] & 0xFF);
         if (stringEnd > end) {
-            throw ProtocolFaultException.syntax("a short string runs past the end");
+            throw ProtocolFaultException.syntax("short string length exceeds the remaining bytes");
         }
         return stringEnd;
     }
 
-    /** The end of the value whose type octet is at {@code from}; what nests in it is not looked at. */
+    /** Returns the end offset of the value whose type octet is at {@code from}, without checking nested values. */
     static int valueEnd(byte[] bytes, int from, int end) {
         require(from, 1, end);
         int start = from + 1;
@@ -105,7 +105,7 @@ public final class FieldTable {
         switch (bytes[from]) {
             case 'A' -> skipArray(bytes, body, valueEnd, depth + 1);
             case 'F' -> skipTable(bytes, body, valueEnd, depth + 1);
-            default -> { /* nothing nests in it */ }
+            default -> { /* scalar */ }
         }
         return valueEnd;
     }
@@ -165,7 +165,7 @@ public final class FieldTable {
         return Collections.unmodifiableList(array);
     }
 
-    /** The value whose type octet is at {@code from} and which {@link #valueEnd ends} at {@code end}. */
+    /** Decodes the value in {@code bytes[from, end)}, starting with its type octet. */
     static Object readValue(byte[] bytes, int from, int end, int depth) {
         int at = from + 1;
         return switch (bytes[from]) {
@@ -193,7 +193,7 @@ public final class FieldTable {
         };
     }
 
-    /** Bytes of a value of this type, without the type octet; −1 if it carries its own u32 length. */
+    /** Returns the value size in bytes without the type octet, or −1 if the value has a u32 length prefix. */
     private static int fixedSize(byte type) {
         return switch (type) {
             case 'V' -> 0;
@@ -209,18 +209,18 @@ public final class FieldTable {
 
     private static void require(int from, int size, int end) {
         if (end - from < size) {
-            throw ProtocolFaultException.syntax("a table ends in the middle of a value");
+            throw ProtocolFaultException.syntax("field value is truncated");
         }
     }
 
     private static void checkDepth(int depth) {
         if (depth > MAX_DEPTH) {
-            throw ProtocolFaultException.syntax("tables nest deeper than " + MAX_DEPTH);
+            throw ProtocolFaultException.syntax("field tables are nested deeper than " + MAX_DEPTH);
         }
     }
 
     private static ProtocolFaultException badName() {
-        return ProtocolFaultException.syntax("a name in a table is not UTF-8");
+        return ProtocolFaultException.syntax("field table key is not UTF-8");
     }
 
     private static ProtocolFaultException unknownType(byte type) {
@@ -242,10 +242,10 @@ public final class FieldTable {
     // ---- writing -----------------------------------------------------------------------------------------------
 
     /**
-     * Writes {@code table} with its length field.
+     * Writes {@code table}, including its length field.
      *
-     * @throws IllegalArgumentException if a value is of none of the types above, a name has more than 255 bytes, a
-     *     decimal does not fit, or the nesting is too deep; {@code out} then holds a part of the table
+     * @throws IllegalArgumentException if a value has an unsupported type, a name exceeds 255 bytes, a decimal is out
+     *     of range, or nesting is too deep; {@code out} then contains a partial table
      */
     public static void write(ByteBuf out, Map<String, ?> table) {
         writeTable(out, table, 1);
@@ -291,7 +291,7 @@ public final class FieldTable {
                 out.writeByte('F');
                 writeTable(out, map, depth + 1);
             }
-            default -> throw new IllegalArgumentException("no field type for " + value.getClass().getName());
+            default -> throw new IllegalArgumentException("unsupported field type " + value.getClass().getName());
         }
     }
 
@@ -313,20 +313,20 @@ public final class FieldTable {
     private static void writeDecimal(ByteBuf out, BigDecimal number) {
         BigInteger unscaled = number.unscaledValue();
         if (unscaled.bitLength() >= Integer.SIZE || number.scale() < 0 || number.scale() > 0xFF) {
-            throw new IllegalArgumentException("a decimal field has a scale of 0 to 255 and 32 bits, unlike " + number);
+            throw new IllegalArgumentException("decimal field must fit 32 bits with a scale of 0 to 255: " + number);
         }
         out.writeByte('D').writeByte(number.scale()).writeInt(unscaled.intValue());
     }
 
     private static void checkWriteDepth(int depth) {
         if (depth > MAX_DEPTH) {
-            throw new IllegalArgumentException("tables nest deeper than " + MAX_DEPTH);
+            throw new IllegalArgumentException("field tables are nested deeper than " + MAX_DEPTH);
         }
     }
 
     // ---- values ------------------------------------------------------------------------------------------------
 
-    /** The number in {@code value} if it is of any integer type, signed or not; empty otherwise. */
+    /** Returns the value of any signed or unsigned integer type; empty for other types. */
     public static OptionalLong integer(Object value) {
         return switch (value) {
             case Byte number -> OptionalLong.of(number);

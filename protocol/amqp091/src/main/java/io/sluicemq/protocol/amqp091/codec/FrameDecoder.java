@@ -3,23 +3,21 @@ package io.sluicemq.protocol.amqp091.codec;
 import io.netty.buffer.ByteBuf;
 
 /**
- * Cuts a client's bytes into frames and decodes them (spec §4.2.3). One per connection, owned by the connection's
- * loop; it keeps no bytes between calls, only caches. The hot frames (publish, ack, nack, reject, body, and headers
- * that repeat) are decoded without allocating.
+ * Splits one connection's input into frames and decodes them (spec §4.2.3). Not thread-safe. Hot-path frames (publish,
+ * ack, nack, reject, body and repeated headers) are decoded without allocation.
  *
- * <p>The caller cumulates: {@link #decode} consumes whole frames and leaves the rest. Everything a peer can send ends
- * in callbacks, in "need more", or in a {@link ProtocolFaultException}. After a fault in well delimited bytes the
- * reader index is behind the bad frame, and decoding may go on, for instance to find the close-ok. After a fault that
- * loses the stream, all further bytes are discarded.
+ * <p>{@link #decode} consumes complete frames only; the caller retains the remainder. Invalid input always results in a
+ * {@link ProtocolFaultException}. If framing is intact, the invalid frame is skipped and decoding can continue, for
+ * example to read close-ok. Otherwise all further input is discarded.
  */
 public final class FrameDecoder {
 
-    /** Properties up to this length are remembered, in bytes; larger ones hardly repeat. */
+    /** Larger properties rarely repeat. */
     private static final int REMEMBERED_PROPERTIES = 512;
-    /** From this length on, in bytes, a bulk copy is worth what it allocates. */
+    /** Above this size, a bulk copy is worth its allocation. */
     private static final int BULK_COPY = 512;
     private static final int METHOD_ID_LENGTH = 4;
-    /** The longest possible publish payload. Also what any shorter method is copied to. */
+    /** The maximum basic.publish payload size. Other methods that fit use the scratch buffer too. */
     private static final int SCRATCH = METHOD_ID_LENGTH + 2 + 2 * (1 + ShortString.MAX_BYTES) + 1;
 
     private final ShortStringCache strings;
@@ -32,38 +30,38 @@ public final class FrameDecoder {
     private int payloadBytes;
     private int methods;
 
-    /** A decoder for a new connection, which takes frames of up to 4096 bytes until told otherwise. */
+    /** Creates a decoder with an initial frame-max of 4096 bytes. */
     public FrameDecoder(ShortStringCache strings) {
         this.strings = strings;
     }
 
     /**
-     * Sets the limit of a frame. Like RabbitMQ, the payload alone may have that many bytes: some clients count so.
+     * Sets the maximum frame size. As in RabbitMQ, it applies to the payload, because some clients rely on that.
      *
-     * @param bytes the frame-max agreed on, or more leniency before that; at least {@link FrameFormat#MIN_FRAME_MAX}
+     * @param bytes at least {@link FrameFormat#MIN_FRAME_MAX}
      */
     public void frameMax(int bytes) {
         if (bytes < FrameFormat.MIN_FRAME_MAX) {
-            throw new IllegalArgumentException("frame-max is at least 4096, not " + bytes);
+            throw new IllegalArgumentException("frame-max must be at least 4096: " + bytes);
         }
         frameMax = bytes;
     }
 
-    /** Within a callback: the length of its frame's payload, in bytes. */
+    /** Returns the payload size of the current frame. Valid only during a callback. */
     public int payloadBytes() {
         return payloadBytes;
     }
 
-    /** From within a callback: makes {@link #decode} return after it, whatever is left in the buffer. */
+    /** Makes {@link #decode} return after the current callback, even if more frames are available. */
     public void pause() {
         paused = true;
     }
 
     /**
-     * Decodes all whole frames in {@code in}, moving its reader index behind each before its callback is called.
+     * Decodes all complete frames. The reader index is advanced past each frame before its callback runs.
      *
-     * @return how many more bytes the next frame needs at least; 0 if {@link #pause} ended the call
-     * @throws ProtocolFaultException if the bytes are refused; see the class comment for what may follow
+     * @return the minimum number of additional bytes the next frame needs, or 0 after {@link #pause}
+     * @throws ProtocolFaultException if the input is invalid
      */
     public int decode(ByteBuf in, FrameHandler handler) {
         if (streamLost) {
@@ -86,7 +84,7 @@ public final class FrameDecoder {
             }
             int payload = start + FrameFormat.PREFIX;
             if (in.getByte(payload + size) != FrameFormat.END) {
-                throw lost("a frame of " + size + " bytes does not end with 0xCE");
+                throw lost("frame of " + size + " bytes does not end with the frame-end marker 0xCE");
             }
             in.readerIndex(payload + size + 1);
             payloadBytes = size;
@@ -103,14 +101,14 @@ public final class FrameDecoder {
         return 0;
     }
 
-    /** Refuses a frame by its first seven bytes, before its payload has been waited for. */
+    /** Validates the frame prefix, so that an invalid frame is rejected before its payload is buffered. */
     private void checkPrefix(int type, int size) {
         boolean known = type >= FrameFormat.METHOD && type <= FrameFormat.BODY || type == FrameFormat.HEARTBEAT;
         if (!known) {
             throw lost("unknown frame type " + type);
         }
         if (Integer.compareUnsigned(size, frameMax) > 0) {
-            throw lost("a frame of " + Integer.toUnsignedString(size) + " bytes exceeds the frame-max of " + frameMax);
+            throw lost("frame of " + Integer.toUnsignedString(size) + " bytes exceeds the frame-max of " + frameMax);
         }
     }
 
@@ -119,10 +117,7 @@ public final class FrameDecoder {
         return new ProtocolFaultException(new ProtocolFault(ReplyCode.FRAME_ERROR, text, 0, 0, true));
     }
 
-    /**
-     * Copies {@code length} bytes. Short ranges are copied in longs: the buffers' own bulk read of a direct buffer
-     * allocates a view each time.
-     */
+    /** Copies short ranges as longs, because a bulk read from a direct buffer allocates a view. */
     private static void copy(ByteBuf in, int index, byte[] target, int length) {
         if (length > BULK_COPY) {
             in.getBytes(index, target, 0, length);
@@ -143,7 +138,7 @@ public final class FrameDecoder {
 
     // ---- methods -----------------------------------------------------------------------------------------------
 
-    /** How many methods have been decoded since this was asked last. */
+    /** Returns the number of methods decoded since the previous call. */
     public int takeMethods() {
         int taken = methods;
         methods = 0;
@@ -153,7 +148,7 @@ public final class FrameDecoder {
     private void method(int channel, ByteBuf in, int index, int size, FrameHandler handler) {
         methods++;
         if (size < METHOD_ID_LENGTH) {
-            throw fault(0, ReplyCode.SYNTAX_ERROR, "a method frame without a method");
+            throw fault(0, ReplyCode.SYNTAX_ERROR, "method frame is too short to contain a method id");
         }
         int method = in.getInt(index);
         requireRightChannel(method, channel);
@@ -175,18 +170,18 @@ public final class FrameDecoder {
         }
     }
 
-    /** Connection methods are for channel 0, which has no others; a violation is a 503 (spec §4.2.3). */
+    /** Channel 0 carries connection methods and no others; a violation is a 503 (spec §4.2.3). */
     private static void requireRightChannel(int method, int channel) {
         boolean connectionMethod = MethodId.classOf(method) == MethodId.classOf(MethodId.CONNECTION_START);
         if (connectionMethod != (channel == 0)) {
             throw fault(method, ReplyCode.COMMAND_INVALID,
-                    MethodId.name(method) + " may not come on channel " + channel);
+                    MethodId.name(method) + " is not allowed on channel " + channel);
         }
     }
 
     private static int tagAndBits(int method, ByteBuf in, int index, int size) {
         if (size != METHOD_ID_LENGTH + Long.BYTES + 1) {
-            throw fault(method, ReplyCode.SYNTAX_ERROR, MethodId.name(method) + ": wrong length " + size);
+            throw fault(method, ReplyCode.SYNTAX_ERROR, MethodId.name(method) + ": invalid payload length " + size);
         }
         return in.getByte(index + METHOD_ID_LENGTH + Long.BYTES);
     }
@@ -217,7 +212,7 @@ public final class FrameDecoder {
             int routingKeyAt = FieldTable.shortStringEnd(bytes, exchangeAt, end);
             bitsAt = FieldTable.shortStringEnd(bytes, routingKeyAt, end);
             if (bitsAt + 1 != end) {
-                throw ProtocolFaultException.syntax("the arguments have the wrong length");
+                throw ProtocolFaultException.syntax("method arguments do not match the frame size");
             }
             exchange = strings.decode(bytes, exchangeAt + 1, routingKeyAt - exchangeAt - 1);
             routingKey = strings.decode(bytes, routingKeyAt + 1, bitsAt - routingKeyAt - 1);
@@ -252,7 +247,7 @@ public final class FrameDecoder {
 
     private static ProtocolFaultException notForUs(int method) {
         return MethodId.known(method)
-                ? fault(method, ReplyCode.COMMAND_INVALID, MethodId.name(method) + " is not for a client to send")
+                ? fault(method, ReplyCode.COMMAND_INVALID, MethodId.name(method) + " must not be sent by a client")
                 : fault(method, ReplyCode.NOT_IMPLEMENTED, "unknown " + MethodId.name(method));
     }
 
@@ -261,19 +256,18 @@ public final class FrameDecoder {
     private void header(int channel, ByteBuf in, int index, int size, FrameHandler handler) {
         requireContentChannel(channel);
         if (size < FrameFormat.CONTENT_HEADER_FIXED) {
-            throw badHeader(ReplyCode.SYNTAX_ERROR, "a content header is cut short");
+            throw badHeader(ReplyCode.SYNTAX_ERROR, "content header is truncated");
         }
         int contentClass = in.getUnsignedShort(index);
         if (contentClass != MethodId.classOf(MethodId.BASIC_PUBLISH)) {
-            throw badHeader(ReplyCode.UNEXPECTED_FRAME, "a content header of class " + contentClass + ", not 60");
+            throw badHeader(ReplyCode.UNEXPECTED_FRAME, "content header has class " + contentClass + ", expected 60");
         }
         if (in.getShort(index + 2) != 0) {
-            throw badHeader(ReplyCode.UNEXPECTED_FRAME, "a content header with a weight");
+            throw badHeader(ReplyCode.UNEXPECTED_FRAME, "content header weight must be 0");
         }
         long bodySize = in.getLong(index + 4);
         if (bodySize < 0) {
-            throw badHeader(ReplyCode.SYNTAX_ERROR,
-                    "a body size of " + Long.toUnsignedString(bodySize) + " is not possible");
+            throw badHeader(ReplyCode.SYNTAX_ERROR, "body size is out of range: " + Long.toUnsignedString(bodySize));
         }
         BasicProperties properties =
                 properties(in, index + FrameFormat.CONTENT_HEADER_FIXED, size - FrameFormat.CONTENT_HEADER_FIXED);
@@ -305,7 +299,7 @@ public final class FrameDecoder {
     /** Content on channel 0 is a 504 (spec §4.2.6). */
     private static void requireContentChannel(int channel) {
         if (channel == 0) {
-            throw fault(0, ReplyCode.CHANNEL_ERROR, "content on channel 0");
+            throw fault(0, ReplyCode.CHANNEL_ERROR, "content frames are not allowed on channel 0");
         }
     }
 
@@ -313,7 +307,7 @@ public final class FrameDecoder {
     private static void heartbeat(int channel, int size, FrameHandler handler) {
         if (channel != 0 || size != 0) {
             throw fault(0, ReplyCode.UNEXPECTED_FRAME,
-                    "a heartbeat of " + size + " bytes on channel " + channel);
+                    "invalid heartbeat frame: " + size + " bytes on channel " + channel);
         }
         handler.onHeartbeat();
     }

@@ -5,14 +5,12 @@ import java.nio.charset.StandardCharsets;
 import java.util.Map;
 
 /**
- * Writes the frames a broker sends, straight into the caller's buffer, which grows as needed. Stateless; whoever owns
- * the buffer may call. Each method appends whole frames, or throws {@link IllegalArgumentException} for an argument
- * that has no form on the wire (a short string above 255 bytes, a field value of an unknown type) and may then leave a
- * part of a frame behind. Reply texts are cut to 255 bytes instead.
+ * Appends the frames that a broker sends to a buffer, which grows as needed. Methods are named after the AMQP method
+ * they write. An argument that cannot be encoded (a short string over 255 bytes, an unsupported field type) causes an
+ * {@link IllegalArgumentException} and may leave a partial frame. Reply texts are truncated instead.
  *
- * <p>Nothing here looks at frame-max but {@link #bodyFrames} and what calls it: no method needs 4096 bytes, except
- * connection.start, whose tables are the broker's own, and a content header can't be split
- * ({@link BasicProperties#headerFrameLength()}).
+ * <p>Only body frames are split by frame-max. Method frames fit the minimum of 4096 bytes, and the caller must check
+ * {@link BasicProperties#headerFrameLength()}.
  */
 public final class FrameEncoder {
 
@@ -23,7 +21,7 @@ public final class FrameEncoder {
 
     // ---- connection --------------------------------------------------------------------------------------------
 
-    /** connection.start for 0-9-1; mechanisms and locales are space-separated lists. */
+    /** Mechanisms and locales are space-separated lists. */
     public static void connectionStart(ByteBuf out, Map<String, ?> serverProperties, String mechanisms,
             String locales) {
         int frame = begin(out, 0, MethodId.CONNECTION_START);
@@ -48,75 +46,69 @@ public final class FrameEncoder {
         end(out, frame);
     }
 
-    /** connection.open-ok. */
     public static void connectionOpenOk(ByteBuf out) {
         int frame = begin(out, 0, MethodId.CONNECTION_OPEN_OK);
         out.writeByte(0);
         end(out, frame);
     }
 
-    /** connection.close; {@code method} is the one that failed ({@link MethodId}), 0 for none. */
+    /** {@code method} is the {@link MethodId} that failed, or 0. */
     public static void connectionClose(ByteBuf out, int replyCode, String replyText, int method) {
         close(out, 0, MethodId.CONNECTION_CLOSE, replyCode, replyText, method);
     }
 
-    /** connection.close for a fault. */
     public static void connectionClose(ByteBuf out, ProtocolFault fault) {
         connectionClose(out, fault.code().code(), fault.text(), fault.classId() << 16 | fault.methodId());
     }
 
-    /** connection.close-ok. */
     public static void connectionCloseOk(ByteBuf out) {
         empty(out, 0, MethodId.CONNECTION_CLOSE_OK);
     }
 
-    /** connection.blocked, RabbitMQ's; only for clients that have the capability. */
+    /** RabbitMQ extension; only for clients that declare the capability. */
     public static void connectionBlocked(ByteBuf out, String reason) {
         int frame = begin(out, 0, MethodId.CONNECTION_BLOCKED);
         text(out, reason);
         end(out, frame);
     }
 
-    /** connection.unblocked, RabbitMQ's. */
+    /** RabbitMQ extension. */
     public static void connectionUnblocked(ByteBuf out) {
         empty(out, 0, MethodId.CONNECTION_UNBLOCKED);
     }
 
-    /** connection.update-secret-ok, RabbitMQ's. */
+    /** RabbitMQ extension. */
     public static void connectionUpdateSecretOk(ByteBuf out) {
         empty(out, 0, MethodId.CONNECTION_UPDATE_SECRET_OK);
     }
 
     // ---- channel -----------------------------------------------------------------------------------------------
 
-    /** channel.open-ok. */
     public static void channelOpenOk(ByteBuf out, int channel) {
         int frame = begin(out, channel, MethodId.CHANNEL_OPEN_OK);
         out.writeInt(0);
         end(out, frame);
     }
 
-    /** channel.flow: whether the client may publish. */
+    /** Stops or resumes publishing by the client. */
     public static void channelFlow(ByteBuf out, int channel, boolean active) {
         bits(out, channel, MethodId.CHANNEL_FLOW, active);
     }
 
-    /** channel.flow-ok: the answer to the client's flow. */
     public static void channelFlowOk(ByteBuf out, int channel, boolean active) {
         bits(out, channel, MethodId.CHANNEL_FLOW_OK, active);
     }
 
-    /** channel.close; {@code method} is the one that failed ({@link MethodId}), 0 for none. */
+    /** {@code method} is the {@link MethodId} that failed, or 0. */
     public static void channelClose(ByteBuf out, int channel, int replyCode, String replyText, int method) {
         close(out, channel, MethodId.CHANNEL_CLOSE, replyCode, replyText, method);
     }
 
-    /** channel.close-ok. */
     public static void channelCloseOk(ByteBuf out, int channel) {
         empty(out, channel, MethodId.CHANNEL_CLOSE_OK);
     }
 
-    /** access.request-ok with a ticket that means nothing. */
+    /** The ticket is obsolete and never checked. */
     public static void accessRequestOk(ByteBuf out, int channel, int ticket) {
         int frame = begin(out, channel, MethodId.ACCESS_REQUEST_OK);
         out.writeShort(ticket);
@@ -125,18 +117,16 @@ public final class FrameEncoder {
 
     // ---- exchange and queue ------------------------------------------------------------------------------------
 
-    /** exchange.declare-ok. */
     public static void exchangeDeclareOk(ByteBuf out, int channel) {
         empty(out, channel, MethodId.EXCHANGE_DECLARE_OK);
     }
 
-    /** exchange.delete-ok. */
     public static void exchangeDeleteOk(ByteBuf out, int channel) {
         empty(out, channel, MethodId.EXCHANGE_DELETE_OK);
     }
 
     /**
-     * exchange.bound-ok, Qpid's.
+     * Qpid extension.
      *
      * @param replyCode 0 bound, 1 no such exchange, 2 no such queue, 3 no bindings, 4 queue not bound, 5 no binding
      *     with that key, 6 the queue not bound with that key
@@ -148,17 +138,17 @@ public final class FrameEncoder {
         end(out, frame);
     }
 
-    /** exchange.bind-ok, RabbitMQ's. */
+    /** RabbitMQ extension. */
     public static void exchangeBindOk(ByteBuf out, int channel) {
         empty(out, channel, MethodId.EXCHANGE_BIND_OK);
     }
 
-    /** exchange.unbind-ok, RabbitMQ's. */
+    /** RabbitMQ extension. */
     public static void exchangeUnbindOk(ByteBuf out, int channel) {
         empty(out, channel, MethodId.EXCHANGE_UNBIND_OK);
     }
 
-    /** queue.declare-ok; the counts are unsigned 32 bit, larger ones are sent as the largest. */
+    /** The counts are capped at the maximum unsigned 32-bit value. */
     public static void queueDeclareOk(ByteBuf out, int channel, String queue, long messageCount, long consumerCount) {
         int frame = begin(out, channel, MethodId.QUEUE_DECLARE_OK);
         shortString(out, queue);
@@ -167,24 +157,20 @@ public final class FrameEncoder {
         end(out, frame);
     }
 
-    /** queue.bind-ok. */
     public static void queueBindOk(ByteBuf out, int channel) {
         empty(out, channel, MethodId.QUEUE_BIND_OK);
     }
 
-    /** queue.unbind-ok. */
     public static void queueUnbindOk(ByteBuf out, int channel) {
         empty(out, channel, MethodId.QUEUE_UNBIND_OK);
     }
 
-    /** queue.purge-ok. */
     public static void queuePurgeOk(ByteBuf out, int channel, long messageCount) {
         int frame = begin(out, channel, MethodId.QUEUE_PURGE_OK);
         count(out, messageCount);
         end(out, frame);
     }
 
-    /** queue.delete-ok. */
     public static void queueDeleteOk(ByteBuf out, int channel, long messageCount) {
         int frame = begin(out, channel, MethodId.QUEUE_DELETE_OK);
         count(out, messageCount);
@@ -193,19 +179,17 @@ public final class FrameEncoder {
 
     // ---- basic, control ----------------------------------------------------------------------------------------
 
-    /** basic.qos-ok. */
     public static void basicQosOk(ByteBuf out, int channel) {
         empty(out, channel, MethodId.BASIC_QOS_OK);
     }
 
-    /** basic.consume-ok. */
     public static void basicConsumeOk(ByteBuf out, int channel, String consumerTag) {
         int frame = begin(out, channel, MethodId.BASIC_CONSUME_OK);
         shortString(out, consumerTag);
         end(out, frame);
     }
 
-    /** basic.cancel by the broker, with no-wait: no answer is expected. RabbitMQ's; for clients with the capability. */
+    /** RabbitMQ's consumer cancel notification, sent with no-wait; only for clients that declare the capability. */
     public static void basicCancel(ByteBuf out, int channel, String consumerTag) {
         int frame = begin(out, channel, MethodId.BASIC_CANCEL);
         shortString(out, consumerTag);
@@ -213,46 +197,39 @@ public final class FrameEncoder {
         end(out, frame);
     }
 
-    /** basic.cancel-ok. */
     public static void basicCancelOk(ByteBuf out, int channel, String consumerTag) {
         int frame = begin(out, channel, MethodId.BASIC_CANCEL_OK);
         shortString(out, consumerTag);
         end(out, frame);
     }
 
-    /** basic.recover-ok. */
     public static void basicRecoverOk(ByteBuf out, int channel) {
         empty(out, channel, MethodId.BASIC_RECOVER_OK);
     }
 
-    /** basic.get-empty. */
     public static void basicGetEmpty(ByteBuf out, int channel) {
         int frame = begin(out, channel, MethodId.BASIC_GET_EMPTY);
         out.writeByte(0);
         end(out, frame);
     }
 
-    /** confirm.select-ok, RabbitMQ's. */
+    /** RabbitMQ extension. */
     public static void confirmSelectOk(ByteBuf out, int channel) {
         empty(out, channel, MethodId.CONFIRM_SELECT_OK);
     }
 
-    /** tx.select-ok. */
     public static void txSelectOk(ByteBuf out, int channel) {
         empty(out, channel, MethodId.TX_SELECT_OK);
     }
 
-    /** tx.commit-ok. */
     public static void txCommitOk(ByteBuf out, int channel) {
         empty(out, channel, MethodId.TX_COMMIT_OK);
     }
 
-    /** tx.rollback-ok. */
     public static void txRollbackOk(ByteBuf out, int channel) {
         empty(out, channel, MethodId.TX_ROLLBACK_OK);
     }
 
-    /** A heartbeat. */
     public static void heartbeat(ByteBuf out) {
         prefix(out, FrameFormat.HEARTBEAT, 0, 0);
         out.writeByte(FrameFormat.END);
@@ -260,21 +237,20 @@ public final class FrameEncoder {
 
     // ---- basic, messages and confirms --------------------------------------------------------------------------
 
-    /** basic.ack: a confirm. */
+    /** Writes a publisher confirm. */
     public static void basicAck(ByteBuf out, int channel, long deliveryTag, boolean multiple) {
         confirm(out, channel, MethodId.BASIC_ACK, deliveryTag, multiple);
     }
 
-    /** basic.nack: a negative confirm, RabbitMQ's; the requeue bit means nothing in it and is 0. */
+    /** Writes a negative publisher confirm (RabbitMQ extension). The requeue bit is unused. */
     public static void basicNack(ByteBuf out, int channel, long deliveryTag, boolean multiple) {
         confirm(out, channel, MethodId.BASIC_NACK, deliveryTag, multiple);
     }
 
     /**
-     * A delivery: basic.deliver, the content header and the body frames.
+     * Writes basic.deliver, the content header and the frames for {@code body[bodyIndex, bodyIndex + bodyLength)}.
      *
-     * @param frameMax the frame-max agreed on, in bytes; 0 for no limit
-     * @param body     the body is {@code body[bodyIndex, bodyIndex + bodyLength)}
+     * @param frameMax the negotiated frame-max in bytes; 0 means unlimited
      */
     public static void delivery(
             ByteBuf out, int channel, int frameMax, ShortString consumerTag, long deliveryTag, boolean redelivered,
@@ -285,7 +261,7 @@ public final class FrameEncoder {
         bodyFrames(out, channel, frameMax, body, bodyIndex, bodyLength);
     }
 
-    /** As above, with {@code bodyLength} bytes of {@code body} from {@code bodyIndex}; its indexes stay. */
+    /** Writes a delivery from a buffer, without changing the indexes of {@code body}. */
     public static void delivery(
             ByteBuf out, int channel, int frameMax, ShortString consumerTag, long deliveryTag, boolean redelivered,
             ShortString exchange, ShortString routingKey, BasicProperties properties,
@@ -303,7 +279,7 @@ public final class FrameEncoder {
         contentHeader(out, channel, bodyLength, properties);
     }
 
-    /** Bytes that {@link #delivery} writes. */
+    /** Returns the number of bytes that {@link #delivery} writes. */
     public static int deliveryLength(
             int frameMax, ShortString consumerTag, ShortString exchange, ShortString routingKey,
             BasicProperties properties, int bodyLength) {
@@ -312,7 +288,7 @@ public final class FrameEncoder {
                 + properties.headerFrameLength() + bodyFramesLength(frameMax, bodyLength);
     }
 
-    /** basic.deliver alone; a {@link #contentHeader} and the body frames have to follow. */
+    /** Must be followed by a {@link #contentHeader} and the body frames. */
     public static void basicDeliver(
             ByteBuf out, int channel, ShortString consumerTag, long deliveryTag, boolean redelivered,
             ShortString exchange, ShortString routingKey) {
@@ -331,7 +307,7 @@ public final class FrameEncoder {
         out.writeByte(FrameFormat.END);
     }
 
-    /** basic.get-ok alone; a {@link #contentHeader} and the body frames have to follow. */
+    /** Must be followed by a {@link #contentHeader} and the body frames. */
     public static void basicGetOk(
             ByteBuf out, int channel, long deliveryTag, boolean redelivered, ShortString exchange,
             ShortString routingKey, long messageCount) {
@@ -342,7 +318,7 @@ public final class FrameEncoder {
         end(out, frame);
     }
 
-    /** basic.return alone; a {@link #contentHeader} and the body frames have to follow. */
+    /** Must be followed by a {@link #contentHeader} and the body frames. */
     public static void basicReturn(
             ByteBuf out, int channel, int replyCode, String replyText, ShortString exchange, ShortString routingKey) {
         int frame = begin(out, channel, MethodId.BASIC_RETURN);
@@ -352,7 +328,6 @@ public final class FrameEncoder {
         end(out, frame);
     }
 
-    /** A content header for a body of {@code bodySize} bytes. */
     public static void contentHeader(ByteBuf out, int channel, long bodySize, BasicProperties properties) {
         byte[] bytes = properties.bytes();
         out.ensureWritable(properties.headerFrameLength());
@@ -363,13 +338,13 @@ public final class FrameEncoder {
         out.writeByte(FrameFormat.END);
     }
 
-    /** Bytes of the body frames of a body; an empty body has none. */
+    /** Returns the total size of the body frames in bytes; 0 for an empty body. */
     public static int bodyFramesLength(int frameMax, int bodyLength) {
         int chunk = bodyChunk(frameMax);
         return bodyLength + (int) (((long) bodyLength + chunk - 1) / chunk) * FrameFormat.OVERHEAD;
     }
 
-    /** The body in as many frames as frame-max asks for (0: one), none if it is empty. */
+    /** Splits a body into frames of at most {@code frameMax} bytes (0 means unlimited); none if it is empty. */
     public static void bodyFrames(ByteBuf out, int channel, int frameMax, byte[] body, int index, int length) {
         int chunk = bodyChunk(frameMax);
         int at = index;
@@ -384,7 +359,7 @@ public final class FrameEncoder {
         }
     }
 
-    /** As above; the indexes of {@code body} stay. */
+    /** Writes body frames from a buffer, without changing the indexes of {@code body}. */
     public static void bodyFrames(ByteBuf out, int channel, int frameMax, ByteBuf body, int index, int length) {
         int chunk = bodyChunk(frameMax);
         int at = index;
@@ -399,20 +374,17 @@ public final class FrameEncoder {
         }
     }
 
-    /**
-     * The seven bytes before a piece of body that the caller sends from its own buffer, followed by {@link
-     * FrameFormat#END}: for bodies too large to be copied.
-     */
+    /** Writes a body frame prefix. The caller writes the payload and {@link FrameFormat#END}. */
     public static void bodyFrameStart(ByteBuf out, int channel, int length) {
         prefix(out, FrameFormat.BODY, channel, length);
     }
 
-    /** The most bytes of body in one frame. */
+    /** Returns the maximum number of body bytes per frame. */
     public static int bodyChunk(int frameMax) {
         return frameMax == 0 ? Integer.MAX_VALUE - FrameFormat.OVERHEAD : frameMax - FrameFormat.OVERHEAD;
     }
 
-    // ---- pieces ------------------------------------------------------------------------------------------------
+    // ---- primitives
 
     private static void prefix(ByteBuf out, int type, int channel, int size) {
         out.writeByte(type).writeShort(channel).writeInt(size);
@@ -459,7 +431,7 @@ public final class FrameEncoder {
         out.writeBytes(ShortString.encode(value));
     }
 
-    /** A short string for people: cut to what fits. */
+    /** Writes human-readable text, truncated to fit a short string. */
     private static void text(ByteBuf out, String value) {
         byte[] bytes = Utf8.encodeAtMost(value, ShortString.MAX_BYTES);
         out.writeByte(bytes.length).writeBytes(bytes);

@@ -7,7 +7,7 @@ public final class FrameFormat {
     public static final int METHOD = 1;
     /** Frame type of a content header. */
     public static final int HEADER = 2;
-    /** Frame type of a piece of content body. */
+    /** Frame type of a content body. */
     public static final int BODY = 3;
     /** Frame type of a heartbeat. */
     public static final int HEARTBEAT = 8;
@@ -18,7 +18,7 @@ public final class FrameFormat {
     public static final int PREFIX = 7;
     /** Bytes of a frame that are not payload. */
     public static final int OVERHEAD = PREFIX + 1;
-    /** The frame size every peer accepts before and whatever tuning, in bytes. */
+    /** The frame size in bytes that every peer must accept, before and after tuning. */
     public static final int MIN_FRAME_MAX = 4096;
     /** Bytes of a content header payload before the property flags: class, weight, body size. */
     static final int CONTENT_HEADER_FIXED = 12;

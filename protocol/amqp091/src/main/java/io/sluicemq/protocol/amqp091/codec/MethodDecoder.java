@@ -3,14 +3,14 @@ package io.sluicemq.protocol.amqp091.codec;
 import java.util.Map;
 
 /**
- * Reads the arguments of the control methods into records. Stateless. The order of the reads is the order on the wire;
- * consecutive bits share an octet, the first in its lowest bit (spec §4.2.5.2); bits that no field has are ignored.
+ * Decodes control methods into records, reading arguments in wire order. Consecutive bit fields share an octet, lowest
+ * bit first (spec §4.2.5.2); undefined bits are ignored.
  */
 final class MethodDecoder {
 
     private MethodDecoder() {}
 
-    /** Reads the arguments of a method that may come on channel 0; null if {@code method} is none. */
+    /** Returns null if {@code method} is not a connection method that a client may send. */
     static ConnectionMethod connectionMethod(int method, WireReader in) {
         return switch (method) {
             case MethodId.CONNECTION_START_OK ->
@@ -33,7 +33,7 @@ final class MethodDecoder {
         };
     }
 
-    /** Reads the arguments of a method that may come on a channel; null if {@code method} is none. */
+    /** Returns null if {@code method} is not a channel method that a client may send. */
     static ChannelMethod channelMethod(int method, WireReader in) {
         return switch (method) {
             case MethodId.CHANNEL_OPEN -> {

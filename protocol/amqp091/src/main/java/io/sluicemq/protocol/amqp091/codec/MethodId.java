@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.amqp091.codec;
 
 /**
- * The methods of AMQP 0-9-1 with RabbitMQ's extensions and Qpid's exchange.bound, as ints: the class id in the upper
- * and the method id in the lower half, which is how a method payload begins on the wire.
+ * Identifiers of the AMQP 0-9-1 methods, RabbitMQ's extensions and Qpid's exchange.bound. As on the wire, the class id
+ * is in the upper 16 bits and the method id in the lower 16 bits. The value 0 means no method.
  */
 public final class MethodId {
 
@@ -77,7 +77,6 @@ public final class MethodId {
 
     private MethodId() {}
 
-    /** The class id of a method; 0 for 0, "no method". */
     public static int classOf(int method) {
         return method >>> 16;
     }
@@ -92,7 +91,7 @@ public final class MethodId {
         return knownName(method) != null;
     }
 
-    /** The name as the specification writes it, {@code basic.publish}; of an unknown method the two numbers. */
+    /** Returns the name, such as {@code basic.publish}, or the class and method ids of an unknown method. */
     public static String name(int method) {
         String name = knownName(method);
         return name != null ? name : "method " + classOf(method) + "." + methodOf(method);

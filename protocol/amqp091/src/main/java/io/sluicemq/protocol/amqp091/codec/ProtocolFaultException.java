@@ -1,9 +1,6 @@
 package io.sluicemq.protocol.amqp091.codec;
 
-/**
- * Carries a {@link ProtocolFault} out of the codec. It has no stack trace: a peer that sends garbage must not make
- * the broker walk stacks. Nothing else is thrown for what a peer has sent, whatever it is.
- */
+/** The only exception thrown for invalid input. Has no stack trace, to keep hostile input cheap to reject. */
 public final class ProtocolFaultException extends RuntimeException {
 
     private static final long serialVersionUID = 1L;
@@ -11,7 +8,6 @@ public final class ProtocolFaultException extends RuntimeException {
     private final transient ProtocolFault fault;
     private final boolean located;
 
-    /** Carries {@code fault} as it is. */
     public ProtocolFaultException(ProtocolFault fault) {
         this(fault, true);
     }
@@ -22,12 +18,12 @@ public final class ProtocolFaultException extends RuntimeException {
         this.located = located;
     }
 
-    /** A 502 by code that does not know which method it reads; {@link #locatedAt} adds it on the way out. */
+    /** Creates a 502 without a method; a caller adds the method with {@link #locatedAt}. */
     static ProtocolFaultException syntax(String text) {
         return new ProtocolFaultException(ProtocolFault.at(0, ReplyCode.SYNTAX_ERROR, text), false);
     }
 
-    /** This exception with its method filled in, or itself if it had one. */
+    /** Returns a copy that names the method, or this exception if it already does. */
     ProtocolFaultException locatedAt(int method) {
         if (located) {
             return this;
@@ -36,7 +32,6 @@ public final class ProtocolFaultException extends RuntimeException {
         return new ProtocolFaultException(ProtocolFault.at(method, fault.code(), text), true);
     }
 
-    /** What was wrong. */
     public ProtocolFault fault() {
         return fault;
     }

@@ -2,26 +2,23 @@ package io.sluicemq.protocol.amqp091.codec;
 
 import io.netty.buffer.ByteBuf;
 
-/**
- * What the first eight bytes of a connection are (spec §4.2.2). The answer is pure; nothing is consumed.
- */
+/** Classifies the first eight bytes of a connection (spec §4.2.2). */
 public enum ProtocolHeader {
-    /** So far it may become a protocol header; ask again with more bytes. */
+    /** More bytes are needed to decide. */
     NEED_MORE,
     /** {@code AMQP 0 0 9 1}. */
     AMQP_0_9_1,
     /** {@code AMQP} and four other octets: another version, or AMQP 1.0; see {@link #version}. */
     OTHER_VERSION,
-    /** Not AMQP at all; known as soon as one byte differs. */
+    /** Not AMQP; reported at the first mismatching byte. */
     NOT_AMQP;
 
-    /** How many bytes a protocol header has. */
     public static final int LENGTH = 8;
 
     private static final int AMQP = 'A' << 24 | 'M' << 16 | 'Q' << 8 | 'P';
     private static final int VERSION_0_9_1 = 0x00_00_09_01;
 
-    /** Looks at the readable bytes of {@code in} without consuming them. */
+    /** Classifies the readable bytes of {@code in} without consuming them. */
     public static ProtocolHeader examine(ByteBuf in) {
         int readable = in.readableBytes();
         for (int i = 0; i < Math.min(4, readable); i++) {
@@ -44,7 +41,7 @@ public enum ProtocolHeader {
         return in.getInt(in.readerIndex() + 4);
     }
 
-    /** Writes {@code AMQP 0 0 9 1}: the answer to a version that is not spoken, before the socket is closed. */
+    /** Writes {@code AMQP 0 0 9 1}, the response to an unsupported version. */
     public static void write(ByteBuf out) {
         out.writeInt(AMQP);
         out.writeInt(VERSION_0_9_1);

@@ -1,15 +1,11 @@
 package io.sluicemq.protocol.amqp091.codec;
 
-/**
- * The reply codes of AMQP 0-9-1 (spec §1.8.1 and the RabbitMQ extensions), immutable.
- *
- * <p>The soft/hard split is the specification's: a soft error closes the channel, a hard one the connection.
- */
+/** AMQP 0-9-1 reply codes (spec §1.8.1 and RabbitMQ extensions). */
 public enum ReplyCode {
     /** Not an error: the code of an orderly close. */
     REPLY_SUCCESS(200, false),
     CONTENT_TOO_LARGE(311, false),
-    /** Of basic.return only: no queue was bound for a mandatory message (a RabbitMQ and 0-8 code). */
+    /** Used only in basic.return, for an unroutable mandatory message (RabbitMQ extension). */
     NO_ROUTE(312, false),
     NO_CONSUMERS(313, false),
     CONNECTION_FORCED(320, true),
@@ -23,7 +19,7 @@ public enum ReplyCode {
     COMMAND_INVALID(503, true),
     CHANNEL_ERROR(504, true),
     UNEXPECTED_FRAME(505, true),
-    /** Hard in the specification, though brokers also send it in channel.close; the sender chooses. */
+    /** A hard error in the specification, but brokers also send it in channel.close. */
     RESOURCE_ERROR(506, true),
     NOT_ALLOWED(530, true),
     NOT_IMPLEMENTED(540, true),
@@ -42,7 +38,7 @@ public enum ReplyCode {
         return code;
     }
 
-    /** Whether the specification closes the connection (true) or only the channel (false) for it. */
+    /** Whether this is a hard error, which closes the connection. A soft error closes only the channel. */
     public boolean hard() {
         return hard;
     }

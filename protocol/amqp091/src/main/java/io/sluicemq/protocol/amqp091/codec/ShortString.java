@@ -2,22 +2,18 @@ package io.sluicemq.protocol.amqp091.codec;
 
 import java.nio.charset.StandardCharsets;
 
-/**
- * A shortstr (spec §4.2.5.3) in both its forms: the String, and the bytes on the wire with their length octet, so
- * that a name that arrives again and again is decoded once and is never encoded. Immutable; equal by its text.
- */
+/** An immutable shortstr (spec §4.2.5.3) that keeps both text and wire form, to avoid repeated conversion. */
 public final class ShortString {
 
-    /** The most bytes of UTF-8 a shortstr can have. */
+    /** The maximum length in UTF-8 bytes. */
     public static final int MAX_BYTES = 255;
 
-    /** The empty string. */
     public static final ShortString EMPTY = new ShortString("", new byte[1]);
 
     private final String value;
     private final byte[] wire;
 
-    /** Takes {@code wire}, the length octet and exactly the UTF-8 bytes of {@code value}. */
+    /** {@code wire} must be the length octet followed by the UTF-8 bytes of {@code value}. */
     ShortString(String value, byte[] wire) {
         this.value = value;
         this.wire = wire;
@@ -28,15 +24,11 @@ public final class ShortString {
         return value.isEmpty() ? EMPTY : new ShortString(value, encode(value));
     }
 
-    /**
-     * The length octet and the UTF-8 bytes of {@code value}.
-     *
-     * @throws IllegalArgumentException if {@code value} has more than {@link #MAX_BYTES} bytes of UTF-8
-     */
+    /** Returns the wire form; throws like {@link #of}. */
     static byte[] encode(String value) {
         byte[] utf8 = value.getBytes(StandardCharsets.UTF_8);
         if (utf8.length > MAX_BYTES) {
-            throw new IllegalArgumentException("a short string has at most 255 bytes, not " + utf8.length);
+            throw new IllegalArgumentException("short string exceeds 255 bytes: " + utf8.length);
         }
         return prefixed(utf8, 0, utf8.length);
     }
@@ -48,12 +40,11 @@ public final class ShortString {
         return wire;
     }
 
-    /** The text. */
     public String value() {
         return value;
     }
 
-    /** The length octet and the UTF-8 bytes. Shared: not to be changed. */
+    /** Returns the length octet and UTF-8 bytes. The array is shared and must not be modified. */
     public byte[] wire() {
         return wire;
     }
@@ -68,7 +59,6 @@ public final class ShortString {
         return value.hashCode();
     }
 
-    /** The text. */
     @Override
     public String toString() {
         return value;

@@ -3,10 +3,8 @@ package io.sluicemq.protocol.amqp091.codec;
 import java.util.Arrays;
 
 /**
- * Turns the bytes of short strings into {@link ShortString}s, and Strings into ShortStrings to be sent, mostly without
- * allocating: two direct-mapped tables remember the last string seen in each slot. Used by one loop only; one for each
- * connection, or one for all connections of a loop. It never holds more than its slots, whatever a peer sends; a
- * collision costs one decode.
+ * Two fixed-size, direct-mapped caches of {@link ShortString}s, for decoding and for encoding. A hit does not allocate,
+ * and a collision costs one conversion. Confined to one event loop.
  */
 public final class ShortStringCache {
 
@@ -17,11 +15,7 @@ public final class ShortStringCache {
     private ShortString[] received;
     private ShortString[] sent;
 
-    /**
-     * The short string whose UTF-8 is {@code bytes[from, from + length)}.
-     *
-     * @throws ProtocolFaultException 502 if that is not UTF-8
-     */
+    /** @throws ProtocolFaultException 502 if {@code bytes[from, from + length)} is not valid UTF-8 */
     ShortString decode(byte[] bytes, int from, int length) {
         if (length == 0) {
             return ShortString.EMPTY;
@@ -36,18 +30,14 @@ public final class ShortStringCache {
         }
         String text = Utf8.decode(bytes, from, from + length);
         if (text == null) {
-            throw ProtocolFaultException.syntax("a short string is not UTF-8");
+            throw ProtocolFaultException.syntax("short string is not UTF-8");
         }
         ShortString fresh = new ShortString(text, ShortString.prefixed(bytes, from, length));
         received[slot] = fresh;
         return fresh;
     }
 
-    /**
-     * {@code value} ready to be sent.
-     *
-     * @throws IllegalArgumentException if {@code value} has more than 255 bytes of UTF-8
-     */
+    /** @throws IllegalArgumentException if {@code value} exceeds 255 UTF-8 bytes */
     public ShortString of(String value) {
         if (value.isEmpty()) {
             return ShortString.EMPTY;

@@ -7,8 +7,8 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 
 /**
- * Strict UTF-8 over byte ranges, with a fast path for ASCII. Stateless. Strict means RFC 3629: no overlong forms, no
- * surrogates, nothing above U+10FFFF; so a String made here encodes to the very same bytes again.
+ * Strict UTF-8 decoding (RFC 3629) with an ASCII fast path. Rejects overlong forms, surrogates and code points above
+ * U+10FFFF, so decoded strings always re-encode to the same bytes.
  */
 final class Utf8 {
 
@@ -52,7 +52,7 @@ final class Utf8 {
         return true;
     }
 
-    /** The length of the multi-byte sequence at {@code i}, or 0 if there is none that is well formed. */
+    /** Returns the length of the multi-byte sequence at {@code i}, or 0 if it is malformed. */
     private static int sequenceLength(byte[] bytes, int i, int to) {
         int lead = bytes[i] & 0xFF;
         if (lead < 0xC2) {
@@ -95,7 +95,7 @@ final class Utf8 {
         return isValid(bytes, from, to) ? new String(bytes, from, to - from, StandardCharsets.UTF_8) : null;
     }
 
-    /** The longest prefix of {@code text} whose UTF-8 form has at most {@code maxBytes} bytes, encoded. */
+    /** Encodes {@code text}, truncated to {@code maxBytes} at a character boundary. */
     static byte[] encodeAtMost(String text, int maxBytes) {
         byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
         if (bytes.length <= maxBytes) {

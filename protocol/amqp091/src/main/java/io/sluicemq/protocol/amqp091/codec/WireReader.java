@@ -3,17 +3,14 @@ package io.sluicemq.protocol.amqp091.codec;
 import java.util.Arrays;
 import java.util.Map;
 
-/**
- * A cursor over the arguments of one method. Owned and reused by its {@link FrameDecoder}. Every read is checked
- * against the end of the payload, and an overrun is a 502.
- */
+/** A reusable cursor over one method's arguments. Reading past the end of the payload is a 502. */
 final class WireReader {
 
     private byte[] bytes;
     private int position;
     private int end;
 
-    /** Starts at {@code from}; {@code end} is exclusive. */
+    /** Starts reading {@code source[from, to)}. */
     WireReader over(byte[] source, int from, int to) {
         bytes = source;
         position = from;
@@ -21,22 +18,21 @@ final class WireReader {
         return this;
     }
 
-    /** An octet, as 0 to 255; also eight bit fields. */
+    /** Reads an unsigned octet, or up to eight bit fields. */
     int octet() {
         return bytes[advance(1)] & 0xFF;
     }
 
-    /** A short, as 0 to 65 535. */
+    /** Reads an unsigned 16-bit integer. */
     int shortUint() {
         return FieldTable.shortAt(bytes, advance(Short.BYTES));
     }
 
-    /** A long, as 0 to 2^32 − 1. */
+    /** Reads an unsigned 32-bit integer. */
     long longUint() {
         return Integer.toUnsignedLong(FieldTable.intAt(bytes, advance(Integer.BYTES)));
     }
 
-    /** A longlong. */
     long longLong() {
         return FieldTable.longAt(bytes, advance(Long.BYTES));
     }
@@ -46,7 +42,7 @@ final class WireReader {
         position = FieldTable.shortStringEnd(bytes, from, end);
         String text = Utf8.decode(bytes, from + 1, position);
         if (text == null) {
-            throw ProtocolFaultException.syntax("a short string is not UTF-8");
+            throw ProtocolFaultException.syntax("short string is not UTF-8");
         }
         return text;
     }
@@ -63,15 +59,15 @@ final class WireReader {
         return FieldTable.decode(bytes, from, position);
     }
 
-    /** Passes over the access ticket that 0-9-1 reserves. */
+    /** Skips the access ticket, a reserved field in AMQP 0-9-1. */
     void ticket() {
         advance(Short.BYTES);
     }
 
-    /** Insists that nothing is left. */
+    /** Checks that the whole payload has been read. */
     void finish() {
         if (position != end) {
-            throw ProtocolFaultException.syntax((end - position) + " bytes after the last argument");
+            throw ProtocolFaultException.syntax((end - position) + " unexpected bytes after the last argument");
         }
         bytes = null;
     }
@@ -79,7 +75,7 @@ final class WireReader {
     private int advance(int size) {
         int from = position;
         if (end - from < size) {
-            throw ProtocolFaultException.syntax("the arguments are cut short");
+            throw ProtocolFaultException.syntax("method arguments are truncated");
         }
         position = from + size;
         return from;

@@ -20,7 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 
-/** Field values as {@link FieldTable} has them, and those of {@link io.sluicemq.api.PortableMessage}, in both directions. Pure. */
+/** Converts values between {@link FieldTable} types and {@link io.sluicemq.api.PortableMessage} types. */
 final class FieldValues {
 
     private static final long MAX_SECONDS = Long.MAX_VALUE / 1000;
@@ -28,7 +28,7 @@ final class FieldValues {
 
     private FieldValues() {}
 
-    // ---- to every protocol's
+    // ---- to portable types
 
     static Object toPortable(Object value) {
         return switch (value) {
@@ -48,7 +48,7 @@ final class FieldValues {
         };
     }
 
-    /** An Instant, or if that has no milliseconds in 64 bits the number of seconds. */
+    /** Returns an Instant, or the raw seconds if the time overflows 64-bit milliseconds. */
     static Object instant(Timestamp time) {
         long seconds = time.epochSeconds();
         return seconds > MAX_SECONDS || seconds < -MAX_SECONDS
@@ -56,9 +56,9 @@ final class FieldValues {
                 : Instant.ofEpochSecond(seconds);
     }
 
-    // ---- from every protocol's
+    // ---- from portable types
 
-    /** @param depth how deep the value stands: 1 in the outermost table */
+    /** @param depth the nesting depth; 1 in the outermost table */
     static Object toField(Object value, int depth) {
         return switch (value) {
             case null -> null;
@@ -109,7 +109,6 @@ final class FieldValues {
         return table;
     }
 
-    /** Whether a text can be a short string: a property, or the name of a header. */
     static boolean isShort(String text) {
         return text.length() <= ShortString.MAX_BYTES / 3
                 || text.getBytes(StandardCharsets.UTF_8).length <= ShortString.MAX_BYTES;

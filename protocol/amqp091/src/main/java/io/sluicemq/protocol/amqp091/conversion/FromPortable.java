@@ -15,7 +15,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.UUID;
 
-/** Writes what a message of another format says in properties and a body of this one. Used once. */
+/** Converts a protocol-neutral message to AMQP 0-9-1 properties and a body. */
 public final class FromPortable {
 
     private static final byte[] NO_BYTES = {};
@@ -30,19 +30,10 @@ public final class FromPortable {
         this.message = message;
     }
 
-    /**
-     * A content of this format.
-     *
-     * @param properties without the dead-letter history
-     */
+    /** The converted message. The properties do not include the dead-letter history. */
     public record Content(BasicProperties properties, Body.Data body) {}
 
-    /**
-     * The content; never fails.
-     *
-     * @param durable whether it is persistent
-     * @param expiration what the property of that name says; null to leave it out
-     */
+    /** Converts a message; never fails. A null {@code expiration} omits that property. */
     public static Content of(PortableMessage message, boolean durable, String expiration) {
         return new FromPortable(message).write(durable, expiration);
     }
@@ -137,7 +128,7 @@ public final class FromPortable {
                 editor.setHeader(header, number.bits());
             }
             case Binary binary -> editor.setHeader(header, binary);
-            case null, default -> { /* there is none */ }
+            case null, default -> { /* absent */ }
         }
     }
 
@@ -192,7 +183,7 @@ public final class FromPortable {
         return original.sections();
     }
 
-    /** Java's objects have another name here; a JMS message that says what it is, but not its MIME type, gets one. */
+    /** Maps serialized Java objects to Qpid's MIME type, and derives a missing type from the JMS message type. */
     private String bytesType() {
         if (contentType == null) {
             return message.annotations().get(PortableMessage.JMS_TYPE) instanceof Byte type

@@ -2,7 +2,7 @@ package io.sluicemq.protocol.amqp091.conversion;
 
 import java.io.ByteArrayOutputStream;
 
-/** Bytes that are put one behind the other, numbers with the highest octet first. Used by one thread. */
+/** A growable byte array with big-endian writes. Not thread-safe. */
 final class Growing {
 
     private final ByteArrayOutputStream bytes = new ByteArrayOutputStream();
@@ -12,7 +12,7 @@ final class Growing {
         return this;
     }
 
-    /** The lowest {@code octets} octets of a number. */
+    /** Appends the low-order {@code octets} bytes of {@code value}. */
     Growing number(long value, int octets) {
         for (int i = octets - 1; i >= 0; i--) {
             bytes.write((int) (value >> Byte.SIZE * i));

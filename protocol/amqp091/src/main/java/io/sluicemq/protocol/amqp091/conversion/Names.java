@@ -3,10 +3,10 @@ package io.sluicemq.protocol.amqp091.conversion;
 import io.sluicemq.api.PortableMessage.Body;
 import java.util.Set;
 
-/** The headers and MIME types that a message of this format and one of another have their differences in. */
+/** Header names and MIME types used to convert messages between AMQP 0-9-1 and other protocols. */
 final class Names {
 
-    /** Headers for properties that this format lacks, or whose values are too long or no text. */
+    /** Headers for properties that AMQP 0-9-1 lacks, or whose values do not fit a short string. */
     static final String MESSAGE_ID = "x-message-id";
 
     static final String CORRELATION_ID = "x-correlation-id";
@@ -19,12 +19,12 @@ final class Names {
     static final String GROUP_ID = "JMSXGroupID";
     static final String GROUP_SEQUENCE = "JMSXGroupSeq";
 
-    /** Annotations for the properties that only this format has. */
+    /** Annotations for properties that exist only in AMQP 0-9-1. */
     static final String APP_ID = "x-basic-app-id";
 
     static final String CLUSTER_ID = "x-basic-cluster-id";
 
-    /** The property type of a message whose body is sections of AMQP 1.0 (RabbitMQ). */
+    /** The type property of a message whose body consists of AMQP 1.0 sections (RabbitMQ convention). */
     static final String AMQP_1_0_BODY = "amqp-1.0";
 
     static final String TEXT = "text/plain";
@@ -50,12 +50,12 @@ final class Names {
 
     private Names() {}
 
-    /** Whether a header says what befell the message on its way, which is told anew at each delivery. */
+    /** Whether the header is part of the delivery history, which is regenerated for each delivery. */
     static boolean isHistory(String header) {
         return HISTORY.contains(header);
     }
 
-    /** The MIME type by which Qpid JMS 0-x knows a kind of message; null if there is none. */
+    /** Returns the MIME type that Qpid JMS 0-x uses for a JMS message type, or null. */
     static String contentType(int jmsType) {
         return switch (jmsType) {
             case 1 -> QPID_OBJECT;

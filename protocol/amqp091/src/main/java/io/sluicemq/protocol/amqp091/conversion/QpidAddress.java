@@ -5,7 +5,7 @@ import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 
 /**
- * The binding URLs that Qpid JMS 0-x puts into reply-to, as addresses that others can send to. Pure.
+ * Converts reply-to addresses for use by other clients. Qpid JMS 0-x sends binding URLs:
  *
  * <pre>
  *  class "://" exchange "/" [routing key] "/" [queue] [ "?" option "='" value "'" { "&amp;" ... } ]
@@ -17,7 +17,7 @@ final class QpidAddress {
 
     private QpidAddress() {}
 
-    /** A queue's name for a URL of a queue, the address form of RabbitMQ 4 for another; what is no such URL stays as it is. */
+    /** Converts a binding URL to a queue name or a RabbitMQ 4 exchange address. Other values are unchanged. */
     static String toPlain(String address) {
         if (address == null) {
             return null;
@@ -51,7 +51,7 @@ final class QpidAddress {
         return URLEncoder.encode(segment, StandardCharsets.UTF_8).replace("+", "%20");
     }
 
-    /** The queue's name in an address of RabbitMQ 4's form, {@code /queues/name}; another address stays as it is. */
+    /** Extracts the name from a RabbitMQ 4 address {@code /queues/name}. Other values are unchanged. */
     static String fromAddress(String address) {
         String prefix = "/queues/";
         if (!address.startsWith(prefix) || address.indexOf('/', prefix.length()) >= 0) {

@@ -18,8 +18,8 @@ import java.util.Map;
 import java.util.UUID;
 
 /**
- * The bodies that Qpid's clients call {@code amqp/map} and {@code amqp/list}: the map and list of AMQP 0-10 (§3.3), as far as
- * those clients use its types. Pure.
+ * Encodes and decodes Qpid's {@code amqp/map} and {@code amqp/list} bodies. These use the AMQP 0-10 encoding (§3.3);
+ * only the types that Qpid clients send are supported.
  *
  * <pre>
  *  map    size(u32, of what follows) count(u32) { name(length u8, UTF-8) type(u8) value }*
@@ -66,19 +66,19 @@ final class QpidValues {
 
     // ---- reading
 
-    /** The map in a body; null if there is none. */
+    /** Decodes a map; returns null if the body is malformed. */
     static Map<String, Object> map(Body.Data body) {
         try {
             ByteBuffer in = ByteBuffer.wrap(body.bytes(), body.from(), body.length());
             Map<String, Object> map = map(in, 1);
             return in.hasRemaining() ? null : map;
         } catch (BufferUnderflowException | IllegalArgumentException e) {
-            // Whatever calls itself so: it stays bytes.
+            // The body does not match its content type, so it is forwarded as bytes.
             return null;
         }
     }
 
-    /** The list in a body; null if there is none. */
+    /** Decodes a list; returns null if the body is malformed. */
     static List<Object> list(Body.Data body) {
         try {
             ByteBuffer in = ByteBuffer.wrap(body.bytes(), body.from(), body.length());
@@ -120,7 +120,7 @@ final class QpidValues {
         int type = in.get() & MAX_OCTET;
         int count = in.getInt();
         if (count > end - in.position()) {
-            throw new IllegalArgumentException("an array with more elements than bytes");
+            throw new IllegalArgumentException("array element count exceeds the remaining bytes");
         }
         List<Object> list = new ArrayList<>();
         for (int i = 0; i < count; i++) {
@@ -133,14 +133,14 @@ final class QpidValues {
     private static int end(ByteBuffer in, int depth) {
         int size = in.getInt();
         if (size < 0 || size > in.remaining() || depth > MAX_DEPTH) {
-            throw new IllegalArgumentException("no size of a map, list or array");
+            throw new IllegalArgumentException("map, list or array has an invalid size or is nested too deeply");
         }
         return in.position() + size;
     }
 
     private static void checkEnd(ByteBuffer in, int end) {
         if (in.position() != end) {
-            throw new IllegalArgumentException("a map, list or array that is not as long as it says");
+            throw new IllegalArgumentException("map, list or array does not match its declared size");
         }
     }
 
@@ -174,7 +174,7 @@ final class QpidValues {
             case LIST -> list(in, depth + 1);
             case ARRAY -> array(in, depth + 1);
             case VOID -> null;
-            default -> throw new IllegalArgumentException("no type " + type);
+            default -> throw new IllegalArgumentException("unknown type code " + type);
         };
     }
 
@@ -193,7 +193,7 @@ final class QpidValues {
 
     // ---- writing
 
-    /** The body with this map; null if it cannot have it. */
+    /** Encodes a map; returns null if it cannot be represented. */
     static byte[] encode(Map<?, ?> map) {
         Growing out = new Growing();
         return put(out, map, 1) ? out.toByteArray() : null;
@@ -287,10 +287,10 @@ final class QpidValues {
         return true;
     }
 
-    /** Another octet than 0 and 1 would not come back as it was. */
+    /** Rejects values other than 0 and 1, which would not survive a round trip. */
     private static boolean truth(byte octet) {
         if (octet != 0 && octet != 1) {
-            throw new IllegalArgumentException("a boolean of " + octet);
+            throw new IllegalArgumentException("invalid boolean value " + octet);
         }
         return octet == 1;
     }

@@ -18,7 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 
-/** Reads a message of this format for clients of other protocols. Pure. */
+/** Converts an AMQP 0-9-1 message to the protocol-neutral form. */
 public final class ToPortable {
 
     private static final byte JMS_OBJECT = 1;
@@ -39,7 +39,7 @@ public final class ToPortable {
         this.basic = BasicProperties.of(message.header());
     }
 
-    /** @return the message in terms of every protocol; never fails */
+    /** Converts a message; never fails. */
     public static PortableMessage of(Message message) {
         return new ToPortable(message).read();
     }
@@ -84,7 +84,7 @@ public final class ToPortable {
         }
     }
 
-    /** Headers whose names begin with {@code x-} are for the infrastructure, as annotations are. */
+    /** Headers that start with {@code x-} are infrastructure metadata and become annotations. */
     private void sort(String name, Object value) {
         if (Names.isHistory(name)) {
             return;
@@ -98,7 +98,7 @@ public final class ToPortable {
         }
     }
 
-    /** An id that is no text, or is too long for a property, came in a header of its own. */
+    /** An id that is not text, or is too long for a property, is carried in a separate header. */
     private Object id(String text, String header) {
         Object value = annotations.get(header);
         if (text == null) {
@@ -164,7 +164,7 @@ public final class ToPortable {
 
     // ---- the body
 
-    /** Bodies that Qpid JMS writes become what they mean; one that is not what it says stays bytes. */
+    /** Decodes Qpid JMS bodies. A body that does not match its content type is kept as bytes. */
     private Body body(boolean encoded, Body.Data data) {
         if (encoded) {
             return new Body.Encoded(data);

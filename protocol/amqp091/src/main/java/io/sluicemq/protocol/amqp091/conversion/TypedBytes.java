@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The bodies that Qpid JMS 0-x calls {@code jms/map-message} and {@code jms/stream-message}. Pure.
+ * Encodes and decodes the {@code jms/map-message} and {@code jms/stream-message} bodies of Qpid JMS 0-x.
  *
  * <pre>
  *  map     count(i32) { name(UTF-8, then 0) value }*        stream  value*
@@ -40,7 +40,7 @@ final class TypedBytes {
 
     private TypedBytes() {}
 
-    /** The map in a body; null if there is none. */
+    /** Decodes a map message; returns null if the body is malformed. */
     static Map<String, Object> map(Body.Data body) {
         try {
             ByteBuffer in = ByteBuffer.wrap(body.bytes(), body.from(), body.length());
@@ -51,12 +51,12 @@ final class TypedBytes {
             }
             return count < 0 || in.hasRemaining() ? null : map;
         } catch (BufferUnderflowException | IllegalArgumentException e) {
-            // Whatever calls itself so: it stays bytes.
+            // The body does not match its content type, so it is forwarded as bytes.
             return null;
         }
     }
 
-    /** The values in a body; null if there are none. */
+    /** Decodes a stream message; returns null if the body is malformed. */
     static List<Object> list(Body.Data body) {
         try {
             ByteBuffer in = ByteBuffer.wrap(body.bytes(), body.from(), body.length());
@@ -84,7 +84,7 @@ final class TypedBytes {
             case DOUBLE -> in.getDouble();
             case STRING -> string(in);
             case NULL_STRING -> null;
-            default -> throw new IllegalArgumentException("no type " + type);
+            default -> throw new IllegalArgumentException("unknown type code " + type);
         };
     }
 
@@ -94,7 +94,7 @@ final class TypedBytes {
             return null;
         }
         if (length < 0) {
-            throw new IllegalArgumentException("a length of " + length);
+            throw new IllegalArgumentException("invalid byte array length " + length);
         }
         if (length > in.remaining()) {
             throw new BufferUnderflowException();
@@ -107,19 +107,19 @@ final class TypedBytes {
     private static String string(ByteBuffer in) {
         int from = in.position();
         while (in.get() != 0) {
-            // up to the end of the text
+            // Skip to the terminator.
         }
         int begin = in.arrayOffset() + from;
         int end = in.arrayOffset() + in.position() - 1;
         String text = new String(in.array(), begin, end - begin, StandardCharsets.UTF_8);
         byte[] again = text.getBytes(StandardCharsets.UTF_8);
         if (!Arrays.equals(again, 0, again.length, in.array(), begin, end)) {
-            throw new IllegalArgumentException("a text that is not UTF-8"); // it would not come back as it was
+            throw new IllegalArgumentException("string is not valid UTF-8"); // would not survive a round trip
         }
         return text;
     }
 
-    /** The body of a stream message with these values; null if it cannot have them. */
+    /** Encodes a stream message; returns null if a value cannot be represented. */
     static byte[] encode(List<?> list) {
         Growing out = new Growing();
         for (Object value : list) {
@@ -152,10 +152,10 @@ final class TypedBytes {
         return true;
     }
 
-    /** Another octet than 0 and 1 would not come back as it was. */
+    /** Rejects values other than 0 and 1, which would not survive a round trip. */
     private static boolean truth(byte octet) {
         if (octet != 0 && octet != 1) {
-            throw new IllegalArgumentException("a boolean of " + octet);
+            throw new IllegalArgumentException("invalid boolean value " + octet);
         }
         return octet == 1;
     }

@@ -1,5 +1,2 @@
-/**
- * Messages of AMQP 0-9-1 for clients of other protocols, and theirs for clients of this one; docs/conversion.md has the tables.
- * Used only where formats differ. Stateless.
- */
+/** Converts messages between AMQP 0-9-1 and other protocols. See docs/conversion.md for the mapping. */
 package io.sluicemq.protocol.amqp091.conversion;

@@ -49,7 +49,7 @@ class BasicPropertiesTest {
     }
 
     @Test
-    void shouldHaveNothingIfNothingWasSent() {
+    void shouldHandleAbsentProperties() {
         BasicProperties properties = properties("0000");
         assertThat(properties).isEqualTo(BasicProperties.EMPTY);
         for (BasicProperty property : BasicProperty.values()) {
@@ -65,9 +65,8 @@ class BasicPropertiesTest {
         assertThat(properties.timestamp()).isZero();
     }
 
-    /** Any subset of the properties: each is found behind those that are there. */
     @Property(tries = 2000)
-    void shouldFindAPropertyBehindAnyOthers(@ForAll @IntRange(max = 0x3FFF) int subset) {
+    void shouldFindEachPropertyInAnySubset(@ForAll @IntRange(max = 0x3FFF) int subset) {
         BasicPropertiesEditor editor = BasicProperties.EMPTY.edit();
         RawArguments expected = new RawArguments().shortInt(subset << 2);
         for (BasicProperty property : BasicProperty.values()) {
@@ -112,7 +111,7 @@ class BasicPropertiesTest {
     }
 
     @Property(tries = 300)
-    void shouldReadSingleHeadersAsTheWholeTableHasThem(@ForAll("tables") Map<String, Object> table) {
+    void shouldReadSingleHeadersConsistentlyWithTheTable(@ForAll("tables") Map<String, Object> table) {
         BasicPropertiesEditor editor = BasicProperties.EMPTY.edit().set(BasicProperty.CONTENT_TYPE, "x");
         table.forEach(editor::setHeader);
         BasicProperties properties = editor.build();
@@ -136,7 +135,7 @@ class BasicPropertiesTest {
         assertThat(properties.header("a")).isEqualTo(3);
     }
 
-    /** Some clients put raw bytes where text belongs; the bytes go on as they are. */
+    /** Some clients send binary data in text properties; the bytes are forwarded unchanged. */
     @Test
     void shouldTolerateBinaryIds() {
         BasicProperties properties = BasicProperties.of(
@@ -159,12 +158,12 @@ class BasicPropertiesTest {
         "100002" + "00", // one byte too many
         "0002", // bit 1: no property
         "1001" + "8000" + "02", // a flag in a continuation word
-        "1001" + "00", "1001", "1001" + "0001", // continuation cut short
+        "1001" + "00", "1001", "1001" + "0001", // truncated continuation
         "8000" + "05" + "61", // short string beyond the end
         "2000" + "00000003" + "016b", // table beyond the end
         "2000" + "00000002" + "016b", // table that ends in a field
         "2000" + "00000004" + "01ff" + "7401", // a name that is not UTF-8
-        "0040" + "00000000000000", // timestamp cut short
+        "0040" + "00000000000000", // truncated timestamp
     })
     void shouldRefuseMalformedProperties(String hex) {
         assertThatThrownBy(() -> properties(hex)).isInstanceOfSatisfying(ProtocolFaultException.class,
@@ -182,9 +181,8 @@ class BasicPropertiesTest {
 
     // ---- editing -----------------------------------------------------------------------------------------------
 
-    /** Whatever is edited, everything else keeps its bytes. */
     @Property(tries = 500)
-    void shouldKeepTheBytesOfWhatIsNotEdited(
+    void shouldPreserveUneditedBytes(
             @ForAll("tables") Map<String, Object> table, @ForAll("tables") Map<String, Object> edits,
             @ForAll @IntRange(max = 1) int removed) {
         BasicPropertiesEditor first = properties(ALL).edit();
@@ -216,9 +214,9 @@ class BasicPropertiesTest {
         assertThat(after.headers().keySet()).containsExactlyElementsOf(expected.keySet());
     }
 
-    /** Bytes that a decoded value would not bring back: type L, a true of 7, a name that occurs twice. */
+    /** Encodings that would not survive a round trip: type L, true encoded as 7, a duplicate name. */
     @Test
-    void shouldKeepTheVeryBytesOfOtherHeaders() {
+    void shouldPreserveTheEncodingOfOtherHeaders() {
         byte[] original = new RawArguments().shortInt(0x2000).table(out -> out
                 .field("l", 'L', value -> value.longLong(1))
                 .field("x", 1)
@@ -254,7 +252,7 @@ class BasicPropertiesTest {
     }
 
     @Test
-    void shouldNotInventAHeaderTable() {
+    void shouldNotAddAnEmptyHeaderTable() {
         assertThat(BasicProperties.EMPTY.edit().removeHeader("BCC").build()).isEqualTo(BasicProperties.EMPTY);
         BasicProperties emptied = properties(ALL).edit().removeHeader("k").build();
         assertThat(emptied.has(BasicProperty.HEADERS)).isTrue();
@@ -274,9 +272,9 @@ class BasicPropertiesTest {
                 .isInstanceOf(IllegalArgumentException.class);
     }
 
-    /** Properties from the wire, of any bytes, never do anything but work or fault. */
+    /** Arbitrary bytes either decode or raise a protocol fault. */
     @Property(tries = 5000)
-    void shouldOnlyEverFault(@ForAll("bytes") byte[] bytes) {
+    void shouldThrowOnlyProtocolFaults(@ForAll("bytes") byte[] bytes) {
         BasicProperties properties;
         try {
             properties = BasicProperties.of(bytes);

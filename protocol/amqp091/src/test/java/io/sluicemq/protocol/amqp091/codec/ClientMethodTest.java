@@ -15,8 +15,8 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Every method a client may send, as bytes. But for exchange.bound, the bytes are those that RabbitMQ's Java client
- * 5.37.1 writes. 0-9-1 reference §1.4 to §1.9 and RabbitMQ's extensions.
+ * Decoding of every client method (0-9-1 reference §1.4 to §1.9 and RabbitMQ's extensions). Except for exchange.bound,
+ * the bytes were captured from the RabbitMQ Java client 5.37.1.
  */
 class ClientMethodTest {
 
@@ -78,7 +78,7 @@ class ClientMethodTest {
 
     @ParameterizedTest
     @MethodSource("methods")
-    void shouldSayWhichMethodItIs(String hex, ChannelMethod expected) {
+    void shouldReportTheMethodId(String hex, ChannelMethod expected) {
         assertThat(expected.id()).isEqualTo(heap(hex).getInt(7));
     }
 

@@ -10,9 +10,9 @@ import java.nio.charset.StandardCharsets;
 import java.util.function.IntConsumer;
 
 /**
- * Measures the hot paths of the codec on one thread: CPU time in nanoseconds and allocated bytes for one message. A
- * program, not a test: {@code CodecStopwatch [seconds for each line [heap|pooled|default]]}; one kind of buffer a
- * run, as in a broker that has only one. The least of ten rounds is printed, since noise only adds.
+ * Measures the codec's CPU time (ns) and allocation (bytes) per message on one thread. Usage:
+ * {@code CodecBenchmark [seconds per case [heap|pooled|default]]}. Each run uses one buffer type, as a broker does, and
+ * prints the best of ten rounds, because noise only adds time.
  */
 public final class CodecStopwatch {
 
@@ -20,7 +20,6 @@ public final class CodecStopwatch {
 
     private CodecStopwatch() {}
 
-    /** Prints a table. */
     public static void main(String[] args) {
         double seconds = args.length > 0 ? Double.parseDouble(args[0]) : 1;
         String kind = args.length > 1 ? args[1] : "default";

@@ -72,13 +72,13 @@ class FieldTableTest {
 
     /** Clients differ in which of the two they write; RabbitMQ reads both as signed 64 bit. */
     @Test
-    void shouldReadBothLettersOfALong() {
+    void shouldReadBothTypeCodesForLong() {
         byte[] table = tableOf("4cffffffffffffffff");
         assertThat(FieldTable.decode(table, 0, table.length)).containsEntry("k", -1L);
     }
 
     @Test
-    void shouldTakeAnyOctetButZeroForTrue() {
+    void shouldReadAnyNonZeroOctetAsTrue() {
         byte[] table = tableOf("7407");
         assertThat(FieldTable.decode(table, 0, table.length)).containsEntry("k", true);
     }
@@ -103,9 +103,9 @@ class FieldTableTest {
         }
     }
 
-    /** With the length field corrected, a cut may leave a shorter valid table; reading and checking have to agree. */
+    /** With its length corrected, a truncated table may still be valid; validation and decoding must agree. */
     @Property(tries = 200)
-    void shouldCheckExactlyWhatItReads(@ForAll("tables") Map<String, Object> table) {
+    void shouldValidateAndDecodeConsistently(@ForAll("tables") Map<String, Object> table) {
         byte[] bytes = encode(table);
         for (int length = 4; length < bytes.length; length++) {
             byte[] cut = Arrays.copyOf(bytes, length);
@@ -126,7 +126,7 @@ class FieldTableTest {
 
     /** Null values, alone and nested; a string larger than most frames. */
     @Test
-    void shouldKeepWhatBrokersHaveLost() {
+    void shouldPreserveNullsAndLargeStrings() {
         Map<String, Object> table = new LinkedHashMap<>();
         table.put("null", null);
         table.put("nested", Arrays.asList(null, 1, Map.of("x", Arrays.asList(true, null))));
@@ -168,7 +168,7 @@ class FieldTableTest {
         assertSyntaxError(() -> FieldTable.validate(absurd, 0, absurd.length));
     }
 
-    /** Types nobody has, the specification's own U and s-as-string among them. */
+    /** Includes the specification's U and s-as-string, which clients do not use. */
     @ParameterizedTest
     @ValueSource(strings = {"550001", "00", "4e", "ff", "7a00000000"})
     void shouldRefuseUnknownTypes(String hex) {
@@ -197,7 +197,7 @@ class FieldTableTest {
     }
 
     @Test
-    void shouldRefuseToWriteWhatHasNoForm() {
+    void shouldRejectUnencodableValues() {
         Map<String, Object> circular = new HashMap<>();
         circular.put("self", circular);
         for (Object value : new Object[] {
@@ -214,7 +214,7 @@ class FieldTableTest {
     }
 
     @Test
-    void shouldSeeIntegersOfAllWidths() {
+    void shouldReadIntegersOfAllWidths() {
         for (Object five : new Object[] {
             (byte) 5, (short) 5, 5, 5L,
             new UnsignedInteger.OfByte(5), new UnsignedInteger.OfShort(5), new UnsignedInteger.OfInt(5)

@@ -15,7 +15,7 @@ import net.jqwik.api.Arbitraries;
 import net.jqwik.api.Arbitrary;
 import net.jqwik.api.Combinators;
 
-/** Field tables of every type for properties. */
+/** Generates field tables of every type for property-based tests. */
 final class FieldValues {
 
     private FieldValues() {}

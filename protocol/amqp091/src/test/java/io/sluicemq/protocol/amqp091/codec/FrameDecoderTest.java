@@ -17,7 +17,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Framing and what the decoder judges of single frames. 0-9-1 §4.2.3, §4.2.6, §4.2.7. */
+/** Framing and per-frame validation. 0-9-1 §4.2.3, §4.2.6, §4.2.7. */
 class FrameDecoderTest {
 
     private final FrameDecoder decoder = new FrameDecoder(new ShortStringCache());
@@ -50,9 +50,9 @@ class FrameDecoderTest {
         return recorder.calls;
     }
 
-    /** At every cut: the bytes announced as missing are needed, and nothing is consumed without them. */
+    /** At every split point, the bytes reported as missing are required and nothing is consumed without them. */
     @Test
-    void shouldSayHowManyBytesAreMissing() {
+    void shouldReportTheNumberOfMissingBytes() {
         byte[] frame = RawFrames.publish(1, "ex", "key", false, false);
         for (int length = 0; length < frame.length; length++) {
             ByteBuf in = Unpooled.wrappedBuffer(Arrays.copyOf(frame, length));
@@ -113,7 +113,7 @@ class FrameDecoderTest {
     }
 
     @Test
-    void shouldRefuseAFrameThatDoesNotEnd() {
+    void shouldRejectAMissingFrameEnd() {
         byte[] frame = RawFrames.txSelect(1);
         frame[frame.length - 1] = (byte) 0xCD;
         assertLost(frame);
@@ -127,14 +127,14 @@ class FrameDecoderTest {
     }
 
     @Test
-    void shouldTakeLargerFramesOnceAgreedOn() {
+    void shouldAcceptLargerFramesAfterTuning() {
         decoder.frameMax(131_072);
         assertThat(decode(RawFrames.body(1, new byte[131_072]))).hasSize(1);
         assertLost(RawFrames.body(1, new byte[131_073]));
     }
 
     @Test
-    void shouldTakeTheSmallestFrameMaxBeforeTuning() {
+    void shouldAcceptTheMinimumFrameMaxBeforeTuning() {
         assertThat(decode(RawFrames.body(1, new byte[4096]))).hasSize(1);
         assertThatThrownBy(() -> decoder.frameMax(4095)).isInstanceOf(IllegalArgumentException.class);
     }
@@ -149,7 +149,7 @@ class FrameDecoderTest {
     }
 
     @Test
-    void shouldGoOnAfterAFaultWithinAFrame() {
+    void shouldContinueAfterAFaultWithinAFrame() {
         ByteBuf in = Unpooled.wrappedBuffer(RawFrames.join(
                 RawFrames.method(1, 60, 40, out -> out.shortInt(0)), RawFrames.connectionCloseOk()));
         assertFault(in, ReplyCode.SYNTAX_ERROR, 60, 40);
@@ -195,13 +195,13 @@ class FrameDecoderTest {
     }
 
     @Test
-    void shouldRefuseHeartbeatsThatAreNone() {
+    void shouldRejectInvalidHeartbeats() {
         assertFault(RawFrames.frame(8, 1, new byte[0]), ReplyCode.UNEXPECTED_FRAME, 0, 0);
         assertFault(RawFrames.frame(8, 0, new byte[1]), ReplyCode.UNEXPECTED_FRAME, 0, 0);
     }
 
     @Test
-    void shouldRefuseContentHeadersThatCannotBe() {
+    void shouldRejectInvalidContentHeaders() {
         byte[] properties = RawFrames.persistent();
         assertFault(RawFrames.header(1, 20, 0, 1, properties), ReplyCode.UNEXPECTED_FRAME, 60, 40);
         assertFault(RawFrames.header(1, 60, 1, 1, properties), ReplyCode.UNEXPECTED_FRAME, 60, 40);
@@ -226,7 +226,7 @@ class FrameDecoderTest {
                 ReplyCode.SYNTAX_ERROR, 50, 10);
     }
 
-    /** All client methods with their payload cut or lengthened, the frame's size being right. */
+    /** All client methods with a truncated or padded payload in a well-formed frame. */
     @ParameterizedTest
     @MethodSource("io.sluicemq.protocol.amqp091.codec.HostileFramesFuzz#corpus")
     void shouldFaultOnEveryTruncatedPayload(byte[] frame) {
@@ -259,7 +259,7 @@ class FrameDecoderTest {
     }
 
     @Test
-    void shouldNotWalkStacksForGarbage() {
+    void shouldOmitStackTraces() {
         var fault = catchThrowableOfType(ProtocolFaultException.class,
                 () -> decode(RawFrames.frame(9, 0, new byte[0])));
         assertThat(fault.getStackTrace()).isEmpty();
@@ -267,16 +267,16 @@ class FrameDecoderTest {
     }
 
     @Test
-    void shouldSayInTheTextWhatWasWrong() {
+    void shouldDescribeTheFault() {
         var fault = catchThrowableOfType(ProtocolFaultException.class,
                 () -> decode(RawFrames.method(1, 50, 10, out -> out.shortInt(0).octet(9))));
-        assertThat(fault.fault().text()).isEqualTo("queue.declare: a short string runs past the end");
+        assertThat(fault.fault().text()).isEqualTo("queue.declare: short string length exceeds the remaining bytes");
     }
 
     // ---- cost --------------------------------------------------------------------------------------------------
 
     @Test
-    void shouldReuseWhatRepeats() {
+    void shouldReuseRepeatedValues() {
         List<BasicProperties> headers = new ArrayList<>();
         List<ShortString> keys = new ArrayList<>();
         FrameHandler keeping = new IgnoringHandler() {

@@ -23,8 +23,8 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Every method a broker sends, as bytes. But for exchange.bound-ok, the bytes are those of RabbitMQ's Java client
- * 5.37.1, which has both directions.
+ * Encoding of every broker method. Except for exchange.bound-ok, the expected bytes come from the RabbitMQ Java client
+ * 5.37.1, which can encode both directions.
  */
 class FrameEncoderTest {
 
@@ -111,7 +111,7 @@ class FrameEncoderTest {
     }
 
     @Test
-    void shouldCutReplyTextsAtACharacter() {
+    void shouldTruncateReplyTextsAtACharacterBoundary() {
         ByteBuf out = Unpooled.buffer();
         FrameEncoder.channelClose(out, 1, 404, "x" + "\u20ac".repeat(100), 0);
         var arguments = frames(out).get(0).arguments();

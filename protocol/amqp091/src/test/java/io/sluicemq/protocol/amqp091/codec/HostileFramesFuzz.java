@@ -14,12 +14,12 @@ import java.util.Random;
 import java.util.SplittableRandom;
 
 /**
- * A seeded fuzz of everything that reads a client's bytes: sessions of valid frames are mutated, mostly within frames
- * that stay well delimited so that the mutations get past the framing, and decoded in random pieces. Whatever comes,
- * only faults may come out; what was decoded has to be readable, editable and the same for heap and direct buffers.
+ * A seeded fuzzer for the decoder. Mutates valid frames, mostly keeping the framing intact, and decodes them in random
+ * chunks. Only protocol faults may be thrown, and decoded values must be readable, editable and identical for heap and
+ * direct buffers.
  *
- * <p>As a program it runs for as long as it is told: {@code HostileFramesFuzz [seconds [first seed]]}. It prints the
- * seed of a failure; {@code HostileFramesFuzz 0 SEED} repeats exactly that one.
+ * <p>Usage: {@code HostileFramesFuzz [seconds [first seed]]}. Reproduce a failure with
+ * {@code HostileFramesFuzz 0 SEED}.
  */
 public final class HostileFramesFuzz {
 
@@ -28,7 +28,7 @@ public final class HostileFramesFuzz {
 
     private HostileFramesFuzz() {}
 
-    /** Runs for {@code args[0]} seconds (default 60) from seed {@code args[1]} (default: of the time) on. */
+    /** Runs for {@code args[0]} seconds (default 60), starting at seed {@code args[1]} (default: time-based). */
     public static void main(String[] args) {
         long seconds = args.length > 0 ? Long.parseLong(args[0]) : 60;
         long seed = args.length > 1 ? Long.parseLong(args[1]) : System.nanoTime();
@@ -64,7 +64,7 @@ public final class HostileFramesFuzz {
 
     private record Outcome(List<Object> calls, List<ProtocolFault> faults) {
 
-        /** Records with arrays in them differ by identity; their printed forms do not tell. */
+        /** Records that contain arrays cannot be compared by equals or toString. */
         @Override
         public boolean equals(Object other) {
             return other instanceof Outcome that && printed().equals(that.printed());
@@ -114,7 +114,7 @@ public final class HostileFramesFuzz {
         return new Outcome(recorder.calls, faults);
     }
 
-    /** What has been accepted must be usable. */
+    /** Checks that an accepted value is usable. */
     private static void use(Object call) {
         if (call instanceof Recorder.Header header) {
             BasicProperties properties = header.properties();
@@ -153,7 +153,7 @@ public final class HostileFramesFuzz {
         }
     }
 
-    // ---- making sessions ---------------------------------------------------------------------------------------
+    // ---- input generation
 
     private static byte[] session(SplittableRandom random) {
         List<byte[]> corpus = corpus();
@@ -207,7 +207,7 @@ public final class HostileFramesFuzz {
         return bytes;
     }
 
-    /** A header frame with a table that is random but for its shape. */
+    /** A header frame with a well-structured table of random content. */
     private static byte[] randomTable(SplittableRandom random) {
         RawArguments table = new RawArguments();
         fields(table, random, 0);

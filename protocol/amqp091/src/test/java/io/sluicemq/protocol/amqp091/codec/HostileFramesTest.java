@@ -8,7 +8,7 @@ import net.jqwik.api.Property;
 class HostileFramesTest {
 
     @Property(tries = 20_000, edgeCases = EdgeCasesMode.NONE)
-    void shouldOnlyEverFault(@ForAll long seed) {
+    void shouldThrowOnlyProtocolFaults(@ForAll long seed) {
         HostileFramesFuzz.run(seed);
     }
 }

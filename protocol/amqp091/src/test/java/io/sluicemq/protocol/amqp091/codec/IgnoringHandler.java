@@ -2,7 +2,7 @@ package io.sluicemq.protocol.amqp091.codec;
 
 import io.netty.buffer.ByteBuf;
 
-/** Does nothing: for tests that care for one kind of call, or for none. */
+/** A base class for handlers that override only some callbacks. */
 class IgnoringHandler implements FrameHandler {
 
     @Override

@@ -12,12 +12,12 @@ import org.junit.jupiter.api.Test;
 class ProtocolHeaderTest {
 
     @Test
-    void shouldKnowItsOwnVersion() {
+    void shouldRecognizeAmqp091() {
         assertThat(examine(RawFrames.protocolHeader())).isEqualTo(ProtocolHeader.AMQP_0_9_1);
     }
 
     @Test
-    void shouldAskForMoreAtEveryPrefix() {
+    void shouldNeedMoreBytesForEveryPrefix() {
         byte[] header = RawFrames.protocolHeader();
         for (int length = 0; length < header.length; length++) {
             assertThat(examine(Arrays.copyOf(header, length))).isEqualTo(ProtocolHeader.NEED_MORE);
@@ -25,7 +25,7 @@ class ProtocolHeaderTest {
     }
 
     @Test
-    void shouldTellOtherVersionsApart() {
+    void shouldDistinguishOtherVersions() {
         byte[] header = RawFrames.protocolHeader(3, 1, 0, 0);
         assertThat(examine(header)).isEqualTo(ProtocolHeader.OTHER_VERSION);
         assertThat(ProtocolHeader.version(Unpooled.wrappedBuffer(header))).isEqualTo(0x03010000);

@@ -5,10 +5,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
 import java.util.function.Consumer;
 
-/**
- * Builds the arguments of a method, a field table or anything else, byte by byte, right or wrong. It shares no code
- * with the codec that it is used to test. Used by one thread.
- */
+/** Builds valid or invalid method arguments and field tables byte by byte, independently of the codec under test. */
 public final class RawArguments {
 
     private final ByteArrayOutputStream out = new ByteArrayOutputStream();
@@ -108,7 +105,6 @@ public final class RawArguments {
         return field(name, 't', out -> out.octet(value ? 1 : 0));
     }
 
-    /** What has been written. */
     public byte[] toBytes() {
         return out.toByteArray();
     }

@@ -12,7 +12,7 @@ import java.util.HexFormat;
 import java.util.List;
 
 /**
- * One frame as it was read, for clients in tests that look at single frames. Shares no code with the codec.
+ * An undecoded frame read by a test client. Shares no code with the codec.
  *
  * @param type    1 method, 2 content header, 3 body, 8 heartbeat
  * @param channel the channel

@@ -6,8 +6,8 @@ import java.util.Arrays;
 import java.util.function.Consumer;
 
 /**
- * Frames of a client for hostile and frame-level tests: every method a client may send, content, heartbeats, and frames
- * that are wrong in any way ({@link #frame(int, int, long, byte[], int)}). Shares no code with the codec. Stateless.
+ * Builds client frames, including malformed ones ({@link #frame(int, int, long, byte[], int)}), independently of the
+ * codec under test.
  */
 public final class RawFrames {
 
@@ -32,7 +32,7 @@ public final class RawFrames {
         return frame(type, channel, payload.length, payload, 0xCE);
     }
 
-    /** A frame in which size and frame-end are what they are told to be. */
+    /** A frame with an arbitrary size field and frame-end octet. */
     public static byte[] frame(int type, int channel, long size, byte[] payload, int frameEnd) {
         return new RawArguments()
                 .octet(type).shortInt(channel).longInt(size).bytes(payload).octet(frameEnd).toBytes();

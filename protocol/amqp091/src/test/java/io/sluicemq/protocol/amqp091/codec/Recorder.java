@@ -5,7 +5,7 @@ import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 
-/** Writes down what a decoder calls, as values that can be compared. Used by one thread. */
+/** Records decoder callbacks as comparable values. Not thread-safe. */
 final class Recorder implements FrameHandler {
 
     record Publish(int channel, String exchange, String routingKey, boolean mandatory, boolean immediate) {}
@@ -24,7 +24,7 @@ final class Recorder implements FrameHandler {
 
     record OnChannel(int channel, ChannelMethod method) {}
 
-    /** All calls, in their order; connection methods are in it as they are. */
+    /** All callbacks in order. Connection methods are stored unwrapped. */
     final List<Object> calls = new ArrayList<>();
 
     @Override

@@ -24,7 +24,7 @@ class ShortStringCacheTest {
         assertThat(decode("")).isSameAs(ShortString.EMPTY).isSameAs(cache.of(""));
     }
 
-    /** Many more strings than slots: whatever they displace, each comes out right. */
+    /** Uses many more strings than slots to force collisions. */
     @Property(tries = 50)
     void shouldNeverMixUpStrings(@ForAll @Size(max = 500) List<@StringLength(max = 60) String> texts) {
         List<String> valid = new ArrayList<>(texts);
@@ -45,7 +45,7 @@ class ShortStringCacheTest {
 
     /** 0-9-1 §4.2.5.3: short strings are UTF-8. */
     @Test
-    void shouldRefuseWhatIsNotUtf8() {
+    void shouldRejectInvalidUtf8() {
         byte[] latin1 = "caf\u00e9".getBytes(StandardCharsets.ISO_8859_1);
         assertThatThrownBy(() -> cache.decode(latin1, 0, latin1.length))
                 .isInstanceOfSatisfying(ProtocolFaultException.class,
@@ -53,7 +53,7 @@ class ShortStringCacheTest {
     }
 
     @Test
-    void shouldTakeThe255BytesThatAShortStringCanHave() {
+    void shouldAccept255Bytes() {
         String longest = "\u20ac".repeat(85);
         assertThat(decode(longest).value()).isEqualTo(longest);
         assertThat(ShortString.of(longest).wire()).hasSize(256).startsWith(255);

@@ -53,7 +53,7 @@ class Utf8Test {
     }
 
     @Test
-    void shouldCutBetweenCharacters() {
+    void shouldTruncateAtACharacterBoundary() {
         assertThat(Utf8.encodeAtMost("abc", 3)).hasSize(3);
         assertThat(Utf8.encodeAtMost("ab\u20ac", 4)).containsExactly('a', 'b');
         assertThat(Utf8.encodeAtMost("\u20ac", 2)).isEmpty();

@@ -13,7 +13,7 @@ import java.util.Map;
 import java.util.UUID;
 import org.junit.jupiter.api.Test;
 
-/** Bodies as Qpid JMS 6.4 writes them; the bytes are its own. */
+/** Message bodies captured from Qpid JMS 6.4. */
 final class QpidBodiesTest {
 
     private static final String MAP = "0000008a0000000e017395000368c3a901692100000005016c310000000000000006016201010273"
@@ -71,12 +71,12 @@ final class QpidBodiesTest {
     }
 
     @Test
-    void shouldLeaveWhatIsNoneAsBytes() {
+    void shouldLeaveMalformedBodiesAsBytes() {
         assertThat(QpidValues.map(data(MAP.substring(0, MAP.length() - 2)))).isNull();
         assertThat(QpidValues.map(data(MAP + "00"))).isNull();
         assertThat(QpidValues.map(data("7fffffff7fffffff"))).isNull();
         assertThat(QpidValues.list(data("0000000a00000001aa00000005f07fffffff"))).isNull();
-        // A length below that of no bytes, and a text that is not UTF-8, would not come back as they were.
+        // A length below -1 and invalid UTF-8 would not survive a round trip.
         assertThat(TypedBytes.list(data("03ff000000"))).isNull();
         assertThat(TypedBytes.list(data("0aff00"))).isNull();
         assertThat(TypedBytes.map(data("7fffffff"))).isNull();
@@ -87,7 +87,7 @@ final class QpidBodiesTest {
     }
 
     @Test
-    void shouldKnowReplyAddressesOfQpid() {
+    void shouldConvertQpidReplyAddresses() {
         assertThat(QpidAddress.toPlain("direct://amq.direct//tmp_1?routingkey='tmp_1'")).isEqualTo("tmp_1");
         assertThat(QpidAddress.toPlain("direct:////answers")).isEqualTo("answers");
         assertThat(QpidAddress.toPlain("topic://amq.topic//?routingkey='a b'")).isEqualTo("/exchanges/amq.topic/a%20b");

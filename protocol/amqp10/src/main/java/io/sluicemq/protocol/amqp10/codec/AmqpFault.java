@@ -4,15 +4,15 @@ import java.util.Map;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 
-/** What a peer has done wrong, or is refused: the error to send, and what of it ends with that. */
+/** A protocol violation or refused request that closes a link, session or connection with an AMQP error. */
 public final class AmqpFault extends Exception {
 
     private static final long serialVersionUID = 1L;
 
-    /** The most characters of a description: an error must fit into the smallest frame that a peer may ask for. */
+    /** An error must fit into the smallest frame size that a peer may request. */
     private static final int MOST_CHARACTERS = 300;
 
-    /** What ends. */
+    /** The endpoint that the error closes. */
     public enum Scope {
         LINK,
         SESSION,
@@ -32,22 +32,19 @@ public final class AmqpFault extends Exception {
         this.info = info;
     }
 
-    /** Ends the connection. */
     public static AmqpFault connection(Symbol condition, String description) {
         return new AmqpFault(Scope.CONNECTION, condition, description, null);
     }
 
-    /** Ends a session. */
     public static AmqpFault session(Symbol condition, String description) {
         return new AmqpFault(Scope.SESSION, condition, description, null);
     }
 
-    /** Ends a link. */
     public static AmqpFault link(Symbol condition, String description) {
         return new AmqpFault(Scope.LINK, condition, description, null);
     }
 
-    /** The same with supplementary information. */
+    /** Returns a copy with the given info map. */
     public AmqpFault with(Map<Symbol, Object> more) {
         return new AmqpFault(scope, condition, getMessage(), more);
     }
@@ -60,7 +57,6 @@ public final class AmqpFault extends Exception {
         return condition;
     }
 
-    /** The error as it is sent. */
     public ErrorCondition error() {
         return new ErrorCondition(condition, getMessage(), info);
     }

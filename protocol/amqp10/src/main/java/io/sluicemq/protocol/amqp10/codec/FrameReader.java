@@ -6,8 +6,7 @@ import org.apache.qpid.protonj2.buffer.impl.ProtonByteArrayBufferAllocator;
 import org.apache.qpid.protonj2.types.transport.ConnectionError;
 
 /**
- * Cuts a stream into frames (§2.3.1). A frame's body is handed on in a buffer that is overwritten by the next one. Owned by the
- * connection's loop.
+ * Splits the input into frames (§2.3.1). The body buffer is reused for every frame. Not thread-safe.
  *
  * <pre>
  *  0       4      5      6         8            doff * 4
@@ -18,10 +17,10 @@ import org.apache.qpid.protonj2.types.transport.ConnectionError;
  */
 public final class FrameReader {
 
-    /** Bytes of a frame's head, and the size of the smallest frame. */
+    /** The size of the frame header, and therefore of the smallest frame. */
     public static final int HEAD_BYTES = 8;
 
-    /** The largest frame that every peer takes (§2.7.1). */
+    /** The frame size in bytes that every peer must accept (§2.7.1). */
     public static final int LEAST_MAX_FRAME = 512;
 
     /** The frame type of AMQP frames (§2.3.2). */
@@ -32,15 +31,10 @@ public final class FrameReader {
 
     private static final int WORD = 4;
 
-    /** Where frames go. */
+    /** Receives decoded frames. */
     public interface Handler {
 
-        /**
-         * A frame has come.
-         *
-         * @param body its body, perhaps empty; of use until this returns
-         * @return whether the next one may come at once
-         */
+        /** Returns whether to continue reading. The body may be empty and is valid only during the call. */
         boolean onFrame(int type, int channel, ProtonBuffer body) throws AmqpFault;
     }
 
@@ -48,20 +42,18 @@ public final class FrameReader {
     private ProtonBuffer body = ProtonByteArrayBufferAllocator.wrapped(bytes);
     private long maxFrameBytes;
 
-    /** @param maxFrameBytes the largest frame that is taken */
     public FrameReader(long maxFrameBytes) {
         this.maxFrameBytes = maxFrameBytes;
     }
 
-    /** Changes the size of the largest frame that is taken. */
     public void maxFrameBytes(long bytes) {
         maxFrameBytes = bytes;
     }
 
     /**
-     * Hands on the whole frames that are in {@code in}, until one says that the next must wait.
+     * Passes each complete frame to the handler until it returns false.
      *
-     * @throws AmqpFault for a frame that is no frame, and what the handler throws
+     * @throws AmqpFault if a frame is malformed or the handler rejects it
      */
     public void read(ByteBuf in, Handler handler) throws AmqpFault {
         boolean more = true;
@@ -71,15 +63,15 @@ public final class FrameReader {
             if (size < HEAD_BYTES || size > maxFrameBytes) {
                 throw framing(
                         size < HEAD_BYTES
-                                ? "a frame of " + size + " bytes"
-                                : "a frame of " + size + " bytes, but at most " + maxFrameBytes + " were agreed on");
+                                ? "frame of " + size + " bytes is smaller than the frame header"
+                                : "frame of " + size + " bytes exceeds max-frame-size " + maxFrameBytes);
             }
             if (in.readableBytes() < size) {
                 return;
             }
             int offset = in.getUnsignedByte(start + 4) * WORD;
             if (offset < HEAD_BYTES || offset > size) {
-                throw framing("a frame of " + size + " bytes whose body begins at " + offset);
+                throw framing("frame of " + size + " bytes has invalid data offset " + offset);
             }
             int length = (int) size - offset;
             int type = in.getUnsignedByte(start + 5);
@@ -104,7 +96,6 @@ public final class FrameReader {
         }
     }
 
-    /** The bytes of the body at hand, from index 0 on. */
     public byte[] bodyBytes() {
         return bytes;
     }

@@ -2,9 +2,7 @@ package io.sluicemq.protocol.amqp10.codec;
 
 import io.netty.buffer.ByteBuf;
 
-/**
- * Writes what is sent with each message: transfers, dispositions, flows and empty frames, field by field (§2.7). Stateless.
- */
+/** Encodes the hot-path frames directly: transfer, disposition, flow and heartbeat (§2.7). */
 public final class FrameWriter {
 
     private static final int LIST8 = 0xC0;
@@ -23,18 +21,18 @@ public final class FrameWriter {
     private static final int TRANSFER = 0x14;
     private static final int DISPOSITION = 0x15;
 
-    /** The most bytes of a transfer's frame that are not payload, with a tag of 8 bytes. */
+    /** The maximum overhead of a transfer frame with an 8-byte tag. */
     public static final int TRANSFER_BYTES = 48;
 
-    /** An outcome without fields, by its descriptor (§3.4). */
+    /** The descriptor of the accepted outcome (§3.4). */
     public static final int ACCEPTED = 0x24;
 
-    /** The outcome released, which has no fields. */
+    /** The descriptor of the released outcome. */
     public static final int RELEASED = 0x26;
 
     private FrameWriter() {}
 
-    /** An empty frame: a sign of life (§2.4.5). */
+    /** Writes a heartbeat (§2.4.5). */
     public static void empty(ByteBuf out) {
         out.writeInt(FrameReader.HEAD_BYTES);
         out.writeByte(2);
@@ -83,11 +81,11 @@ public final class FrameWriter {
     }
 
     /**
-     * Begins a transfer (§2.7.5), behind which the payload is to be written, and then {@link #endTransfer}.
+     * Starts a transfer frame (§2.7.5). The caller writes the payload and then calls {@link #endTransfer}.
      *
-     * @param first whether it is the delivery's first, which tells its tag (8 bytes: {@code deliveryTag}) and format 0
-     * @param resume whether it was sent on the link before, as the first transfer says
-     * @return what {@link #endTransfer} has to be given
+     * @param first whether this is the delivery's first frame, which carries the 8-byte tag and message-format 0
+     * @param resume whether the delivery was first sent on a previous link
+     * @return the frame's start offset
      */
     public static int beginTransfer(
             ByteBuf out, int channel, int handle, int deliveryId, long deliveryTag, boolean first, boolean resume,
@@ -119,12 +117,11 @@ public final class FrameWriter {
         return start;
     }
 
-    /** Ends a transfer. */
     public static void endTransfer(ByteBuf out, int start) {
         out.setInt(start, out.writerIndex() - start);
     }
 
-    /** Says that a delivery of which something was sent is not to be taken (§2.7.5, aborted). */
+    /** Aborts a partly sent delivery (§2.7.5). */
     public static void abortTransfer(ByteBuf out, int channel, int handle, int deliveryId) {
         int start = begin(out, channel, TRANSFER);
         int list = list(out, 10);

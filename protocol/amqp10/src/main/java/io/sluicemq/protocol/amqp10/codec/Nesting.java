@@ -3,23 +3,22 @@ package io.sluicemq.protocol.amqp10.codec;
 import org.apache.qpid.protonj2.buffer.ProtonBuffer;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 
-/** Looks at an encoded value before it is decoded, so that no nesting of types can exhaust the stack. Pure. */
+/** Limits the nesting depth of an encoded value before decoding, to prevent stack overflow. */
 final class Nesting {
 
-    /** How deep values may be nested. */
     static final int DEEPEST = 32;
 
     private Nesting() {}
 
-    /** Checks the value at the read offset, which does not change. */
+    /** Checks the value at the read offset without consuming it. */
     static void check(ProtonBuffer body) throws AmqpFault {
         check(body, body.getReadOffset(), body.getWriteOffset(), 0);
     }
 
-    /** @return the offset behind the value, or the end if that is not certain: the decoder then finds out */
+    /** @return the offset after the value, or {@code end} for malformed input, which the decoder then reports */
     private static int check(ProtonBuffer in, int from, int end, int depth) throws AmqpFault {
         if (depth > DEEPEST) {
-            throw AmqpFault.connection(AmqpError.DECODE_ERROR, "values nested more than " + DEEPEST + " deep");
+            throw AmqpFault.connection(AmqpError.DECODE_ERROR, "frame values are nested more than " + DEEPEST + " deep");
         }
         if (from >= end) {
             return end;
@@ -55,22 +54,22 @@ final class Nesting {
 
     private static int compound(ProtonBuffer in, int at, int end, int width, int code, int depth) throws AmqpFault {
         int next = sized(in, at, end, width);
-        int value = at + 2 * width; // behind the size and the count
+        int value = at + 2 * width; // skip the size and the count
         if (value > next) {
             return next;
         }
         long count = width == 1 ? in.getByte(at + 1) & 0xFF : Integer.toUnsignedLong(in.getInt(at + width));
-        // Each element takes a byte at least; those of an array may take none, which makes memory of nothing.
+        // Require one byte per element: zero-width array elements would let a tiny frame allocate unbounded memory.
         if (count > next - value) {
             throw AmqpFault.connection(
-                    AmqpError.DECODE_ERROR, count + " elements in " + (next - value) + " bytes of a performative");
+                    AmqpError.DECODE_ERROR, "frame declares " + count + " elements in only " + (next - value) + " bytes");
         }
         if (code >= 0xE0) {
-            // An array: its constructor stands once, and only an array of arrays, lists or maps can go deeper.
+            // An array has a single element constructor, and only compound elements can nest further.
             if (value < next) {
                 int element = in.getByte(value) & 0xFF;
                 if (element == 0 || element >= 0xC0) {
-                    throw AmqpFault.connection(AmqpError.DECODE_ERROR, "an array of compound values in a performative");
+                    throw AmqpFault.connection(AmqpError.DECODE_ERROR, "frame contains an array of compound values");
                 }
             }
             return next;

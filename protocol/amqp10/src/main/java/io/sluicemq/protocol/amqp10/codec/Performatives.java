@@ -14,7 +14,7 @@ import org.apache.qpid.protonj2.types.security.SaslPerformative;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.apache.qpid.protonj2.types.transport.Performative;
 
-/** Reads and writes performatives by protonj2's codec. Owned by the connection's loop. */
+/** Encodes and decodes performatives with the protonj2 codec. Not thread-safe. */
 public final class Performatives {
 
     private final Decoder decoder = CodecFactory.getDefaultDecoder();
@@ -27,17 +27,16 @@ public final class Performatives {
     private final EncoderState saslEncoderState = saslEncoder.newEncoderState();
     private final ProtonBuffer scratch = ProtonBufferAllocator.defaultAllocator().allocate(256);
 
-    /** Reads a performative, behind which the payload begins. */
+    /** Reads a performative and leaves the buffer at the start of the payload. */
     public Performative read(ProtonBuffer body) throws AmqpFault {
         return read(body, decoder, decoderState, Performative.class);
     }
 
-    /** Reads a performative of the SASL exchange. */
     public SaslPerformative readSasl(ProtonBuffer body) throws AmqpFault {
         return read(body, saslDecoder, saslDecoderState, SaslPerformative.class);
     }
 
-    /** Reads the body of a message to a coordinator, which may have other sections before it: its last one. */
+    /** Returns the last section of a transaction control message, which is its body. */
     public Section<?> readBody(byte[] bytes, int length) throws AmqpFault {
         ProtonBuffer buffer = ProtonByteArrayBufferAllocator.wrapped(bytes, 0, length);
         Section<?> last = read(buffer, decoder, decoderState, Section.class);
@@ -53,13 +52,13 @@ public final class Performatives {
         try {
             value = from.readObject(body, state);
         } catch (RuntimeException e) {
-            // Whatever bytes can provoke in the codec: it checks no field's type before it casts.
-            throw AmqpFault.connection(AmqpError.DECODE_ERROR, "a frame whose body is not valid: " + e.getMessage());
+            // The codec casts fields without checking types, so malformed input can cause any runtime exception.
+            throw AmqpFault.connection(AmqpError.DECODE_ERROR, "cannot decode frame body: " + e.getMessage());
         } finally {
             state.reset();
         }
         if (!expected.isInstance(value)) {
-            throw AmqpFault.connection(AmqpError.DECODE_ERROR, "a frame whose body is no performative");
+            throw AmqpFault.connection(AmqpError.DECODE_ERROR, "frame body is not a performative");
         }
         return expected.cast(value);
     }
@@ -73,7 +72,6 @@ public final class Performatives {
         return write(out, FrameReader.TYPE_AMQP, channel, performative, encoder, encoderState, maxFrameBytes);
     }
 
-    /** Writes a frame of the SASL exchange. */
     public void writeSasl(ByteBuf out, SaslPerformative performative) {
         write(out, FrameReader.TYPE_SASL, 0, performative, saslEncoder, saslEncoderState, Integer.MAX_VALUE);
     }

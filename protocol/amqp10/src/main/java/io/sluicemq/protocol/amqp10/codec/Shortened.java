@@ -8,14 +8,14 @@ import org.apache.qpid.protonj2.types.transport.End;
 import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 import org.apache.qpid.protonj2.types.transport.Performative;
 
-/** Performatives that say less of an error, so that they fit into the smallest frame a peer may ask for. Pure. */
+/** Truncates error descriptions so that a performative fits into the smallest permitted frame size. */
 public final class Shortened {
 
     private static final int MOST_CHARACTERS = 80;
 
     private Shortened() {}
 
-    /** The same with a shorter error; null if there is none in it. */
+    /** Returns a truncated copy, or null if this kind of performative carries no error. */
     public static Performative of(Performative performative) {
         return switch (performative) {
             case Close close -> new Close().setError(shorter(close.getError()));

@@ -8,12 +8,11 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * How to read a message whose header holds the sections of AMQP 1.0 before the body, without delivery-annotations, and whose
- * body those from there on, as {@link IncomingMessage} has checked them. Stateless.
+ * Reads stored AMQP 1.0 messages that {@link IncomingMessage} has validated. The header array holds the sections before
+ * the body, except delivery-annotations; the body array holds the rest. Stateless.
  */
 public final class Amqp10Format implements MessageFormat {
 
-    /** The one instance. */
     public static final Amqp10Format INSTANCE = new Amqp10Format();
 
     private Amqp10Format() {}

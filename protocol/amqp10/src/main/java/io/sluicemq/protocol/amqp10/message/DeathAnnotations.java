@@ -6,8 +6,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The dead-letter history as an annotation of a message, in RabbitMQ's form: {@code x-opt-deaths}, an array of maps with the
- * latest death first, and beside it {@code x-first-death-*} and {@code x-last-death-*}.
+ * Encodes the dead-letter history as RabbitMQ-compatible message annotations: {@code x-opt-deaths} (an array of maps,
+ * latest first), {@code x-first-death-*} and {@code x-last-death-*}. Each map contains:
  *
  * <pre>
  *  queue         string                     first-time    timestamp
@@ -27,7 +27,6 @@ final class DeathAnnotations {
     private static final byte[] ROUTING_KEYS = IncomingMessage.ascii("routing-keys");
     private static final byte[] TTL = IncomingMessage.ascii("ttl");
 
-    /** The names of what a history consists of. */
     private static final List<byte[]> NAMES = List.of(
             DEATHS,
             IncomingMessage.ascii("x-first-death-queue"),
@@ -37,7 +36,7 @@ final class DeathAnnotations {
             IncomingMessage.ascii("x-last-death-reason"),
             IncomingMessage.ascii("x-last-death-exchange"));
 
-    /** More queues than any message passes; keeps a made-up history from costing much. */
+    /** Bounds the cost of a forged history; real histories are shorter. */
     private static final int MOST = 64;
 
     private static final long MAX_UINT = 0xFFFF_FFFFL;
@@ -45,7 +44,6 @@ final class DeathAnnotations {
 
     private DeathAnnotations() {}
 
-    /** Whether the symbol at {@code key} names a part of a history. */
     static boolean isOne(byte[] bytes, int key) {
         if (!TypeCode.isSymbol(Encoded.code(bytes, key))) {
             return false;
@@ -58,7 +56,6 @@ final class DeathAnnotations {
         return false;
     }
 
-    /** Whether an annotation of this name is a part of a history. */
     static boolean isOne(String name) {
         for (byte[] part : NAMES) {
             if (Encoded.isAscii(part, 0, part.length, name)) {
@@ -70,7 +67,7 @@ final class DeathAnnotations {
 
     // ---- writing
 
-    /** Writes the keys and values of a history, which is not empty, into an open map; returns how many items that is. */
+    /** Writes a non-empty history into an open map; returns the number of keys plus values written. */
     static int write(ValueWriter out, List<Death> deaths) {
         Death last = deaths.getFirst();
         Death first = deaths.getLast();
@@ -136,9 +133,9 @@ final class DeathAnnotations {
         return value;
     }
 
-    // ---- reading what a sender claims
+    // ---- reading
 
-    /** The deaths in the message-annotations at {@code map}, or −1 for none; what makes no sense is left out. */
+    /** Reads a sender-supplied history from the annotations at {@code map} (-1 if absent), skipping invalid entries. */
     static List<Death> claimed(byte[] bytes, int map) {
         int array = map < 0 ? -1 : Encoded.mapped(bytes, map, DEATHS);
         if (array < 0) {
@@ -152,7 +149,7 @@ final class DeathAnnotations {
             int at = constructor + 1;
             for (int left = TypeCode.isMap(element) ? Math.min(MOST, Encoded.items(bytes, array)) : 0; left > 0;
                     left--) {
-                // The map lies as it would behind its own constructor, only that another octet is there.
+                // Array elements have no constructor byte, so pass the offset where it would be.
                 add(deaths, bytes, at - 1, element);
                 at = Encoded.end(bytes, at, element);
             }

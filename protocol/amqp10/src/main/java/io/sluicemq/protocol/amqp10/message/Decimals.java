@@ -4,11 +4,11 @@ import java.math.BigDecimal;
 import java.math.BigInteger;
 
 /**
- * The decimal types (part 1 §1.6.13 to 15): IEEE 754-2008 with the binary integer encoding of the coefficient. What is no finite
- * number becomes a {@link Double}. Pure.
+ * Encodes and decodes the decimal types (part 1 §1.6.13 to 15): IEEE 754-2008 with a binary integer coefficient.
+ * Infinity and NaN decode to {@link Double}.
  *
  * <pre>
- *  bits   sign  exponent  coefficient          exponent  coefficient, if the two bits behind the sign are 11
+ *  bits   sign  exponent  coefficient          exponent  coefficient, if the two bits after the sign are 11
  *    32     1      8          23                  8        21, with 100 in front
  *    64     1     10          53                 10        51, with 100 in front
  *   128     1     14         113                 14       111, with 100 in front: more than 34 digits, counts as 0
@@ -23,7 +23,6 @@ final class Decimals {
     private static final int BIAS_64 = 398;
     private static final int BIAS_128 = 6176;
 
-    /** The largest exponent of 64 bits, and the bits of the coefficient that are written. */
     private static final int MAX_EXPONENT_64 = 369;
 
     private static final int COEFFICIENT_BITS_64 = 53;
@@ -74,7 +73,7 @@ final class Decimals {
         return new BigDecimal(negative ? coefficient.negate() : coefficient, bias - exponent);
     }
 
-    /** Writes a number as a decimal of 64 or 128 bits; returns whether it is one. */
+    /** Writes a decimal64 or decimal128; returns false if the number fits neither. */
     static boolean write(ValueWriter out, BigDecimal number) {
         BigInteger coefficient = number.unscaledValue().abs();
         int exponent = -number.scale();

@@ -7,8 +7,8 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 
 /**
- * Reads values of the type system (part 1) where they lie, out of bytes that a {@link ValueCheck} has found to be well formed:
- * it checks nothing itself. A position is that of the value's constructor. Pure.
+ * Reads AMQP values (part 1) in place. The bytes must have passed {@link ValueCheck}. Unless stated otherwise, an
+ * offset points at the value's constructor.
  */
 final class Encoded {
 
@@ -41,7 +41,7 @@ final class Encoded {
         LONGS.set(bytes, at, value);
     }
 
-    /** Where the value at {@code at} ends. */
+    /** Returns the offset after the value. */
     static int end(byte[] bytes, int at) {
         int code = code(bytes, at);
         if (code == TypeCode.DESCRIBED) {
@@ -50,7 +50,7 @@ final class Encoded {
         return end(bytes, at + 1, code);
     }
 
-    /** Where the value ends that begins, behind its constructor {@code code}, at {@code at}. */
+    /** Returns the offset after a value whose data, excluding the constructor, starts at {@code at}. */
     static int end(byte[] bytes, int at, int code) {
         int width = TypeCode.width(code);
         return switch (width) {
@@ -66,18 +66,18 @@ final class Encoded {
 
     // ---- variable width
 
-    /** Where the octets of a string, symbol or binary begin; they go on to its {@link #end}. */
+    /** Returns the offset of the content of a string, symbol or binary. */
     static int content(byte[] bytes, int at) {
         return TypeCode.width(code(bytes, at)) == TypeCode.SIZE_8 ? at + 2 : at + 1 + Integer.BYTES;
     }
 
-    /** The text of a string or symbol; what is not UTF-8 becomes U+FFFD. */
+    /** Decodes a string or symbol. Invalid UTF-8 becomes U+FFFD. */
     static String text(byte[] bytes, int at) {
         int from = content(bytes, at);
         return new String(bytes, from, end(bytes, at) - from, StandardCharsets.UTF_8);
     }
 
-    /** The text of a string or symbol that begins, behind its constructor {@code code}, at {@code at}. */
+    /** Decodes a string or symbol whose data, excluding the constructor, starts at {@code at}. */
     static String text(byte[] bytes, int at, int code) {
         int from = TypeCode.width(code) == TypeCode.SIZE_8 ? at + 1 : at + Integer.BYTES;
         return new String(bytes, from, end(bytes, at, code) - from, StandardCharsets.UTF_8);
@@ -87,13 +87,13 @@ final class Encoded {
         return Arrays.copyOfRange(bytes, content(bytes, at), end(bytes, at));
     }
 
-    /** Whether the string or symbol at {@code at} has these octets. */
+    /** Returns whether the string or symbol equals the given bytes. */
     static boolean isText(byte[] bytes, int at, byte[] octets) {
         int from = content(bytes, at);
         return Arrays.equals(bytes, from, end(bytes, at), octets, 0, octets.length);
     }
 
-    /** Whether the range holds this text, which is ASCII. */
+    /** Returns whether the range equals the given ASCII text. */
     static boolean isAscii(byte[] bytes, int from, int to, String text) {
         if (to - from != text.length()) {
             return false;
@@ -113,7 +113,7 @@ final class Encoded {
         return code == TypeCode.TRUE || code == TypeCode.BOOLEAN && bytes[at + 1] != 0;
     }
 
-    /** Whether there is an integer of any width, or a timestamp. */
+    /** Timestamps count as integers. */
     static boolean isInteger(byte[] bytes, int at) {
         return switch (code(bytes, at)) {
             case TypeCode.UINT_0,
@@ -136,7 +136,7 @@ final class Encoded {
         };
     }
 
-    /** An {@linkplain #isInteger integer}; an unsigned long's bits. */
+    /** Reads any integer type. An unsigned long is returned as its bit pattern. */
     static long integer(byte[] bytes, int at) {
         return switch (code(bytes, at)) {
             case TypeCode.UINT_0, TypeCode.ULONG_0 -> 0;
@@ -147,13 +147,13 @@ final class Encoded {
             case TypeCode.UINT -> Integer.toUnsignedLong(intAt(bytes, at + 1));
             case TypeCode.INT -> intAt(bytes, at + 1);
             case TypeCode.ULONG, TypeCode.LONG, TypeCode.TIMESTAMP -> longAt(bytes, at + 1);
-            default -> throw new IllegalArgumentException("no integer");
+            default -> throw new IllegalArgumentException("AMQP value is not an integer");
         };
     }
 
     // ---- lists and maps
 
-    /** How many items a list or map has, a map's keys and values each for themselves. */
+    /** Returns the item count of a list or map. Keys and values count separately. */
     static int items(byte[] bytes, int at) {
         return switch (TypeCode.width(code(bytes, at))) {
             case TypeCode.SIZE_8 -> code(bytes, at + 2);
@@ -162,7 +162,6 @@ final class Encoded {
         };
     }
 
-    /** Where the first item of a list or map is, or would be. */
     static int firstItem(byte[] bytes, int at) {
         return switch (TypeCode.width(code(bytes, at))) {
             case TypeCode.SIZE_8 -> at + 3;
@@ -171,7 +170,7 @@ final class Encoded {
         };
     }
 
-    /** Where the {@code index}-th field of a list is; −1 if it is null or left out. */
+    /** Returns the offset of a list field, or -1 if it is null or omitted. */
     static int field(byte[] bytes, int list, int index) {
         if (index >= items(bytes, list)) {
             return -1;
@@ -183,7 +182,7 @@ final class Encoded {
         return isNull(bytes, at) ? -1 : at;
     }
 
-    /** Where the value is that a map has for a string or symbol of these octets; −1 if there is none. */
+    /** Returns the offset of the value for a string or symbol key, or -1 if absent. */
     static int mapped(byte[] bytes, int map, byte[] key) {
         int at = firstItem(bytes, map);
         for (int left = items(bytes, map); left > 0; left -= 2) {
@@ -199,7 +198,6 @@ final class Encoded {
 
     // ---- sections
 
-    /** The code of the section at {@code at}. */
     static int section(byte[] bytes, int at) {
         int descriptor = at + 1;
         return TypeCode.isSymbol(code(bytes, descriptor))
@@ -207,7 +205,7 @@ final class Encoded {
                 : (int) integer(bytes, descriptor);
     }
 
-    /** Where the value of the section of this code is, in sections that begin at 0; −1 if there is none. */
+    /** Returns the offset of the given section's value, or -1 if absent. */
     static int findSection(byte[] bytes, int code) {
         int at = 0;
         while (at < bytes.length) {

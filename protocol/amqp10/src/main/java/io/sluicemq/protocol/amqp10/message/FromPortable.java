@@ -14,12 +14,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 
-/** Writes what a message of another format says in sections of this one; docs/conversion.md has the table. Pure. */
+/** Encodes a message from another protocol as AMQP 1.0 sections. See docs/conversion.md for the mapping. */
 final class FromPortable {
 
-    /**
-     * What the annotations begin with that stand for headers of lists and maps, which application-properties cannot hold (§3.2.5).
-     */
+    /** The annotation prefix for list and map headers, which application-properties cannot hold (§3.2.5). */
     static final String HEADER_PREFIX = "x-opt-header.";
 
     private static final Property[] PROPERTIES = Property.values();
@@ -81,7 +79,7 @@ final class FromPortable {
         out.close(list, last + 1);
     }
 
-    /** A value that the property cannot have is left out. */
+    /** Omits values whose type the property does not allow. */
     private static void writeProperty(ValueWriter out, Property property, Object value) {
         switch (value) {
             case String text when property == Property.CONTENT_TYPE || property == Property.CONTENT_ENCODING ->
@@ -128,7 +126,7 @@ final class FromPortable {
 
     // ---- the body
 
-    /** Writes the body up to the bytes that it has in common with the other format's, which are returned. */
+    /** Writes the start of the body and returns the remaining bytes, which are shared with the original message. */
     static Body.Data writeBody(ValueWriter out, Body body) {
         return switch (body) {
             case Body.Data data -> writeData(out, data);
@@ -157,7 +155,7 @@ final class FromPortable {
                     .read(sections.bytes(), sections.from(), sections.length())
                     .bodyOnly();
         } catch (MessageFault e) {
-            // Somebody has called something else so; it is bytes then.
+            // The publisher mislabelled the body, so treat it as opaque data.
             return false;
         }
     }

@@ -6,28 +6,26 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * What the broker has to know of a message that a client sends: where its sections are (part 3 §3.2) and a few of their fields.
- * One instance reads one message after the other, without making an object; what it says holds until the next {@link #read}, as
- * long as the bytes do. Used by one loop.
+ * Validates an incoming message and locates its sections (part 3 §3.2) without allocating. The instance is reused:
+ * results are valid until the next {@link #read} or until the input array changes. Not thread-safe.
  *
- * <p>Whatever the bytes are, they are a message or there is a {@link MessageFault}: sections in their order and number, values
- * well formed at every depth, header and properties with fields of the right types. A message without a body is one
- * for us: it is passed on as it came.
+ * <p>Validation covers section order and count, value encoding at every depth, and the field types of the header and
+ * properties. A message without a body is accepted and forwarded unchanged.
  */
 public final class IncomingMessage {
 
-    /** {@link #ttlMillis}, {@link #deliveryTimeMillis}, {@link #deliveryDelayMillis}, {@link #absoluteExpiryMillis}: none. */
+    /** Returned by the time accessors when the field is absent. */
     public static final long NONE = -1;
 
-    /** What a message's priority is if it says nothing (§3.2.1). */
+    /** The priority of a message that specifies none (§3.2.1). */
     public static final int DEFAULT_PRIORITY = 4;
 
     static final byte[] DELIVERY_TIME = ascii("x-opt-delivery-time");
     static final byte[] DELIVERY_DELAY = ascii("x-opt-delivery-delay");
-    /** RabbitMQ's list of further routing keys. */
+    /** RabbitMQ's annotation for additional routing keys. */
     static final byte[] CC = ascii("x-cc");
 
-    /** What kind of node {@code to} is, as the clients of JMS say it. */
+    /** The JMS annotation for the destination type of {@code to}. */
     static final byte[] JMS_DESTINATION = ascii("x-opt-jms-dest");
 
     private static final byte[] NO_BYTES = {};
@@ -41,7 +39,7 @@ public final class IncomingMessage {
     private int deliveryAnnotationsTo;
     private int bodyFrom;
     private boolean hasBody;
-    /** The body, if it has an array of its own already. */
+    /** The body, if it is already in a separate array; otherwise null. */
     private byte[] ownBody;
     private boolean durable;
     private int priority;
@@ -57,9 +55,9 @@ public final class IncomingMessage {
     }
 
     /**
-     * Reads the message in {@code message[offset, offset + length)}.
+     * Parses the message in the given range.
      *
-     * @throws MessageFault if there is none; what this instance says is then meaningless
+     * @throws MessageFault if it is malformed; the accessors are then undefined
      */
     public IncomingMessage read(byte[] message, int offset, int length) throws MessageFault {
         begin(message, offset, offset + length);
@@ -67,7 +65,7 @@ public final class IncomingMessage {
         return this;
     }
 
-    /** Reads a message whose sections from the first of the body on are in an array that is to be the message's own. */
+    /** Parses a message whose body and footer are in a separate array, and takes ownership of that array. */
     IncomingMessage read(byte[] head, int headLength, byte[] body, int bodyLength) throws MessageFault {
         begin(body, 0, bodyLength);
         scan(Section.APPLICATION_PROPERTIES);
@@ -81,7 +79,7 @@ public final class IncomingMessage {
         return this;
     }
 
-    /** Lets go of the bytes, which may be many; what this instance says is then meaningless. */
+    /** Drops the references to the input, which may be large. */
     public void clear() {
         begin(NO_BYTES, 0, 0);
     }
@@ -107,7 +105,7 @@ public final class IncomingMessage {
         check.begin(bytes, to);
     }
 
-    /** Reads the sections, which come after one of the code {@code before}. */
+    /** @param before the code of the preceding section, or 0 */
     private void scan(int before) throws MessageFault {
         int at = from;
         int last = before;
@@ -128,14 +126,14 @@ public final class IncomingMessage {
         }
     }
 
-    /** §3.2: the order of the sections; data and sequences may be several, and there is one kind of body. */
+    /** §3.2: sections are ordered, only data and amqp-sequence may repeat, and body types cannot be mixed. */
     private static void checkOrder(int last, int section) throws MessageFault {
         boolean another = section == last && (section == Section.DATA || section == Section.AMQP_SEQUENCE);
         if (section <= last && !another) {
-            throw new MessageFault("a section " + Section.name(section) + " after a section " + Section.name(last));
+            throw new MessageFault("message section " + Section.name(section) + " must not follow " + Section.name(last));
         }
         if (!another && Section.isBody(section) && Section.isBody(last)) {
-            throw new MessageFault("a message has both " + Section.name(last) + " and " + Section.name(section));
+            throw new MessageFault("message body has both " + Section.name(last) + " and " + Section.name(section));
         }
     }
 
@@ -149,7 +147,7 @@ public final class IncomingMessage {
             case Section.DATA -> check.binaryEnd(value);
             case Section.AMQP_SEQUENCE -> check.listEnd(value);
             case Section.AMQP_VALUE -> check.end(value);
-            default -> throw new IllegalArgumentException("no section");
+            default -> throw new IllegalArgumentException("unknown message section code");
         };
     }
 
@@ -157,7 +155,7 @@ public final class IncomingMessage {
         int end = check.outerEnd(list, false);
         int items = Encoded.items(bytes, list);
         if (items > Section.HEADER_FIELDS) {
-            throw new MessageFault("a header has " + items + " fields");
+            throw new MessageFault("message header has too many fields: " + items);
         }
         int at = Encoded.firstItem(bytes, list);
         for (int i = 0; i < items; i++) {
@@ -186,19 +184,19 @@ public final class IncomingMessage {
             case Section.PRIORITY -> priority = (int) Encoded.integer(bytes, at);
             case Section.TTL -> ttlMillis = Encoded.integer(bytes, at);
             case Section.DELIVERY_COUNT -> deliveryCount = Encoded.integer(bytes, at);
-            default -> { /* who acquires it first is known here */ }
+            default -> { /* the broker sets first-acquirer itself */ }
         }
     }
 
     private static MessageFault wrongType(String section, int field) {
-        return new MessageFault("field " + (field + 1) + " of the " + section + " has a wrong type");
+        return new MessageFault("field " + (field + 1) + " of the message " + section + " has the wrong type");
     }
 
     private int properties(int list) throws MessageFault {
         int end = check.outerEnd(list, false);
         int items = Encoded.items(bytes, list);
         if (items > Section.PROPERTIES_FIELDS) {
-            throw new MessageFault("the properties have " + items + " fields");
+            throw new MessageFault("message properties have too many fields: " + items);
         }
         int at = Encoded.firstItem(bytes, list);
         for (int i = 0; i < items; i++) {
@@ -228,7 +226,7 @@ public final class IncomingMessage {
         };
     }
 
-    /** Annotations and footers: keys are symbols, or numbers that are reserved (§3.2.10). */
+    /** Annotation and footer keys must be symbols or reserved ulongs (§3.2.10). */
     private int annotations(int section, int map) throws MessageFault {
         int end = check.outerEnd(map, true);
         int at = Encoded.firstItem(bytes, map);
@@ -236,7 +234,7 @@ public final class IncomingMessage {
             int value = check.itemEnd(at, end);
             int code = Encoded.code(bytes, at);
             if (!TypeCode.isSymbol(code) && !TypeCode.isUlong(code)) {
-                throw new MessageFault("a key of the " + Section.name(section) + " is no symbol");
+                throw new MessageFault("key in " + Section.name(section) + " is not a symbol");
             }
             int next = check.itemEnd(value, end);
             if (section == Section.MESSAGE_ANNOTATIONS && TypeCode.isSymbol(code) && !Encoded.isNull(bytes, value)) {
@@ -276,7 +274,7 @@ public final class IncomingMessage {
         for (int left = Encoded.items(bytes, map); left > 0; left -= 2) {
             int value = check.itemEnd(at, end);
             if (!TypeCode.isString(Encoded.code(bytes, at))) {
-                throw new MessageFault("a key of the application-properties is no string");
+                throw new MessageFault("key in application-properties is not a string");
             }
             at = check.itemEnd(value, end);
         }
@@ -284,65 +282,65 @@ public final class IncomingMessage {
         return end;
     }
 
-    // ---- what it says
+    // ---- fields
 
-    /** Whether it is to outlive the broker; false if it says nothing. */
+    /** Returns the durable flag, which defaults to false. */
     public boolean durable() {
         return durable;
     }
 
-    /** 0 to 255, though more than 9 is undefined; {@link #DEFAULT_PRIORITY} if it says nothing. */
+    /** Returns the priority, from 0 to 255, or {@link #DEFAULT_PRIORITY} if absent. */
     public int priority() {
         return priority;
     }
 
-    /** Its time-to-live, to 2^32 − 1 milliseconds; {@link #NONE} if it says nothing. */
+    /** Returns the time to live, at most 2^32 - 1, or {@link #NONE}. */
     public long ttlMillis() {
         return ttlMillis;
     }
 
-    /** How often, as the sender says, it was delivered in vain before. */
+    /** Returns the number of earlier failed deliveries reported by the sender. */
     public long deliveryCount() {
         return deliveryCount;
     }
 
-    /** When it may be delivered first, in milliseconds since 1970; {@link #NONE} if it says nothing. */
+    /** Returns the scheduled delivery time in epoch milliseconds, or {@link #NONE}. */
     public long deliveryTimeMillis() {
         return deliveryTimeAt < 0 ? NONE : Math.max(0, Encoded.integer(bytes, deliveryTimeAt));
     }
 
-    /** How long it is not to be delivered, in milliseconds; {@link #NONE} if it says nothing. */
+    /** Returns the delivery delay, or {@link #NONE}. */
     public long deliveryDelayMillis() {
         return deliveryDelayAt < 0 ? NONE : Math.max(0, Encoded.integer(bytes, deliveryDelayAt));
     }
 
-    /** When it expires, in milliseconds since 1970; {@link #NONE} if it says nothing. */
+    /** Returns the expiry time in epoch milliseconds, or {@link #NONE}. */
     public long absoluteExpiryMillis() {
         int at = properties[Section.ABSOLUTE_EXPIRY_TIME];
         return at < 0 ? NONE : Math.max(0, Encoded.integer(bytes, at));
     }
 
-    /** The node that it is for, or null. */
+    /** Returns the destination address, or null. */
     public String to() {
         return text(Section.TO);
     }
 
-    /** What it is about, or null; by convention the routing key on a link to an exchange. */
+    /** Returns the subject, or null. On a link to an exchange it is the routing key. */
     public String subject() {
         return text(Section.SUBJECT);
     }
 
-    /** The node that answers go to, or null. */
+    /** Returns the reply address, or null. */
     public String replyTo() {
         return text(Section.REPLY_TO);
     }
 
-    /** The group of messages that it belongs to, or null. */
+    /** Returns the message group, or null. */
     public String groupId() {
         return text(Section.GROUP_ID);
     }
 
-    /** Who claims to have sent it, or null. */
+    /** Returns the unverified user-id, or null. */
     public byte[] userId() {
         int at = properties[Section.USER_ID];
         return at < 0 ? null : Encoded.octets(bytes, at);
@@ -353,12 +351,12 @@ public final class IncomingMessage {
         return at < 0 ? null : Encoded.text(bytes, at);
     }
 
-    /** The further routing keys of the annotation {@code x-cc}, which RabbitMQ's clients know. */
+    /** Returns the additional routing keys from {@code x-cc}. */
     public List<String> extraKeys() {
         return ccAt < 0 ? List.of() : Texts.at(bytes, ccAt);
     }
 
-    /** What kind of node {@link #to} is by the annotation {@code x-opt-jms-dest}; null if that says nothing. */
+    /** Returns the destination type from {@code x-opt-jms-dest}, or null. */
     public Byte jmsDestination() {
         if (destinationAt < 0 || !Encoded.isInteger(bytes, destinationAt)) {
             return null;
@@ -366,12 +364,11 @@ public final class IncomingMessage {
         return (byte) Encoded.integer(bytes, destinationAt);
     }
 
-    /** Bytes that it takes. */
     public int sizeBytes() {
         return to - from + (ownBody == null ? 0 : ownBody.length);
     }
 
-    /** The same with bytes of its own, which stay when those that were read are overwritten. */
+    /** Returns a copy that stays valid after the input array is reused. */
     public IncomingMessage copy() throws MessageFault {
         byte[] own = Arrays.copyOfRange(bytes, from, to);
         return ownBody == null
@@ -379,25 +376,23 @@ public final class IncomingMessage {
                 : new IncomingMessage().read(own, own.length, ownBody, ownBody.length);
     }
 
-    /** Whether there is nothing but a body, and perhaps a footer. */
+    /** Returns whether the message has only a body and an optional footer. */
     boolean bodyOnly() {
         return bodyFrom == from && hasBody();
     }
 
-    /** Whether there is a body section. */
     public boolean hasBody() {
         return hasBody;
     }
 
-    // ---- the message
+    // ---- conversion
 
     /**
-     * The message as it goes through the broker: its header holds the sections before the body, as they were sent but without
-     * delivery-annotations, which are for us (§3.2.2); its body those from there on. It expires after its ttl or at its
-     * absolute-expiry-time, whichever is sooner.
+     * Creates the broker message. All sections are preserved except delivery-annotations, which apply to one hop
+     * (§3.2.2). The message expires at the earlier of its ttl and absolute-expiry-time.
      *
-     * @param publisher the {@link io.sluicemq.api.Client} that publishes it
-     * @param nowMillis the present time in milliseconds since 1970
+     * @param publisher the publishing broker session
+     * @param nowMillis the current time in epoch milliseconds
      */
     public Message toMessage(String exchange, String routingKey, Object publisher, long nowMillis) {
         byte[] body = ownBody == null ? Arrays.copyOfRange(bytes, bodyFrom, to) : ownBody;

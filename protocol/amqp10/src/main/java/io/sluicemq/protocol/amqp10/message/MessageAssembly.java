@@ -3,11 +3,11 @@ package io.sluicemq.protocol.amqp10.message;
 import java.util.Arrays;
 
 /**
- * A message that arrives piece by piece (part 2 §2.6.14), put together so that a large body needs no second array: the bytes
- * from the first body section on lie in one of their own, which becomes the message's. Owned by the loop of its connection.
+ * Assembles a multi-frame message (part 2 §2.6.14). The body is collected in its own array, which the message takes
+ * over without copying. Not thread-safe.
  *
- * <p>A data section says how large it is (§3.2.6), but nobody has to keep such a word: memory grows with the bytes that have
- * arrived, and only when more than one in {@link #MEANT} of those announced is there do they get all they need.
+ * <p>The size that a data section announces (§3.2.6) is not trusted: the full array is allocated only after more than
+ * 1/{@link #MEANT} of it has arrived.
  */
 public final class MessageAssembly {
 
@@ -19,33 +19,24 @@ public final class MessageAssembly {
     private int headLength;
     private byte[] body = NO_BYTES;
     private int bodyLength;
-    /** Up to where the head consists of whole sections. */
     private int scanned;
     private boolean inBody;
-    /** How long the body will be at least; 0 if it doesn't say. */
     private long announced;
 
-    /** Bytes that have arrived. */
     public int length() {
         return headLength + bodyLength;
     }
 
-    /** How many bytes the body says that it has; 0 if it doesn't say, or has not begun to arrive. */
+    /** Returns the size announced by the first body section, or 0 if unknown. */
     public long announcedBytes() {
         return announced;
     }
 
-    /** Bytes of memory that it takes. */
     public int heldBytes() {
         return head.length + body.length;
     }
 
-    /**
-     * Adds what came.
-     *
-     * @param most bytes that the whole message may have
-     * @return by how many bytes it takes more memory
-     */
+    /** Appends payload and returns the number of additional bytes allocated. {@code max} is the message size limit. */
     public int add(byte[] from, int offset, int count, long most) {
         int before = heldBytes();
         if (inBody) {
@@ -83,7 +74,7 @@ public final class MessageAssembly {
         return (int) Math.max(needed, Math.min(doubled, Math.min(most, Integer.MAX_VALUE - 8L)));
     }
 
-    /** Looks on for the first body section; what is no section is left for the reading to refuse. */
+    /** Continues scanning for the first body section. Malformed input is left for the parser to reject. */
     private boolean findBody() {
         while (headLength - scanned > 2 && head[scanned] == TypeCode.DESCRIBED) {
             int descriptor = scanned + 1;
@@ -108,7 +99,7 @@ public final class MessageAssembly {
         return false;
     }
 
-    /** Where the value at {@code at} ends by its own account; -1 if that has not arrived, or is none. */
+    /** Returns the declared end of the value, or -1 if it is incomplete or invalid. */
     private int shallowEnd(int at) {
         int width = at < headLength ? TypeCode.width(Encoded.code(head, at)) : TypeCode.UNKNOWN;
         if (width == TypeCode.UNKNOWN) {
@@ -125,7 +116,7 @@ public final class MessageAssembly {
         return size < 0 || size > headLength - from ? -1 : from + size;
     }
 
-    /** How long the body that begins at {@code at} of the head is, if it is one value and its size has arrived. */
+    /** Returns the declared size of a binary or string body section, or 0 if unknown. */
     private long announced(int at) {
         int value = Encoded.end(head, at + 1);
         int section = Encoded.section(head, at);
@@ -139,11 +130,7 @@ public final class MessageAssembly {
         return value - at + 1L + Integer.BYTES + Integer.toUnsignedLong(Encoded.intAt(head, value + 1));
     }
 
-    /**
-     * Lets {@code reader} read the whole message; nothing may be added afterwards.
-     *
-     * @throws MessageFault if it is none
-     */
+    /** Parses the assembled message. No payload may be added afterwards. */
     public IncomingMessage read(IncomingMessage reader) throws MessageFault {
         return reader.read(head, headLength, body, bodyLength);
     }

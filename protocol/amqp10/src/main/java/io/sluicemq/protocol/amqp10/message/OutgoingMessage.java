@@ -8,18 +8,16 @@ import io.sluicemq.api.PortableMessage;
 import java.nio.ByteBuffer;
 
 /**
- * A message as it is sent for a {@link Delivery}: a header section of our own (§3.2.1), and all that its sender wrote, byte by
- * byte. Only a message that has died is changed beyond the header: its history is put into the message-annotations, and the
- * absolute-expiry-time, at which its receiver would drop it, is taken out of the properties. Messages of other formats are put
- * into the form of this one.
+ * Encodes a {@link Delivery} as a new header section (§3.2.1) followed by the sender's original bytes. A dead-lettered
+ * message also gains its history in the message-annotations and loses its absolute-expiry-time, which would make the
+ * receiver drop it. Messages from other protocols are converted.
  *
- * <p>It consists of three parts that lie one behind the other: {@code prefix}, which is made here, and ranges of the message's
- * own header and body, which are not copied before they are written. One instance may serve one delivery after the other; for
- * bytes that are written late there has to be one of their own. Used by one loop.
+ * <p>The output is a generated {@code prefix} followed by ranges of the stored header and body, which are not copied
+ * until written. An instance can be reused once its output is fully written. Not thread-safe.
  */
 public final class OutgoingMessage implements LateBytes {
 
-    /** Bytes of a header with all that it may have, and some. */
+    /** An upper bound for the size of the header section. */
     private static final int HEADER_BYTES = 32;
 
     private static final long MAX_TTL = 0xFFFF_FFFFL;
@@ -33,11 +31,7 @@ public final class OutgoingMessage implements LateBytes {
     private int bodyFrom;
     private int bodyTo;
 
-    /**
-     * Becomes what is sent for {@code delivery}.
-     *
-     * @param nowMillis the present time in milliseconds since 1970
-     */
+    /** Resets this encoder to the given delivery. {@code nowMillis} is the current time in epoch milliseconds. */
     public OutgoingMessage of(Delivery delivery, long nowMillis) {
         Message message = delivery.message();
         prefix.clear();
@@ -49,7 +43,7 @@ public final class OutgoingMessage implements LateBytes {
         return this;
     }
 
-    /** Lets go of the message, which may be a large one, when it is written. */
+    /** Drops the references to the message, which may be large. */
     public void clear() {
         prefix.clear();
         head = NO_BYTES;
@@ -88,7 +82,7 @@ public final class OutgoingMessage implements LateBytes {
         }
     }
 
-    /** @param priority -1 to leave it out */
+    /** @param priority -1 to omit the field */
     private void header(Delivery delivery, int priority, long nowMillis) {
         long ttl = timeLeft(delivery, nowMillis);
         int count = delivery.deliveryCount();
@@ -104,7 +98,7 @@ public final class OutgoingMessage implements LateBytes {
         if (ttl < 0) {
             prefix.nothing();
         } else {
-            // Always as long: a delivery of several frames has the same length whenever it is asked for.
+            // Use a fixed width so that the encoded length does not depend on the current time.
             prefix.octet(TypeCode.UINT).fourOctets((int) ttl);
         }
         prefix.bool(!delivery.acquiredBefore() && count == 0);
@@ -114,7 +108,7 @@ public final class OutgoingMessage implements LateBytes {
         prefix.bytes()[start - 2] = (byte) (prefix.length() - start + 1);
     }
 
-    /** What is left of the time-to-live that the message was sent with, in milliseconds; -1 if it has none, or too much. */
+    /** Returns -1 if the message has no time to live or the remainder does not fit a uint. */
     private static long timeLeft(Delivery delivery, long nowMillis) {
         if (delivery.message().ttlMillis() == Message.NO_TTL || delivery.expiresAtMillis() == Delivery.NEVER) {
             return -1;
@@ -123,7 +117,7 @@ public final class OutgoingMessage implements LateBytes {
         return left > MAX_TTL ? -1 : left;
     }
 
-    // ---- what a death changes
+    // ---- dead-lettered messages
 
     private void addDeaths(Message message) {
         int at = headFrom;
@@ -177,7 +171,7 @@ public final class OutgoingMessage implements LateBytes {
         prefix.close(list, items);
     }
 
-    // ---- the bytes
+    // ---- output
 
     @Override
     public long length() {
@@ -202,7 +196,7 @@ public final class OutgoingMessage implements LateBytes {
         return length;
     }
 
-    /** Writes {@code length} of the bytes from {@code position} on, all of which there have to be. */
+    /** Writes the given range, which must lie within the encoded message. */
     public void write(long position, int length, ByteBuf out) {
         long at = position;
         int left = length;
@@ -214,7 +208,7 @@ public final class OutgoingMessage implements LateBytes {
         left -= written;
         left -= write(at - prefix.length() - (headTo - headFrom), body, bodyFrom, bodyTo, left, out);
         if (left != 0) {
-            throw new IndexOutOfBoundsException("there are no " + length + " bytes from " + position);
+            throw new IndexOutOfBoundsException("cannot write " + length + " message bytes from offset " + position);
         }
     }
 

@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.amqp10.message;
 
-/** The codes of the sections (part 3 §3.2), which are in the order of the sections, and the fields of two of them. */
+/** Message section descriptor codes in section order (part 3 §3.2), and header and properties field indexes. */
 final class Section {
 
     static final int HEADER = 0x70;
@@ -65,7 +65,7 @@ final class Section {
         return NAMES[code - HEADER];
     }
 
-    /** The code whose symbolic descriptor (such as {@code amqp:header:list}) is in the range; −1 if none. */
+    /** Returns the code for a symbolic descriptor such as {@code amqp:header:list}, or -1 if unknown. */
     static int codeOf(byte[] bytes, int from, int to) {
         for (int code = HEADER; code <= FOOTER; code++) {
             if (Encoded.isAscii(bytes, from, to, symbol(code))) {

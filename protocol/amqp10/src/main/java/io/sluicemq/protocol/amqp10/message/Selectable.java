@@ -6,9 +6,8 @@ import java.util.HexFormat;
 import java.util.UUID;
 
 /**
- * What a selector's identifier stands for in a message of AMQP 1.0: application-properties by their names, and the fields that
- * Jakarta Messaging names (§3.8.1.1), as its mapping to AMQP has them. Reads only what it is asked for, where it lies; makes no
- * object but the value. Pure.
+ * Resolves selector identifiers to application-properties and JMS header fields (Jakarta Messaging §3.8.1.1), following
+ * the AMQP JMS mapping. Reads in place and allocates only the result.
  */
 final class Selectable {
 
@@ -50,7 +49,7 @@ final class Selectable {
         return at < 0 ? null : Encoded.integer(header, at);
     }
 
-    /** An int as Qpid JMS shows it: of 2^31 and above only the bits. */
+    /** Values of 2^31 and above wrap to negative, as in Qpid JMS. */
     private static Integer groupSequence(byte[] header) {
         int at = field(header, Section.GROUP_SEQUENCE);
         return at < 0 ? null : (int) Encoded.integer(header, at);
@@ -62,8 +61,8 @@ final class Selectable {
     }
 
     /**
-     * An id as Qpid JMS shows it (JMS mapping §3.2.1.1): text as it is, other types behind a prefix that names them. A message id
-     * has to begin with {@code ID:}; one that does not gets a prefix that says so.
+     * Formats an ID as Qpid JMS does (JMS mapping §3.2.1.1). Non-string IDs get a type prefix, as do message IDs that
+     * do not start with {@code ID:}.
      */
     private static String id(byte[] header, int field, boolean ofMessage) {
         int at = field(header, field);
@@ -122,7 +121,7 @@ final class Selectable {
         return true;
     }
 
-    /** The value as a selector compares it: unsigned integers as wider signed ones, symbols as texts. */
+    /** Converts a value to a selector type: unsigned integers are widened and symbols become strings. */
     private static Object comparable(byte[] bytes, int at) {
         int code = Encoded.code(bytes, at);
         return switch (code) {

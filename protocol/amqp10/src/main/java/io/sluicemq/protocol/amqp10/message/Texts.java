@@ -3,12 +3,12 @@ package io.sluicemq.protocol.amqp10.message;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Lists and arrays of strings, such as routing keys, read where they lie. Pure. */
+/** Reads encoded lists and arrays of strings, such as routing keys. */
 final class Texts {
 
     private Texts() {}
 
-    /** Whether there is a list or an array of nothing but strings or symbols. */
+    /** Returns whether the value is a list or array containing only strings or symbols. */
     static boolean isAt(byte[] bytes, int at) {
         int code = Encoded.code(bytes, at);
         if (TypeCode.isArray(code)) {
@@ -31,7 +31,7 @@ final class Texts {
         return TypeCode.isString(code) || TypeCode.isSymbol(code);
     }
 
-    /** The texts of what {@link #isAt is there}; accessed by index. */
+    /** Returns a random-access list. The value must satisfy {@link #isAt}. */
     static List<String> at(byte[] bytes, int at) {
         boolean array = TypeCode.isArray(Encoded.code(bytes, at));
         int item = Encoded.firstItem(bytes, at);

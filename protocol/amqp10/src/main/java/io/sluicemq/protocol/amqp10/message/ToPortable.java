@@ -14,7 +14,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
-/** Reads a message of this format for clients of other protocols; docs/conversion.md has the table. Pure. */
+/** Converts an AMQP 1.0 message to the protocol-neutral form. See docs/conversion.md for the mapping. */
 final class ToPortable {
 
     private static final int JMS_MAP = 2;
@@ -51,7 +51,7 @@ final class ToPortable {
                 case Section.MESSAGE_ANNOTATIONS -> annotations = Values.named(header, value);
                 case Section.PROPERTIES -> readProperties(value);
                 case Section.APPLICATION_PROPERTIES -> headers = Values.named(header, value);
-                default -> { /* a body is none of the header's sections */ }
+                default -> { /* body sections are stored separately */ }
             }
             at = Encoded.end(header, value);
         }
@@ -81,7 +81,7 @@ final class ToPortable {
         }
     }
 
-    /** Takes out what has its own place: the history of deaths, routing of long ago, and headers that are lists or maps. */
+    /** Drops dead-letter and stale routing annotations, and moves list and map headers back to the headers. */
     private void sortAnnotations() {
         if (annotations.isEmpty()) {
             return;
@@ -118,7 +118,7 @@ final class ToPortable {
         return new Body.Encoded(new Body.Data(message.body()));
     }
 
-    /** One data section stays where it lies; several are put together. */
+    /** References a single data section in place and concatenates multiple sections. */
     private static Body readData(byte[] body) {
         int value = Encoded.end(body, 1);
         int end = Encoded.end(body, value);

@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.amqp10.message;
 
-/** The constructors of the type system (part 1 §1.6) that are named here, as unsigned octets. */
+/** The format codes of the AMQP type system (part 1 §1.6), as unsigned bytes. */
 final class TypeCode {
 
     static final int DESCRIBED = 0x00;
@@ -44,11 +44,11 @@ final class TypeCode {
     static final int ARRAY_8 = 0xE0;
     static final int ARRAY_32 = 0xF0;
 
-    /** {@link #width}: a size of one octet comes first. */
+    /** The {@link #width} of a type with a one-byte size prefix. */
     static final int SIZE_8 = -1;
-    /** {@link #width}: a size of four octets comes first. */
+    /** The {@link #width} of a type with a four-byte size prefix. */
     static final int SIZE_32 = -4;
-    /** {@link #width}: there is no such constructor, or it is {@link #DESCRIBED}. */
+    /** The {@link #width} of an unknown code or of {@link #DESCRIBED}. */
     static final int UNKNOWN = -9;
 
     private static final byte[] WIDTHS = new byte[256];
@@ -73,7 +73,7 @@ final class TypeCode {
         }
     }
 
-    /** The octets of a value behind its constructor {@code code}, or one of the negative numbers above. */
+    /** Returns a fixed-width type's size in bytes, excluding the constructor, or one of the negative constants. */
     static int width(int code) {
         return WIDTHS[code];
     }

@@ -1,40 +1,34 @@
 package io.sluicemq.protocol.amqp10.message;
 
 /**
- * Finds out whether bytes of a stranger are values of the type system (part 1): every size and count has to fit what is there,
- * constructors have to exist, and nothing nests deeper than {@link #MAX_DEPTH}. Reads each byte at most once, makes no objects
- * unless it refuses. Used by one thread; {@link #begin} starts a message.
- *
- * <p>Texts are not decoded: one that is not UTF-8 is a value still, and passed on as it is.
+ * Validates untrusted AMQP values (part 1): sizes, counts, format codes and nesting depth. Reads each byte at most once
+ * and allocates only on failure. Strings are not checked for valid UTF-8. Not thread-safe.
  */
 final class ValueCheck {
 
-    /** How deep lists, maps, arrays and described values may nest. */
+    /** The maximum nesting depth of lists, maps, arrays and described values. */
     static final int MAX_DEPTH = 64;
 
-    /**
-     * How many elements of arrays may take no bytes at all (as nulls do) in a message: they cost nothing to send, but memory to
-     * whoever reads them.
-     */
+    /** Limits zero-width array elements per message: they cost nothing to send but take memory to decode. */
     static final int MAX_EMPTY_ELEMENTS = 4096;
 
     private byte[] bytes;
     private int limit;
     private int emptyElements;
 
-    /** Starts the check of a message whose bytes end at {@code end}. */
+    /** Starts validating a message that ends at offset {@code end}. */
     void begin(byte[] message, int end) {
         bytes = message;
         limit = end;
         emptyElements = 0;
     }
 
-    /** Where the value at {@code at} ends, which has been looked at with all that is in it. */
+    /** Validates a value recursively and returns the offset after it. */
     int end(int at) throws MessageFault {
         return end(at, limit, 0);
     }
 
-    /** Where an item at {@code at} of a list or map ends that ends itself at {@code end}. */
+    /** Validates an item of the list or map that ends at {@code end}, and returns the offset after the item. */
     int itemEnd(int at, int end) throws MessageFault {
         return end(at, end, 1);
     }
@@ -49,7 +43,7 @@ final class ValueCheck {
         return bodyEnd(at + 1, code, end, depth);
     }
 
-    /** Where the value ends that begins, behind its constructor, at {@code at}. */
+    /** Validates a value whose data, excluding the constructor, starts at {@code at}. */
     private int bodyEnd(int at, int code, int end, int depth) throws MessageFault {
         int width = TypeCode.width(code);
         if (width >= 0) {
@@ -57,14 +51,14 @@ final class ValueCheck {
             return at + width;
         }
         if (width == TypeCode.UNKNOWN) {
-            throw new MessageFault("there is no type 0x" + Integer.toHexString(code));
+            throw new MessageFault("unknown AMQP type code 0x" + Integer.toHexString(code));
         }
         int valueEnd = sizedEnd(at, -width, end);
         switch (code) {
             case TypeCode.LIST_8, TypeCode.LIST_32, TypeCode.MAP_8, TypeCode.MAP_32 ->
                 checkItems(at - width, -width, code, valueEnd, depth + 1);
             case TypeCode.ARRAY_8, TypeCode.ARRAY_32 -> checkArray(at - width, -width, valueEnd, depth + 1);
-            default -> { /* nothing is in it */ }
+            default -> { /* no nested values */ }
         }
         return valueEnd;
     }
@@ -74,17 +68,16 @@ final class ValueCheck {
         int size = sizeWidth == 1 ? bytes[at] & 0xFF : Encoded.intAt(bytes, at);
         int from = at + sizeWidth;
         if (size < 0 || size > end - from) {
-            throw new MessageFault("a size of " + Integer.toUnsignedString(size) + " is more than there is");
+            throw new MessageFault("value size " + Integer.toUnsignedString(size) + " exceeds the remaining bytes");
         }
         return from + size;
     }
 
-    /** The count of a list, map or array, whose size is checked. */
     private int count(int at, int width, int end) throws MessageFault {
         require(at, width, end);
         int count = width == 1 ? bytes[at] & 0xFF : Encoded.intAt(bytes, at);
         if (count < 0) {
-            throw new MessageFault(Integer.toUnsignedString(count) + " items are more than there can be");
+            throw new MessageFault("list, map or array has too many items: " + Integer.toUnsignedString(count));
         }
         return count;
     }
@@ -119,12 +112,12 @@ final class ValueCheck {
         if (elementWidth == 0) {
             emptyElements += Math.min(count, MAX_EMPTY_ELEMENTS + 1);
             if (emptyElements > MAX_EMPTY_ELEMENTS) {
-                throw new MessageFault("more than " + MAX_EMPTY_ELEMENTS + " array elements take no bytes");
+                throw new MessageFault("message has more than " + MAX_EMPTY_ELEMENTS + " zero-width array elements");
             }
             checkEnd(elements, end);
         } else if (elementWidth > 0) {
             if ((long) count * elementWidth != end - elements) {
-                throw new MessageFault("an array has not the size of its elements");
+                throw new MessageFault("declared array size does not match its elements");
             }
         } else {
             int next = elements;
@@ -132,7 +125,7 @@ final class ValueCheck {
                 next = bodyEnd(next, code, end, nesting);
             }
             if (count == 0 && elementWidth == TypeCode.UNKNOWN) {
-                throw new MessageFault("there is no type 0x" + Integer.toHexString(code));
+                throw new MessageFault("unknown AMQP type code 0x" + Integer.toHexString(code));
             }
             checkEnd(next, end);
         }
@@ -140,13 +133,13 @@ final class ValueCheck {
 
     private static void checkEnd(int at, int end) throws MessageFault {
         if (at != end) {
-            throw new MessageFault("the items of a list, map or array do not fill its size");
+            throw new MessageFault("declared size of a list, map or array does not match its items");
         }
     }
 
     private static void checkDepth(int depth) throws MessageFault {
         if (depth > MAX_DEPTH) {
-            throw new MessageFault("values nest deeper than " + MAX_DEPTH);
+            throw new MessageFault("message values are nested deeper than " + MAX_DEPTH);
         }
     }
 
@@ -158,11 +151,11 @@ final class ValueCheck {
 
     // ---- sections
 
-    /** The code of the section at {@code at}; its value follows at {@link #sectionValue}. */
+    /** Validates a section descriptor and returns its code. */
     int section(int at) throws MessageFault {
         require(at, 2, limit);
         if (bytes[at] != TypeCode.DESCRIBED) {
-            throw new MessageFault("a message consists of sections, and this is none");
+            throw new MessageFault("expected a message section descriptor");
         }
         int code = bytes[at + 1] & 0xFF;
         long section = -1;
@@ -174,22 +167,22 @@ final class ValueCheck {
             section = Section.codeOf(bytes, Encoded.content(bytes, at + 1), end);
         }
         if (!Section.isSection(section)) {
-            throw new MessageFault("there is no such section of a message");
+            throw new MessageFault("unknown message section descriptor");
         }
         return (int) section;
     }
 
-    /** Where the value of the section at {@code at}, whose descriptor is checked, begins. */
+    /** Returns the offset of a section's value. The descriptor must already be validated. */
     int sectionValue(int at) {
         return Encoded.end(bytes, at + 1);
     }
 
-    /** Checks the frame of a list or map, but nothing in it: that it ends in time and cannot have more items than bytes. */
+    /** Validates the type, size and count of a list or map, but not its items; returns its end. */
     int outerEnd(int at, boolean map) throws MessageFault {
         require(at, 1, limit);
         int code = bytes[at] & 0xFF;
         if (map ? !TypeCode.isMap(code) : !TypeCode.isList(code)) {
-            throw new MessageFault("a section is not the " + (map ? "map" : "list") + " that it has to be");
+            throw new MessageFault("message section must be a " + (map ? "map" : "list"));
         }
         if (code == TypeCode.LIST_0) {
             return at + 1;
@@ -203,7 +196,7 @@ final class ValueCheck {
         return end;
     }
 
-    /** That the items of a list or map were as long as it is. */
+    /** Checks that the items end exactly at the declared end of their list or map. */
     void filled(int at, int end) throws MessageFault {
         checkEnd(at, end);
     }
@@ -217,7 +210,7 @@ final class ValueCheck {
         return end(at);
     }
 
-    /** Checks that there is a list with all that is in it; returns its end. */
+    /** Validates a list recursively and returns its end. */
     int listEnd(int at) throws MessageFault {
         require(at, 1, limit);
         if (!TypeCode.isList(bytes[at] & 0xFF)) {

@@ -15,10 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 
-/**
- * Writes values of the type system (part 1) one after the other into an array that grows. Used by one thread; {@link #clear}
- * starts anew with the same array.
- */
+/** Encodes AMQP values (part 1) into a growable, reusable array. Not thread-safe. */
 final class ValueWriter {
 
     private byte[] bytes;
@@ -36,7 +33,7 @@ final class ValueWriter {
         return length;
     }
 
-    /** What is written is in the first {@link #length} bytes, until more is. */
+    /** Returns the backing array, which is valid until the next write. */
     byte[] bytes() {
         return bytes;
     }
@@ -85,13 +82,13 @@ final class ValueWriter {
         return octet(TypeCode.DESCRIBED).octet(TypeCode.SMALL_ULONG).octet(code);
     }
 
-    /** Starts a list, map or array with sizes of four octets; returns what {@link #close} wants to know. */
+    /** Starts a list, map or array with 32-bit sizes; returns the offset to pass to {@link #close}. */
     int open(int code) {
         octet(code);
         return openElement();
     }
 
-    /** Starts a list or map that is an element of an array, which has the constructor. */
+    /** Starts a list or map without a constructor, as required for array elements. */
     int openElement() {
         int start = length;
         fourOctets(0).fourOctets(0);
@@ -146,7 +143,7 @@ final class ValueWriter {
         return sized(TypeCode.STRING_8, TypeCode.STRING_32, text.getBytes(StandardCharsets.UTF_8));
     }
 
-    /** A symbol; characters that are not ASCII, which it cannot have, become question marks. */
+    /** Writes a symbol, replacing non-ASCII characters with question marks. */
     ValueWriter symbol(String text) {
         return sized(TypeCode.SYMBOL_8, TypeCode.SYMBOL_32, text.getBytes(StandardCharsets.US_ASCII));
     }
@@ -166,7 +163,7 @@ final class ValueWriter {
 
     // ---- values of any type
 
-    /** Writes a value of the types of {@link io.sluicemq.api.PortableMessage}; one of another type becomes a string. */
+    /** Writes any {@link io.sluicemq.api.PortableMessage} value type. Other types are written as strings. */
     ValueWriter value(Object value) {
         switch (value) {
             case null -> nothing();
@@ -191,7 +188,7 @@ final class ValueWriter {
         }
     }
 
-    /** The constructor with which every value of a type can be written; a string's for a type that is unknown. */
+    /** Returns the widest format code for the value's type, or the string code for unknown types. */
     private static int code(Object value) {
         return switch (value) {
             case Boolean ignored -> TypeCode.BOOLEAN;
@@ -258,7 +255,7 @@ final class ValueWriter {
         close(start, 2 * map.size());
     }
 
-    /** An array if all its elements can have one constructor, else a list. */
+    /** Falls back to a list if the elements cannot share one constructor. */
     private void array(Array array) {
         List<?> elements = array.elements();
         Object first = elements.isEmpty() ? "" : elements.getFirst();

@@ -17,15 +17,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 
-/**
- * Makes objects of encoded values (part 1), with the types of {@link io.sluicemq.api.PortableMessage}. For what is converted or
- * looked at; what is only passed on stays bytes. The bytes are well formed. Pure.
- */
+/** Decodes validated AMQP values (part 1) into {@link io.sluicemq.api.PortableMessage} value types. */
 final class Values {
 
     private Values() {}
 
-    /** The value at {@code at}. */
     static Object at(byte[] bytes, int at) {
         int code = Encoded.code(bytes, at);
         if (code == TypeCode.DESCRIBED) {
@@ -35,7 +31,7 @@ final class Values {
         return of(bytes, at + 1, code);
     }
 
-    /** The value that begins, behind its constructor {@code code}, at {@code at}. */
+    /** Decodes a value whose data, excluding the constructor, starts at {@code at}. */
     private static Object of(byte[] bytes, int at, int code) {
         return switch (code) {
             case TypeCode.NULL -> null;
@@ -73,7 +69,7 @@ final class Values {
             case TypeCode.LIST_8, TypeCode.LIST_32 -> list(bytes, at, sizeWidth(code));
             case TypeCode.MAP_8, TypeCode.MAP_32 -> map(bytes, at, sizeWidth(code));
             case TypeCode.ARRAY_8, TypeCode.ARRAY_32 -> array(bytes, at, sizeWidth(code));
-            default -> throw new IllegalArgumentException("no type 0x" + Integer.toHexString(code));
+            default -> throw new IllegalArgumentException("unknown AMQP type code 0x" + Integer.toHexString(code));
         };
     }
 
@@ -135,7 +131,7 @@ final class Values {
         return new Array(Collections.unmodifiableList(elements));
     }
 
-    /** The map at {@code at}, whose keys are strings or symbols; others are left out. */
+    /** Decodes a map, skipping keys that are not strings or symbols. */
     static Map<String, Object> named(byte[] bytes, int at) {
         Map<String, Object> named = new LinkedHashMap<>();
         int key = Encoded.firstItem(bytes, at);

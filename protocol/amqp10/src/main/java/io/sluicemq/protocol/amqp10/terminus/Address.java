@@ -5,10 +5,10 @@ import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 
 /**
- * An address, read. Its forms:
+ * A parsed source or target address. The supported forms are:
  *
  * <pre>
- * name                                what the capability says; without one a queue, an exchange, or a queue to be made
+ * name                                chosen by capability; otherwise a queue, an exchange, or an auto-created queue
  * queue://name, topic://name          the same as with a capability
  * /queues/:queue                      RabbitMQ 4: a queue that exists
  * /exchanges/:exchange[/:key]         RabbitMQ 4: an exchange with a fixed key, empty if not given
@@ -24,28 +24,20 @@ sealed interface Address {
 
     String DEFAULT_TOPICS = "amq.topic";
 
-    /** A name that may be a queue or an exchange. */
     record Name(String name) implements Address {}
 
-    /** @param create whether it may be made if it isn't there */
+    /** @param create whether the queue may be auto-created */
     record Queue(String name, boolean create) implements Address {}
 
-    /**
-     * A topic: the exchange of that name or else a key of {@value #DEFAULT_TOPICS}.
-     *
-     * @param exchangeOnly whether it is nothing if there is no such exchange
-     */
+    /** A topic: the exchange with this name or, unless {@code exchangeOnly}, a routing key of {@code amq.topic}. */
     record Topic(String name, boolean exchangeOnly) implements Address {}
 
     /**
-     * An exchange.
-     *
-     * @param key the routing or binding key; null if each message has its own, or for all
-     * @param rabbit whether it is named in RabbitMQ 4's form
+     * @param key the routing or binding key; null to route by subject or to bind to all keys
+     * @param rabbit whether the address uses the RabbitMQ 4 syntax
      */
     record Exchange(String name, String key, boolean rabbit) implements Address {}
 
-    /** None of these. */
     record Invalid(String reason) implements Address {}
 
     static Address parse(String text, NodeKind kind) {
@@ -63,10 +55,10 @@ sealed interface Address {
 
     private static Address checked(Address address, String name) {
         if (name.isEmpty()) {
-            return new Invalid("the address names nothing");
+            return new Invalid("the address has an empty name");
         }
         if (!Destination.fits(name)) {
-            return new Invalid("the name is longer than " + Destination.MAX_KEY_BYTES + " bytes");
+            return new Invalid("the address name is longer than " + Destination.MAX_KEY_BYTES + " bytes");
         }
         return address;
     }
@@ -93,7 +85,7 @@ sealed interface Address {
         };
     }
 
-    /** One of RabbitMQ's forms, or null. */
+    /** Parses a RabbitMQ-style address; returns null for any other form. */
     private static Address path(String text) {
         if (text.startsWith("/queues/")) {
             String queue = text.substring(8);
@@ -133,7 +125,7 @@ sealed interface Address {
                 + " /exchanges/:exchange/:routing-key with percent-encoded parts");
     }
 
-    /** Undoes percent-encoding; null if it is none. */
+    /** Decodes percent-encoded UTF-8; returns null if malformed. */
     private static String decoded(String text) {
         if (text.indexOf('%') < 0) {
             return text;

@@ -2,17 +2,14 @@ package io.sluicemq.protocol.amqp10.terminus;
 
 import java.util.function.Consumer;
 
-/**
- * The answer to a question about a terminus. Exactly one of the two methods is called, exactly once, on the client's loop; perhaps
- * before the question's method returns.
- */
+/** Receives a result or an AMQP 1.0 error, exactly once, on the connection's event loop and possibly synchronously. */
 public interface Answer<T> {
 
     void done(T result);
 
     void refused(TerminusError error);
 
-    /** One that goes on with what is done, and whose refusal is that of {@code answer}. */
+    /** Returns a callback that runs {@code then} on success and forwards failure to {@code callback}. */
     static <T> Answer<T> passing(Answer<?> answer, Consumer<T> then) {
         return new Answer<>() {
             @Override

@@ -3,24 +3,23 @@ package io.sluicemq.protocol.amqp10.terminus;
 import java.nio.charset.StandardCharsets;
 
 /**
- * Where messages are published to.
+ * The exchange and routing key that an address resolves to.
  *
- * @param exchange an exchange's name; empty for the default exchange
- * @param routingKey the key of all messages; null if each one's subject is its key
- * @param unreached what it means for a message that it reaches no queue there
+ * @param exchange the exchange name; empty for the default exchange
+ * @param routingKey the fixed routing key; null to use each message's subject
  */
 public record Destination(String exchange, String routingKey, Unreached unreached) {
 
-    /** The longest routing key in bytes of UTF-8: what AMQP 0-9-1 can carry. */
+    /** The maximum routing key length in UTF-8 bytes, as in AMQP 0-9-1. */
     public static final int MAX_KEY_BYTES = 255;
 
-    /** What it means for a message that it reaches no queue. */
+    /** The outcome for a message that reaches no queue. */
     public enum Unreached {
-        /** Nothing: nobody is subscribed. The message is accepted. */
+        /** Accepted: a topic need not have subscribers. */
         ACCEPTED,
-        /** The message is released, as RabbitMQ does for exchanges that are named as such. */
+        /** Released, as RabbitMQ does for {@code /exchanges/} addresses. */
         RELEASED,
-        /** The queue is gone: the message is rejected with {@code amqp:not-found}. */
+        /** Rejected with {@code amqp:not-found}: the queue was deleted. */
         NOT_FOUND
     }
 
@@ -28,11 +27,7 @@ public record Destination(String exchange, String routingKey, Unreached unreache
         return new Destination("", name, Unreached.NOT_FOUND);
     }
 
-    /**
-     * The routing key of a message; null if its subject is too long for one.
-     *
-     * @param subject may be null
-     */
+    /** Returns the routing key for a message, or null if the subject is too long. The subject may be null. */
     public String keyOf(String subject) {
         if (routingKey != null) {
             return routingKey;

@@ -7,14 +7,11 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.terminus.Destination.Unreached;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 
-/**
- * Finds what an address names, and makes the queue that it names if there is none and that is wanted. Owned by the client's loop; it
- * keeps nothing, so that what it says is as true as the topology.
- */
+/** Resolves addresses against the current topology, without caching, and auto-creates queues where allowed. */
 @LoopOwned
 final class Destinations {
 
-    /** What the names of the broker's own begin with; only the broker makes them. */
+    /** Queues with this prefix are never auto-created. */
     private static final String RESERVED = "amq.";
 
     private final Client client;
@@ -27,7 +24,6 @@ final class Destinations {
         this.newQueues = newQueues;
     }
 
-    /** Where messages for an address go. */
     void resolve(String address, NodeKind kind, Answer<Destination> answer) {
         switch (Address.parse(address, kind)) {
             case Address.Invalid invalid -> answer.refused(TerminusError.invalid(invalid.reason()));
@@ -42,7 +38,7 @@ final class Destinations {
         }
     }
 
-    /** Whether a plain name is an exchange's and no queue's. */
+    /** Returns whether the name belongs to an exchange and not also to a queue. */
     boolean exchangeWins(String name) {
         if (!exists(name)) {
             return false;
@@ -52,7 +48,6 @@ final class Destinations {
         return !queue[0];
     }
 
-    /** Whether there is an exchange of that name. */
     boolean exists(String exchange) {
         return client.checkExchange(exchange) != Client.NO_EXCHANGE;
     }
@@ -78,7 +73,7 @@ final class Destinations {
                         Answer.passing(answer, made -> answer.done(Destination.queue(name))))));
     }
 
-    /** Makes a queue that wasn't there, if {@code wanted} and nothing speaks against it. */
+    /** Auto-creates a queue if requested and allowed; otherwise fails with {@code missing}. */
     void create(String name, boolean wanted, BrokerError missing, Answer<Void> answer) {
         if (!wanted || !autoCreateQueues || name.startsWith(RESERVED)) {
             answer.refused(TerminusError.of(missing));
@@ -102,12 +97,11 @@ final class Destinations {
         switch (client.checkExchange(name)) {
             case Client.NO_EXCHANGE -> answer.refused(TerminusError.notFound("exchange", name));
             case Client.INTERNAL_EXCHANGE -> answer.refused(new TerminusError(
-                    AmqpError.NOT_ALLOWED, "exchange '" + name + "' is internal: nobody publishes to it directly"));
+                    AmqpError.NOT_ALLOWED, "exchange '" + name + "' is internal and cannot be published to"));
             default -> answer.done(new Destination(name, key, unreached));
         }
     }
 
-    /** Refuses what the user may not publish to. */
     private boolean refuses(String exchange, String key, Answer<Destination> answer) {
         BrokerError refusal = client.publishRefusal(exchange, key);
         if (refusal != null) {

@@ -6,18 +6,15 @@ import org.apache.qpid.protonj2.types.messaging.DeleteOnNoLinks;
 import org.apache.qpid.protonj2.types.messaging.LifetimePolicy;
 import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
 
-/**
- * A queue or topic that was made for a link (part 3, §3.5.10), and the links of this connection that use it. Owned by the client's
- * loop.
- */
+/** A dynamic node (part 3, §3.5.10): a temporary queue or topic, with a count of the local links that use it. */
 @LoopOwned
 final class DynamicNode {
 
-    /** How long one lives; its connection's end is the latest. */
+    /** When the node is deleted. It never outlives its connection. */
     enum Lifetime {
-        /** As long as the link it was made for. */
+        /** With the link that created it. */
         CREATING_LINK(DeleteOnClose.getInstance()),
-        /** As long as any link of its connection leads to it or from it. */
+        /** With the last link of its connection that uses it. */
         ANY_LINK(DeleteOnNoLinks.getInstance());
 
         private final LifetimePolicy policy;
@@ -36,10 +33,10 @@ final class DynamicNode {
     private final Lifetime lifetime;
     private final LinkKey creator;
     private int links;
-    /** How many of them are links that it was made for: one and, for a moment, the same that has come back. */
+    /** References from the creating link: normally one, briefly two while it reattaches. */
     private int creatingLinks;
 
-    /** A link, by what tells it from the others of its connection. */
+    /** Identifies a link within its connection. */
     record LinkKey(String name, boolean fromPeer) {}
 
     DynamicNode(String name, boolean topic, Lifetime lifetime, LinkKey creator) {
@@ -61,7 +58,7 @@ final class DynamicNode {
         return lifetime;
     }
 
-    /** One more link uses it: the one that it was made for, perhaps when that comes back, or another. */
+    /** Adds a reference from a link. */
     Link link(LinkKey by, TerminusExpiryPolicy expiry) {
         boolean creating = by.equals(creator);
         links++;
@@ -71,7 +68,7 @@ final class DynamicNode {
         return new Link(this, creating, expiry);
     }
 
-    /** A link's use of a dynamic node. */
+    /** One link's reference to the node. */
     @LoopOwned
     static final class Link {
 
@@ -90,7 +87,7 @@ final class DynamicNode {
             return node;
         }
 
-        /** The link has ended in some way; returns whether its node ends by it. */
+        /** Releases the reference if the terminus expires; returns whether the node must now be deleted. */
         boolean ends(LinkEnd how) {
             if (ended || !how.ends(expiry)) {
                 return false;
@@ -99,7 +96,6 @@ final class DynamicNode {
             return node.lifetime == Lifetime.CREATING_LINK ? creating && node.creatingLinks == 0 : node.links == 0;
         }
 
-        /** It doesn't use the node, which may have gone already. */
         void leave() {
             ended = true;
             node.links--;

@@ -20,8 +20,8 @@ import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 
 /**
- * The queues and topics that were made for this connection's links. A queue is exclusive, so that all may send to it and only this
- * connection can consume; a topic is a fanout exchange. Owned by the client's loop; all that is in it exists.
+ * Creates and deletes a connection's dynamic nodes. A temporary queue is exclusive: any connection can publish to it,
+ * but only its owner can consume. A temporary topic is a fanout exchange.
  */
 @LoopOwned
 final class DynamicNodes {
@@ -37,7 +37,6 @@ final class DynamicNodes {
         this.names = names;
     }
 
-    /** Makes one as a terminus' properties ask for it. */
     void create(NodeKind kind, Map<Symbol, Object> properties, LinkKey creator, Answer<DynamicNode> answer) {
         Lifetime lifetime;
         try {
@@ -78,16 +77,16 @@ final class DynamicNodes {
     private static TerminusError notOffered(String policy) {
         return new TerminusError(
                 AmqpError.NOT_IMPLEMENTED,
-                "the lifetime policy " + policy + " is not offered; use delete-on-close or delete-on-no-links");
+                "the lifetime policy " + policy + " is not supported; use delete-on-close or delete-on-no-links");
     }
 
-    /** A link's use of what it was answered to lead to; null if that is no dynamic node of this connection. */
+    /** Adds a reference to the named node; returns null if it is not a dynamic node of this connection. */
     DynamicNode.Link link(String name, LinkKey by, TerminusExpiryPolicy expiry) {
         DynamicNode node = nodes.get(name);
         return node == null ? null : node.link(by, expiry);
     }
 
-    /** A link has ended; answers when the node that ends by it, if one does, has gone. */
+    /** Deletes the node if its lifetime ends with this link, then completes the callback. */
     void ended(DynamicNode.Link link, LinkEnd how, Answer<Void> answer) {
         if (link == null || !link.ends(how) || !nodes.remove(link.node().name(), link.node())) {
             answer.done(null);
@@ -113,7 +112,7 @@ final class DynamicNodes {
         }
     }
 
-    /** The connection ends. Exclusive queues go with the client. */
+    /** Deletes the temporary topics on connection close. The broker session deletes the exclusive queues. */
     void clear() {
         for (DynamicNode node : List.copyOf(nodes.values())) {
             if (node.isTopic()) {

@@ -9,18 +9,17 @@ import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.UnsignedLong;
 
 /**
- * A source's filter set, read (part 3, §3.5.8). What is not understood takes no part, and is missing in the set that the attach is
- * answered with.
+ * A source's parsed filter set (part 3, §3.5.8). Unknown filters are ignored and omitted from the attach response.
  *
- * @param selector null for all messages
- * @param noLocal not the messages that this connection has published
- * @param bindingKey the key of a subscription to an exchange; null for all
- * @param wanted the filters that were understood, as they came, by the kind that they are
+ * @param selector null to match all messages
+ * @param noLocal whether to exclude messages published by this connection
+ * @param bindingKey the binding key for an exchange subscription; null to match all keys
+ * @param wanted the original entries of the recognized filters
  */
 record Filters(MessageFilter selector, boolean noLocal, String bindingKey,
         Map<Kind, Map.Entry<Symbol, Object>> wanted) {
 
-    /** The kinds of filters, which a descriptor names: by number or by symbol, as registered by Apache Qpid. */
+    /** The supported filters, with the numeric and symbolic descriptors registered by Apache Qpid. */
     enum Kind {
         DIRECT_BINDING(0, "legacy-amqp-direct-binding:string"),
         TOPIC_BINDING(1, "legacy-amqp-topic-binding:string"),
@@ -98,11 +97,7 @@ record Filters(MessageFilter selector, boolean noLocal, String bindingKey,
         }
     }
 
-    /**
-     * The set to answer with; null if it is empty.
-     *
-     * @param bindings whether the key of a binding is one of them
-     */
+    /** Returns the filters for the attach response, or null if none. {@code bindings} includes binding key filters. */
     Map<Symbol, Object> honoured(boolean bindings) {
         Map<Symbol, Object> honoured = new LinkedHashMap<>();
         wanted.forEach((kind, filter) -> {

@@ -6,32 +6,28 @@ import org.apache.qpid.protonj2.types.messaging.Target;
 import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
 
 /**
- * How long the state of a link's deliveries is kept when it has ended without being closed (part 3, §3.5.3, §3.5.4): as long as a
- * terminus of its policy and timeout lives. What is dynamic ends with its connection; what one link of a shared subscription has not
- * settled is for the others.
+ * Derives the retention time of a suspended link from its terminus expiry policy and timeout (part 3, §3.5.3, §3.5.4).
+ * Nothing is retained for dynamic nodes, which end with the connection, or for shared subscriptions, whose unsettled
+ * deliveries go to the other consumers.
  */
 public final class Keeping {
 
-    /** What {@link #seconds} is for ever. */
+    /** Unlimited retention. */
     public static final long EVER = -1;
 
-    /** Some hundred years. */
+    /** 100 years. */
     private static final long LONGEST_SECONDS = 3_155_760_000L;
 
     private Keeping() {}
 
-    /** In seconds, {@link #EVER}, or 0 if not beyond the connection. */
+    /** Returns the retention time, {@link #EVER}, or 0 if the state does not outlive the connection. */
     public static long seconds(Source wanted) {
         return wanted.isDynamic() || Subscriptions.has(wanted, Subscriptions.SHARED)
                 ? 0
                 : seconds(wanted.getExpiryPolicy(), wanted.getTimeout());
     }
 
-    /**
-     * In seconds, {@link #EVER}, or 0 if not beyond the connection.
-     *
-     * @param wanted null if there is none
-     */
+    /** Returns the retention time as for a source. The target may be null. */
     public static long seconds(Target wanted) {
         return wanted == null || wanted.isDynamic() ? 0 : seconds(wanted.getExpiryPolicy(), wanted.getTimeout());
     }
@@ -43,7 +39,7 @@ public final class Keeping {
         return timeout == null ? 0 : Math.min(timeout.longValue(), LONGEST_SECONDS);
     }
 
-    /** The timeout that an answer says. */
+    /** Returns the timeout for the attach response. */
     static UnsignedInteger timeout(UnsignedInteger wanted) {
         return wanted == null ? UnsignedInteger.ZERO : wanted;
     }

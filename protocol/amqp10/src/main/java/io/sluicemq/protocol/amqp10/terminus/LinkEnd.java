@@ -2,21 +2,18 @@ package io.sluicemq.protocol.amqp10.terminus;
 
 import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
 
-/** How a link has ended, which decides with its expiry policy whether its terminus lives on (part 3, §3.5.6). */
+/** Why a link ended. Together with the expiry policy, this decides whether its terminus expires (part 3, §3.5.6). */
 public enum LinkEnd {
-    /** By the client's detach that closes it: the terminus goes. */
+    /** The client sent a closing detach. The terminus is destroyed. */
     CLOSED,
-    /**
-     * By an error, or since another link has its name: the terminus goes, but not a subscription that others may find by its name. Its
-     * client has not asked for that.
-     */
+    /** The link failed or was stolen. The terminus is destroyed, but named subscriptions survive. */
     FAILED,
-    /** By the client's detach that doesn't close it. */
+    /** The client sent a non-closing detach. */
     DETACHED,
-    /** With its session; also for a link that was detached before. */
+    /** The session ended. Also applies to links detached earlier. */
     SESSION_ENDED;
 
-    /** Whether a terminus of that policy, without a timeout, goes by this. */
+    /** Returns whether this cause expires a terminus with the given policy and no timeout. */
     public boolean ends(TerminusExpiryPolicy policy) {
         return switch (this) {
             case CLOSED, FAILED -> true;

@@ -12,13 +12,13 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * What queues are made with that nobody has declared: priorities, and what is configured for messages that nobody takes. Queues that
- * such messages go to are made as well if they aren't there, without anything of that kind of their own. Owned by the client's loop.
+ * Auto-creates queues with priority support and the configured dead-letter and expiry settings. Missing dead-letter and
+ * expiry queues are created too, without such settings of their own.
  */
 @LoopOwned
 final class NewQueues {
 
-    /** Messages have priorities from 0 to 9 (§3.2.1), and every queue that is made here tells them apart. */
+    /** Every queue created here supports priorities 0 to 9 (§3.2.1). */
     static final Map<String, Object> WITH_PRIORITIES = Map.of("x-max-priority", 9);
 
     private static final String DEFAULT_EXCHANGE = "";
@@ -29,28 +29,28 @@ final class NewQueues {
         this.client = client;
     }
 
-    /** Makes a durable one for all, unless there is one by now. */
+    /** Creates a durable, non-exclusive queue unless it already exists. */
     void make(String name, Answer<Void> answer) {
         arguments(name, WITH_PRIORITIES, Answer.passing(answer, arguments -> declare(name, arguments, answer)));
     }
 
     /**
-     * Adds to a queue's arguments what is configured for its address; answers when the queues are there which that refers to.
+     * Adds the address settings to the queue arguments and creates the queues that they refer to.
      *
-     * @param address by which it is configured: the queue's name, or the topic's that it is subscribed to
+     * @param address the queue name, or the topic name for a subscription queue
      */
     void arguments(String address, Map<String, Object> given, Answer<Map<String, Object>> answer) {
         Undeliverable configured = client.undeliverable(address);
         String letters = configured.deadLetterAddress();
         String expired = configured.expiryAddress();
         if (address.equals(letters) || address.equals(expired)) {
-            answer.done(given); // they have arrived: there is nothing where they could go from here
+            answer.done(given); // a queue must not dead-letter to itself
             return;
         }
         Map<String, Object> arguments = new HashMap<>(given);
         Set<String> needed = new LinkedHashSet<>();
         if (configured.maxDeliveryAttempts() != Undeliverable.UNLIMITED) {
-            // The limit counts how often a message comes back.
+            // x-delivery-limit counts redeliveries, not attempts.
             arguments.put("x-delivery-limit", configured.maxDeliveryAttempts() - 1);
         }
         if (letters != null) {
@@ -83,7 +83,7 @@ final class NewQueues {
         client.declareQueue(new QueueSpec(name, true, false, false, arguments), new On<>(
                 status -> answer.done(null),
                 error -> {
-                    // Somebody was faster, and wanted it otherwise: it is there.
+                    // Another client created the queue first, with different settings.
                     if (error instanceof BrokerError.Inequivalent || error instanceof BrokerError.Locked) {
                         answer.done(null);
                     } else {

@@ -2,9 +2,8 @@ package io.sluicemq.protocol.amqp10.terminus;
 
 import org.apache.qpid.protonj2.types.Symbol;
 
-/** What kind of node a client says an address is: by a capability of its source or target, or by an annotation of a message. */
+/** The destination type that a client specifies in a terminus capability or message annotation. */
 public enum NodeKind {
-    /** It doesn't say. */
     ANY(null),
     QUEUE("queue"),
     TOPIC("topic"),
@@ -19,7 +18,7 @@ public enum NodeKind {
         this.capability = capability == null ? null : Symbol.valueOf(capability);
     }
 
-    /** The first kind among a terminus' capabilities, which may be null. */
+    /** Returns the first kind found in the capabilities, which may be null. */
     static NodeKind of(Symbol[] capabilities) {
         if (capabilities != null) {
             for (Symbol each : capabilities) {
@@ -33,14 +32,14 @@ public enum NodeKind {
         return ANY;
     }
 
-    /** What a message's annotation {@code x-opt-jms-dest} or {@code x-opt-jms-reply-to} says; it may be null. */
+    /** Decodes an {@code x-opt-jms-dest} or {@code x-opt-jms-reply-to} value, which may be null. */
     public static NodeKind ofAnnotation(Object annotation) {
         return annotation instanceof Byte number && number >= 0 && number < BY_ANNOTATION.length
                 ? BY_ANNOTATION[number]
                 : ANY;
     }
 
-    /** The capability that says so; null for {@link #ANY}. */
+    /** Returns null for {@link #ANY}. */
     Symbol capability() {
         return capability;
     }

@@ -4,15 +4,15 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Reply;
 import java.util.function.Consumer;
 
-/** A broker's reply as two continuations. */
+/** Adapts two lambdas to a broker callback. */
 record On<T>(Consumer<T> then, Consumer<BrokerError> otherwise) implements Reply<T> {
 
-    /** One whose failure is the refusal of {@code answer}. */
+    /** Runs {@code then} on success and forwards failure as an AMQP 1.0 error. */
     static <T> On<T> success(Answer<?> answer, Consumer<T> then) {
         return new On<>(then, error -> answer.refused(TerminusError.of(error)));
     }
 
-    /** One that nobody waits for: what is to go is gone, or goes with the client. */
+    /** Ignores the result, for best-effort deletions. */
     static <T> On<T> nobody() {
         return new On<>(result -> {}, error -> {});
     }

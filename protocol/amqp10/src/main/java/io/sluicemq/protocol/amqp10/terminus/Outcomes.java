@@ -10,7 +10,7 @@ import org.apache.qpid.protonj2.types.messaging.Rejected;
 import org.apache.qpid.protonj2.types.messaging.Released;
 import org.apache.qpid.protonj2.types.messaging.Source;
 
-/** The outcomes of a source's deliveries (part 3, §3.5.3): all four, or those of them that are asked for. */
+/** Negotiates a source's outcomes (part 3, §3.5.3): the requested standard outcomes, or all four by default. */
 final class Outcomes {
 
     private static final List<Symbol> ALL = List.of(
@@ -19,7 +19,6 @@ final class Outcomes {
 
     private Outcomes() {}
 
-    /** Answers what a source asks for. */
     static void answer(Source wanted, Source answer) {
         Symbol[] asked = wanted.getOutcomes() == null ? new Symbol[0] : wanted.getOutcomes();
         Symbol[] known = Arrays.stream(asked).filter(ALL::contains).toArray(Symbol[]::new);

@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
-/** What a peer asks for can't be. */
+/** Thrown when the requested source or target is invalid or unsupported. */
 final class Refused extends Exception {
 
     private static final long serialVersionUID = 1L;

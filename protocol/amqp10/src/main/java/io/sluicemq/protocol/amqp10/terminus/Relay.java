@@ -10,10 +10,7 @@ import java.util.List;
 import java.util.Map;
 import org.apache.qpid.protonj2.types.messaging.Target;
 
-/**
- * The anonymous relay: a link without an address, each of whose messages names its own ({@code to}). Owned by the client's loop. It
- * remembers where the addresses in use lead, no more than {@value #REMEMBERED} of them.
- */
+/** A target without an address: each message is routed by its {@code to} field. Resolved addresses are cached. */
 @LoopOwned
 public final class Relay implements TargetNode {
 
@@ -32,7 +29,7 @@ public final class Relay implements TargetNode {
                 }
             };
 
-    /** Messages whose address is being looked up, in their order, by address and kind. */
+    /** The callbacks of lookups in flight, in request order. */
     private final Map<Asked, List<Answer<Destination>>> waiting = new HashMap<>();
 
     private record Asked(String to, NodeKind kind) {}
@@ -53,7 +50,7 @@ public final class Relay implements TargetNode {
         return answer;
     }
 
-    /** Where an address leads, if that is known; else null, and {@link #resolve} is to be asked. Allocates nothing. */
+    /** Returns the cached destination without allocating, or null if the caller must use {@link #resolve}. */
     public Destination known(String to, NodeKind kind) {
         Map<NodeKind, Destination> byKind = known.get(to);
         Destination destination = byKind == null ? null : byKind.get(kind);
@@ -67,11 +64,10 @@ public final class Relay implements TargetNode {
     }
 
     /**
-     * Finds where an address leads. A queue that isn't there is made, as at an attach. Questions about one address and kind are
-     * answered in their order, and {@link #known} says nothing of it before.
+     * Resolves an address, auto-creating a queue as an attach does. To preserve message order, lookups for one address
+     * and kind complete in order, and {@link #known} returns null until they have.
      *
-     * @param to may be null, which is refused with {@code amqp:precondition-failed}
-     * @param kind what the message says of it
+     * @param to the address; null fails with {@code amqp:precondition-failed}
      */
     public void resolve(String to, NodeKind kind, Answer<Destination> reply) {
         if (to == null || to.isEmpty()) {
@@ -90,7 +86,7 @@ public final class Relay implements TargetNode {
             @Override
             public void done(Destination destination) {
                 waiting.remove(asked);
-                // Whether somebody still waits at an address for replies shows only by asking.
+                // Reply addresses are not cached, because only a lookup shows whether the requester is still there.
                 if (!to.startsWith(ReplyAddress.PREFIX)) {
                     known.computeIfAbsent(to, key -> new EnumMap<>(NodeKind.class)).put(kind, destination);
                 }
@@ -105,7 +101,7 @@ public final class Relay implements TargetNode {
         });
     }
 
-    /** A message for an address has reached nothing: what was known of it is not true any more. */
+    /** Evicts an address whose destination no longer exists. */
     public void missed(String to) {
         known.remove(to);
     }

@@ -6,17 +6,14 @@ import java.util.Map;
 import org.apache.qpid.protonj2.types.messaging.Source;
 
 /**
- * What a client's receiving link is fed from.
+ * The queue and consumer settings that a link's source resolves to.
  *
- * @param linkName the name of the link
- * @param queue the queue to consume from
- * @param answer what the attach is answered with
- * @param browses it sees the messages and leaves them where they are
- * @param noLocal not the messages that this connection has published; for subscriptions the queue sees to that
- * @param exclusive nobody else may consume at the same time
- * @param filter which messages it wants, null for all; for subscriptions the queue sees to that
- * @param tenure what becomes of the queue when the link ends
- * @param dynamic its link to a dynamic node of this connection; null if it is fed by another
+ * @param answer the source for the attach response
+ * @param browses whether the link receives copies and leaves the messages in the queue
+ * @param noLocal whether to skip this connection's messages; false for subscriptions, whose queue filters them
+ * @param exclusive whether the link must be the only consumer
+ * @param filter the selector, or null; null for subscriptions, whose queue applies it
+ * @param dynamic the reference to a dynamic node of this connection, or null
  */
 public record SourceNode(
         String linkName,
@@ -29,35 +26,30 @@ public record SourceNode(
         Tenure tenure,
         DynamicNode.Link dynamic) {
 
-    /** What becomes of a source's queue when its link ends. */
+    /** Determines whether the queue is deleted when the link ends. */
     public enum Tenure {
-        /** It isn't the link's. */
+        /** An ordinary queue, unaffected by the link. */
         STANDING,
-        /** A subscription's, known to its connection alone: it goes as the expiry policy says. */
+        /** A subscription private to its connection, deleted according to the expiry policy. */
         OWN,
-        /** A subscription's that is found again by its name: it goes when the client closes the link, or by a timeout. */
+        /** A subscription resumable by link name, deleted on close or after its timeout. */
         NAMED,
-        /** A durable subscription's: it goes when the client closes the link. */
+        /** A durable subscription, deleted when the client closes the link. */
         DURABLE,
-        /** A durable subscription's that several links may share: it goes when its client closes the last of them. */
+        /** A shared durable subscription, deleted when a client closes its last link. */
         SHARED,
-        /** A subscription's that several links may share: it goes with the last of them. */
+        /** A shared non-durable subscription, deleted when its last link ends. */
         SHARED_VOLATILE,
-        /** A durable subscription's that was only looked up: closing the link asks for it to be deleted. */
+        /** A durable subscription that was only looked up. Closing the link unsubscribes it. */
         LOOKED_UP
     }
 
-    /** Whether something may be left of it when its link is detached that goes with the session. */
+    /** Returns whether a detached link may leave state that must be cleaned up when the session ends. */
     public boolean endsWithSession() {
         return tenure == Tenure.OWN || dynamic != null;
     }
 
-    /**
-     * The consumer for it, with a limit as credit.
-     *
-     * @param settled whether the link sends its deliveries settled
-     * @param priority among the queue's consumers
-     */
+    /** Returns the specification of a credit-limited consumer. {@code settled} selects pre-settled delivery. */
     public ConsumerSpec consumer(boolean settled, int priority) {
         return new ConsumerSpec(
                 queue, linkName, settled || browses, exclusive, noLocal, 0, ConsumerSpec.Credit.LIMIT, priority,

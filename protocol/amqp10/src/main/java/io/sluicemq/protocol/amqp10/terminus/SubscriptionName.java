@@ -1,40 +1,38 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
 /**
- * The names of subscriptions and of their queues. A queue's name is made of a word for its kind, the container's id and the
- * subscription's name, with a colon between and colons and percent signs inside percent-encoded, so that no two subscriptions have
- * the same. Global ones have no container id.
+ * Builds subscription queue names of the form {@code kind:container:name}. Colons and percent signs are percent-encoded
+ * to keep names unique. Global subscriptions omit the container ID.
  */
 final class SubscriptionName {
 
-    /** Between a subscription's name and what tells its links apart: {@code name|2}, {@code name|global}. */
+    /** Separates the subscription name from the link suffix: {@code name|2}, {@code name|global}. */
     private static final char DELIMITER = '|';
 
     private SubscriptionName() {}
 
-    /** The name of the subscription that a link with the capability {@code shared} is one of. */
+    /** Extracts a shared subscription's name from a link name. */
     static String ofShared(String linkName) {
         int delimiter = linkName.lastIndexOf(DELIMITER);
         return delimiter < 0 ? linkName : linkName.substring(0, delimiter);
     }
 
-    /** Whether a link's name says that its subscription is of no container. */
     static boolean saysGlobal(String linkName) {
         int delimiter = linkName.lastIndexOf(DELIMITER);
         return delimiter >= 0 && linkName.startsWith("global", delimiter + 1);
     }
 
-    /** @param container null for a global one */
+    /** @param container null for a global subscription */
     static String durable(String container, String name) {
         return queue("subscription", container, name);
     }
 
-    /** @param container null for a global one */
+    /** @param container null for a global subscription */
     static String sharedVolatile(String container, String name) {
         return queue("shared-subscription", container, name);
     }
 
-    /** A subscription that its link's name finds again as long as it lives. */
+    /** Returns the queue name of a non-durable subscription that can be resumed by link name. */
     static String resumable(String container, String linkName) {
         return queue("link", container, linkName);
     }

@@ -21,8 +21,8 @@ import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 
 /**
- * Sources that are subscriptions: each has a queue that is bound to what it subscribes to. Owned by the client's loop. What outlives
- * the connection is known by its queue's name and arguments alone; what doesn't is in {@code own}, by its link's name.
+ * Creates, resumes and deletes topic subscriptions, each of which is a bound queue. A subscription that outlives the
+ * connection is described entirely by its queue's name and arguments.
  */
 @LoopOwned
 final class Subscriptions {
@@ -36,7 +36,7 @@ final class Subscriptions {
 
     private static final String EXPIRES = "x-expires";
 
-    /** What a queue can count, some hundred years. */
+    /** 100 years, which is within the range of the queue expiry timer. */
     private static final long LONGEST_SECONDS = 3_155_760_000L;
 
     private final Client client;
@@ -45,17 +45,11 @@ final class Subscriptions {
     private final NewQueues newQueues;
     private final Map<String, Own> own = new HashMap<>();
 
-    /**
-     * A subscription that this connection alone knows.
-     *
-     * @param holder the answer to the attach of the link that has it, by which that one is told from those before it
-     */
+    /** @param holder the owning link's attach response, whose identity distinguishes it from earlier links */
     private record Own(QueueSpec queue, Terms terms, Source holder) {}
 
-    /** What a subscription is bound to. */
     private record Bound(String exchange, String key) {}
 
-    /** What is asked for. */
     private record Request(
             String linkName, Source wanted, NodeKind kind, Terms terms, Filters filters, boolean keyHonoured,
             Bound bound,
@@ -68,7 +62,7 @@ final class Subscriptions {
         this.newQueues = newQueues;
     }
 
-    /** Opens one to a topic: the exchange of that name or else a key of {@code amq.topic}. */
+    /** Subscribes to the exchange named after the topic, or otherwise to that key of {@code amq.topic}. */
     void toTopic(
             String linkName, Source wanted, NodeKind kind, Address.Topic topic, Filters filters,
             Answer<SourceNode> answer) {
@@ -80,7 +74,7 @@ final class Subscriptions {
         }
     }
 
-    /** Opens one to what an exchange routes with a key, or to all that it routes by a key that matches everything. */
+    /** Subscribes to an exchange with the requested binding key, or with a match-all key by default. */
     void toExchange(
             String linkName, Source wanted, NodeKind kind, Address.Exchange address, Filters filters,
             Answer<SourceNode> answer) {
@@ -153,7 +147,7 @@ final class Subscriptions {
         return timeout == null ? 0 : Math.min(timeout.longValue(), LONGEST_SECONDS);
     }
 
-    // ---- known to this connection alone
+    // ---- private subscriptions
 
     private void own(Request request, Answer<SourceNode> answer) {
         Own existing = own.get(request.linkName);
@@ -179,20 +173,20 @@ final class Subscriptions {
         });
     }
 
-    // ---- found by name
+    // ---- named subscriptions
 
-    /** Continues the subscription of a queue's name, if its terms are the same; else that one ends and this one begins, empty. */
+    /** Resumes the subscription if its definition is unchanged; otherwise replaces it with an empty one. */
     private void named(Request request, QueueSpec wanted, Tenure tenure, Answer<SourceNode> answer) {
         client.describeQueue(wanted.name(), new On<>(
                 found -> {
                     Terms terms = Terms.of(found.arguments());
                     if (terms.topic() == null) {
                         answer.refused(new TerminusError(
-                                AmqpError.PRECONDITION_FAILED, "queue '" + found.name() + "' is no subscription's"));
+                                AmqpError.PRECONDITION_FAILED, "queue '" + found.name() + "' is not a subscription"));
                     } else if (terms.shared() != request.terms.shared()) {
                         answer.refused(new TerminusError(
                                 AmqpError.NOT_ALLOWED,
-                                "there is a subscription of this name that is " + (terms.shared() ? "" : "not ")
+                                "a subscription with this name exists and is " + (terms.shared() ? "" : "not ")
                                         + "shared"));
                     } else if (terms.equals(request.terms)) {
                         declareNamed(request, found, tenure, answer);
@@ -223,7 +217,7 @@ final class Subscriptions {
         begin(request, queue, answer, configured -> declareNamed(request, configured, tenure, answer));
     }
 
-    /** A queue that is not there yet gets what is configured for its topic. */
+    /** Applies the topic's address settings to a new queue. */
     private void begin(Request request, QueueSpec queue, Answer<?> answer, Consumer<QueueSpec> then) {
         newQueues.arguments(
                 request.terms.topic(), queue.arguments(),
@@ -236,8 +230,8 @@ final class Subscriptions {
     }
 
     /**
-     * Declares a queue and binds it. One that is there already is declared as it is: it may be about to go, and then is made again.
-     * It is bound again, too, since its topic's exchange may be another than when it was made.
+     * Declares and binds the queue. An existing queue is redeclared because it may be about to be deleted, and rebound
+     * because the topic may now map to a different exchange.
      */
     private void declare(Request request, QueueSpec queue, Answer<?> answer, Consumer<String> then) {
         client.declareBoundQueue(
@@ -249,7 +243,7 @@ final class Subscriptions {
         return queue.arguments().get(EXPIRES) instanceof Number millis ? millis.longValue() / 1_000 : 0;
     }
 
-    // ---- answers
+    // ---- attach responses
 
     private SourceNode node(Request request, String queue, Tenure tenure, long timeoutSeconds) {
         Source wanted = request.wanted;
@@ -286,9 +280,9 @@ final class Subscriptions {
         return capabilities.isEmpty() ? null : capabilities.toArray(Symbol[]::new);
     }
 
-    // ---- looking up
+    // ---- lookup
 
-    /** The durable subscription that a link's name belongs to; refused with {@code amqp:not-found} if there is none. */
+    /** Finds the durable subscription for a link name, or fails with {@code amqp:not-found}. */
     void lookup(String linkName, Answer<SourceNode> answer) {
         lookup(linkName, container, linkName, answer, () -> {
             String name = SubscriptionName.ofShared(linkName);
@@ -337,9 +331,9 @@ final class Subscriptions {
                 linkName, queue.name(), answer, false, false, !terms.shared(), null, Tenure.LOOKED_UP, null);
     }
 
-    // ---- the end
+    // ---- cleanup
 
-    /** A link has ended, its consumer before it; answers when what goes with it has gone. */
+    /** Deletes the subscription if it ends with the link. The consumer must already be cancelled. */
     void ended(SourceNode source, LinkEnd how, Answer<Void> answer) {
         boolean goes = switch (source.tenure()) {
             case STANDING -> false;
@@ -364,20 +358,20 @@ final class Subscriptions {
         }));
     }
 
-    /** The queue of a subscription has gone before anything was consumed from it. */
+    /** Called when the queue was deleted before the link could subscribe. */
     void lost(SourceNode source) {
         if (source.tenure() == Tenure.OWN && isOwn(source)) {
             own.remove(source.linkName());
         }
     }
 
-    /** Whether the subscription is still that link's: another of its name may have resumed it, or begun anew. */
+    /** Returns false if a later link with the same name has resumed or replaced the subscription. */
     private boolean isOwn(SourceNode source) {
         Own current = own.get(source.linkName());
         return current != null && current.holder == source.answer();
     }
 
-    /** The connection ends: what is exclusive goes with the client. */
+    /** Called on connection close. The broker session deletes the exclusive queues. */
     void clear() {
         own.clear();
     }

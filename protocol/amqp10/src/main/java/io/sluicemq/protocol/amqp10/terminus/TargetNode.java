@@ -2,25 +2,20 @@ package io.sluicemq.protocol.amqp10.terminus;
 
 import org.apache.qpid.protonj2.types.messaging.Target;
 
-/** What a client's sending link leads to. */
+/** The destination that a producer link's target resolves to. */
 public sealed interface TargetNode permits TargetNode.Fixed, Relay {
 
-    /** The name of the link. */
     String linkName();
 
-    /** What the attach is answered with. */
+    /** Returns the target for the attach response. */
     Target answer();
 
-    /** Whether something may be left of it when its link is detached that goes with the session. */
+    /** Returns whether a detached link may leave state that must be cleaned up when the session ends. */
     default boolean endsWithSession() {
         return this instanceof Fixed fixed && fixed.dynamic() != null;
     }
 
-    /**
-     * One queue, topic or exchange.
-     *
-     * @param dynamic its link to a dynamic node of this connection; null if it leads to another
-     */
+    /** A single queue, topic or exchange. {@code dynamic} is null unless it is a dynamic node of this connection. */
     record Fixed(String linkName, Target answer, Destination destination, DynamicNode.Link dynamic)
             implements TargetNode {}
 }

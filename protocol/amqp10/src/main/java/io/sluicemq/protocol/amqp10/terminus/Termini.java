@@ -14,8 +14,8 @@ import org.apache.qpid.protonj2.types.messaging.TerminusDurability;
 import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
 
 /**
- * What the sources and targets of one connection's links mean (part 3, §3.5). Owned by the client's loop; answers come on it. What
- * was made for this connection alone ends with it.
+ * Maps the sources and targets of one connection's links (part 3, §3.5) to queues, exchanges and subscriptions.
+ * Callbacks run on the connection's event loop.
  */
 @LoopOwned
 public final class Termini {
@@ -28,7 +28,7 @@ public final class Termini {
     private final DynamicNodes dynamicNodes;
     private final Subscriptions subscriptions;
 
-    /** @param containerId what the client calls itself: its durable subscriptions are found by it */
+    /** @param containerId the client's container-id, which scopes its durable subscriptions */
     public Termini(Client client, String containerId, TerminusOptions options) {
         this.client = client;
         this.options = options;
@@ -40,7 +40,7 @@ public final class Termini {
 
     // ---- targets
 
-    /** Finds or makes what a sending link of the client leads to. */
+    /** Resolves the target of a producer link, creating the destination if necessary. */
     public void target(String linkName, Target wanted, Answer<TargetNode> answer) {
         NodeKind kind = NodeKind.of(wanted.getCapabilities());
         if (wanted.isDynamic()) {
@@ -94,7 +94,7 @@ public final class Termini {
         });
     }
 
-    /** A target's own state is that of its deliveries, which is kept for a while and not durably. */
+    /** Targets are never durable: their only state is unsettled deliveries, which are retained in memory. */
     private static Target answered(Target wanted, Symbol capability) {
         Target answer = new Target();
         answer.setAddress(wanted.getAddress());
@@ -110,10 +110,9 @@ public final class Termini {
     // ---- sources
 
     /**
-     * Finds or makes what a receiving link of the client is fed from. Whether its queue can be consumed from shows when that is
-     * tried: {@link BrokerError.ExclusiveUse} is the answer to the second link of a subscription that is not shared. If it can't be,
-     * the source has {@linkplain #ended ended}, {@link LinkEnd#DETACHED detached}; if its queue has gone meanwhile it is
-     * {@linkplain #lost lost}, and may be asked for again.
+     * Resolves the source of a consumer link, creating the queue if necessary. Subscribing may still fail, for example
+     * with {@link BrokerError.ExclusiveUse} for the second link of an unshared subscription; the caller must then call
+     * {@code onLinkEnded}. If the queue was deleted in the meantime, it calls {@link #lost} and may retry.
      */
     public void source(String linkName, Source wanted, Answer<SourceNode> answer) {
         NodeKind kind = NodeKind.of(wanted.getCapabilities());
@@ -130,7 +129,7 @@ public final class Termini {
         }
         String address = wanted.getAddress();
         if (address == null) {
-            answer.refused(TerminusError.invalid("a source needs an address, or to be dynamic"));
+            answer.refused(TerminusError.invalid("a link source must have an address or be dynamic"));
             return;
         }
         Answer<SourceNode> linked = new Answer<>() {
@@ -155,7 +154,7 @@ public final class Termini {
             case Address.Queue queue -> queue(linkName, wanted, kind, queue.name(), queue.create(), filters, linked);
             case Address.Topic topic -> subscriptions.toTopic(linkName, wanted, kind, topic, filters, linked);
             case Address.Exchange exchange when exchange.rabbit() -> answer.refused(TerminusError.invalid(
-                    "'" + address + "' is no source; use /queues/:queue"));
+                    "cannot consume from '" + address + "'; use /queues/:queue"));
             case Address.Exchange exchange ->
                 subscriptions.toExchange(linkName, wanted, kind, exchange, filters, linked);
         }
@@ -263,14 +262,14 @@ public final class Termini {
     }
 
     /**
-     * Looks up the durable subscription that a link's name belongs to, for an attach without a source. To delete it, its link is
-     * {@link LinkEnd#CLOSED closed}; nothing is to be consumed from it. Refused with {@code amqp:not-found} if there is none.
+     * Finds the durable subscription for an attach without a source, or fails with {@code amqp:not-found}. The link
+     * cannot consume; closing it deletes the subscription.
      */
     public void lookup(String linkName, Answer<SourceNode> answer) {
         subscriptions.lookup(linkName, answer);
     }
 
-    /** The queue of a source has gone before anything was consumed from it. */
+    /** Called when the source queue was deleted before the link could subscribe. */
     public void lost(SourceNode source) {
         subscriptions.lost(source);
         if (source.dynamic() != null) {
@@ -278,11 +277,11 @@ public final class Termini {
         }
     }
 
-    // ---- the end of links
+    // ---- cleanup
 
     /**
-     * A link has ended; its consumer, if it had one, has been cancelled before. Answers when what goes with it is gone. To be called
-     * at a detach, and once more for a link that was detached without being closed when its session ends.
+     * Deletes the resources that expire with a link, whose consumer must already be cancelled. Call this on detach, and
+     * again at session end if the link was not closed.
      */
     public void ended(SourceNode source, LinkEnd how, Answer<Void> answer) {
         subscriptions.ended(source, how, new Answer<>() {
@@ -298,7 +297,7 @@ public final class Termini {
         });
     }
 
-    /** A link has ended. Answers when what goes with it is gone. To be called as for a source. */
+    /** Deletes the resources that expire with a producer link. Called at the same points as for a source. */
     public void ended(TargetNode target, LinkEnd how, Answer<Void> answer) {
         switch (target) {
             case TargetNode.Fixed fixed -> dynamicNodes.ended(fixed.dynamic(), how, answer);
@@ -306,16 +305,12 @@ public final class Termini {
         }
     }
 
-    /**
-     * The connection ends, its consumers before it: what was made for it alone goes, at the latest with the client, which is to be
-     * closed after this.
-     */
+    /** Releases connection-scoped resources. Call after cancelling consumers and before closing the broker session. */
     public void clientGone() {
         dynamicNodes.clear();
         subscriptions.clear();
     }
 
-    // ----
 
     private static String nodeName(Destination destination) {
         return destination.exchange().isEmpty() ? destination.routingKey() : destination.exchange();
@@ -330,7 +325,7 @@ public final class Termini {
         return source.getExpiryPolicy() == null ? TerminusExpiryPolicy.SESSION_END : source.getExpiryPolicy();
     }
 
-    /** A dynamic node goes with its connection whatever is asked for. */
+    /** A dynamic node never outlives its connection. */
     private static TerminusExpiryPolicy dynamicExpiry(TerminusExpiryPolicy wanted) {
         return wanted == TerminusExpiryPolicy.NEVER ? TerminusExpiryPolicy.CONNECTION_CLOSE : wanted;
     }

@@ -4,12 +4,7 @@ import io.sluicemq.api.BrokerError;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 
-/**
- * Why a source, a target or an address is refused, as a detach or a rejected outcome says it (part 2, §2.8.14).
- *
- * @param condition one of {@link AmqpError}
- * @param description for people
- */
+/** An error for a detach frame or rejected outcome (part 2, §2.8.14): a condition and a human-readable description. */
 public record TerminusError(Symbol condition, String description) {
 
     static TerminusError notFound(String what, String name) {
@@ -20,25 +15,23 @@ public record TerminusError(Symbol condition, String description) {
         return new TerminusError(AmqpError.INVALID_FIELD, description);
     }
 
-    /** A message on the anonymous relay that says not where to. */
     static TerminusError withoutTo() {
         return new TerminusError(
-                AmqpError.PRECONDITION_FAILED, "a message on a link without an address needs one of its own in 'to'");
+                AmqpError.PRECONDITION_FAILED, "a message sent to the anonymous relay must have a 'to' address");
     }
 
-    /** The broker's refusal in the words of AMQP 1.0. */
+    /** Maps a broker error to its AMQP 1.0 condition. */
     public static TerminusError of(BrokerError error) {
         return switch (error) {
             case BrokerError.NotFound e -> notFound(e.kind().word(), e.name());
             case BrokerError.Inequivalent e -> new TerminusError(
                     AmqpError.PRECONDITION_FAILED,
-                    e.kind().word() + " '" + e.name() + "' exists with another " + e.property() + ": asked for "
-                            + e.received() + ", it has " + e.current());
+                    e.kind().word() + " '" + e.name() + "' exists with a different " + e.property() + ": requested "
+                            + e.received() + ", current " + e.current());
             case BrokerError.Locked e -> new TerminusError(
-                    AmqpError.RESOURCE_LOCKED, "queue '" + e.queue() + "' belongs to another connection alone");
+                    AmqpError.RESOURCE_LOCKED, "queue '" + e.queue() + "' is exclusive to another connection");
             case BrokerError.ExclusiveUse e -> new TerminusError(
-                    AmqpError.RESOURCE_LOCKED,
-                    "queue '" + e.queue() + "' is used by a consumer that has it for itself");
+                    AmqpError.RESOURCE_LOCKED, "queue '" + e.queue() + "' is in exclusive use");
             case BrokerError.InUse e -> new TerminusError(
                     AmqpError.RESOURCE_LOCKED, e.kind().word() + " '" + e.name() + "' is in use");
             case BrokerError.NotEmpty e -> new TerminusError(
@@ -50,10 +43,10 @@ public record TerminusError(Symbol condition, String description) {
             case BrokerError.AccessRefused e -> new TerminusError(AmqpError.UNAUTHORIZED_ACCESS, e.reason());
             case BrokerError.LoginRefused e -> new TerminusError(AmqpError.UNAUTHORIZED_ACCESS, e.reason());
             case BrokerError.IdentityInUse e -> new TerminusError(
-                    AmqpError.RESOURCE_LOCKED, "'" + e.identity() + "' is connected already");
+                    AmqpError.RESOURCE_LOCKED, "client ID '" + e.identity() + "' is already connected");
             case BrokerError.LimitReached e -> new TerminusError(
                     AmqpError.RESOURCE_LIMIT_EXCEEDED,
-                    "the limit of " + e.limit() + " " + e.what() + " of '" + e.name() + "' is reached");
+                    "limit of " + e.limit() + " " + e.what() + " reached for '" + e.name() + "'");
             case BrokerError.AddressFull e -> new TerminusError(
                     AmqpError.RESOURCE_LIMIT_EXCEEDED, "'" + e.address() + "' is full: " + e.reason());
             case BrokerError.Unavailable e -> new TerminusError(AmqpError.INTERNAL_ERROR, e.reason());

@@ -5,12 +5,11 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
- * What the meaning of termini depends on beside the client.
+ * Settings for resolving sources and targets.
  *
- * @param autoCreateQueues whether a queue that is named and isn't there is made
- * @param selectors turns a selector's text into a filter; throws {@link IllegalArgumentException}, with a message for people, if it
- *     is not a selector
- * @param names makes names that nobody can guess
+ * @param autoCreateQueues whether missing queues are created on first use
+ * @param selectors compiles a selector; throws {@link IllegalArgumentException} with a readable message if invalid
+ * @param names generates unguessable names
  */
 public record TerminusOptions(
         boolean autoCreateQueues, Function<String, MessageFilter> selectors, Supplier<String> names) {}

@@ -6,20 +6,17 @@ import java.util.Map;
 import java.util.Objects;
 
 /**
- * What a subscription is to, and which of its messages it wants. They are arguments of the subscription's queue, so that they live
- * as long as it does, and the queue keeps only what is wanted:
+ * A subscription's definition. It is stored in the queue arguments, so it shares the queue's lifetime:
  *
  * <pre>
  * x-topic      the topic, or the exchange
- * x-key        the key it was bound with, if one was asked for
+ * x-key        the binding key, if one was requested
  * x-filter     a selector, as text
- * x-no-local   the container whose messages are not wanted
+ * x-no-local   the container whose messages are excluded
  * x-shared     true, if several links may share it
  * </pre>
  *
- * @param key null for all
- * @param selector null for all
- * @param noLocal null if all are wanted
+ * <p>{@code key}, {@code selector} and {@code noLocal} are null if not set.
  */
 record Terms(String topic, String key, String selector, String noLocal, boolean shared) {
 
@@ -29,7 +26,7 @@ record Terms(String topic, String key, String selector, String noLocal, boolean 
     private static final String NO_LOCAL = "x-no-local";
     private static final String SHARED = "x-shared";
 
-    /** The terms of a queue; its topic is null if it is no subscription's. */
+    /** Reads the queue arguments. The topic is null if the queue is not a subscription. */
     static Terms of(Map<String, Object> arguments) {
         return new Terms(
                 text(arguments, TOPIC), text(arguments, KEY), text(arguments, FILTER), text(arguments, NO_LOCAL),

@@ -1,5 +1,2 @@
-/**
- * What the sources and targets of AMQP 1.0 links mean in the broker: which queue or exchange an address names, subscriptions, nodes
- * made on demand, and how long each of these lives.
- */
+/** Maps AMQP 1.0 sources and targets to queues, exchanges, subscriptions and temporary destinations. */
 package io.sluicemq.protocol.amqp10.terminus;

@@ -14,7 +14,7 @@ import org.apache.qpid.protonj2.codec.Encoder;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.security.SaslInit;
 
-/** What a client writes, and what it reads of a stream, with no state and no mercy: any frame, whether it is right or not. */
+/** Encodes and decodes arbitrary frames, including invalid ones. Stateless. */
 public final class Frames {
 
     public static final byte[] AMQP = {'A', 'M', 'Q', 'P', 0, 1, 0, 0};
@@ -24,7 +24,7 @@ public final class Frames {
 
     private Frames() {}
 
-    /** A frame that was read; a header is one without a performative, and type −1. */
+    /** A decoded frame. A protocol header has type -1 and no performative. */
     public record Frame(int type, int channel, Object performative, byte[] payload, int size) {
 
         public boolean isHeader() {
@@ -56,7 +56,7 @@ public final class Frames {
         return head(8 + body.length, 2, type, channel, body);
     }
 
-    /** A frame with any head. */
+    /** A frame with any header fields. */
     public static byte[] head(int size, int offset, int type, int channel, byte... body) {
         return ByteBuffer.allocate(8 + body.length)
                 .putInt(size).put((byte) offset).put((byte) type).putShort((short) channel).put(body)
@@ -96,7 +96,7 @@ public final class Frames {
         return joined.toByteArray();
     }
 
-    /** All frames and headers of a stream that ends with a whole one. */
+    /** Decodes a stream, which must end on a frame boundary. */
     public static List<Frame> read(byte[] stream) {
         List<Frame> frames = new ArrayList<>();
         ByteBuffer in = ByteBuffer.wrap(stream);
@@ -106,7 +106,7 @@ public final class Frames {
         return frames;
     }
 
-    /** The next frame or header, which must be there completely. */
+    /** Decodes the next frame or header, which must be complete. */
     public static Frame next(ByteBuffer in) {
         int size = in.getInt(in.position());
         if (size == ByteBuffer.wrap(AMQP).getInt()) {

@@ -27,7 +27,7 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
 
-/** Conversion between AMQP 0-9-1 and 1.0 there and back, for whatever messages; docs/conversion.md has the rules. */
+/** Round-trip conversion of generated messages between AMQP 0-9-1 and 1.0; see docs/conversion.md. */
 final class ConversionProperties {
 
     private static final long NOW = 1_700_000_000_000L;
@@ -37,7 +37,7 @@ final class ConversionProperties {
         return Sections.messages();
     }
 
-    /** As a 0-9-1 client receives it, and sends it again. */
+    /** Simulates a 0-9-1 client that receives and republishes the message. */
     static Message to091(Message message) {
         PortableMessage portable = message.format().portable(message);
         FromPortable.Content content = FromPortable.of(portable, message.durable(), null);
@@ -56,13 +56,13 @@ final class ConversionProperties {
                 null);
     }
 
-    /** As a client of AMQP 1.0 receives it. */
+    /** Returns the message as an AMQP 1.0 client receives it. */
     static Message to10(Message message) throws MessageFault {
         return MessageProperties.read(MessageProperties.sent(message));
     }
 
     @Property(tries = 500)
-    void shouldGiveEveryMessageToA091Client(@ForAll("messages") byte[] encoded) throws MessageFault {
+    void shouldConvertEveryMessageTo091(@ForAll("messages") byte[] encoded) throws MessageFault {
         Message message = MessageProperties.read(encoded);
 
         BasicProperties properties = BasicProperties.of(to091(message).header());
@@ -72,7 +72,7 @@ final class ConversionProperties {
     }
 
     @Property(tries = 500)
-    void shouldReturnWhatA10ClientSaid(@ForAll("messages") byte[] encoded) throws MessageFault {
+    void shouldRoundTripAmqp10Messages(@ForAll("messages") byte[] encoded) throws MessageFault {
         Message message = MessageProperties.read(encoded);
         PortableMessage before = Amqp10Format.INSTANCE.portable(message);
 
@@ -107,7 +107,7 @@ final class ConversionProperties {
 
     // ---- from 0-9-1
 
-    /** Every type of header there, but texts that are not UTF-8. */
+    /** Generates every header type except non-UTF-8 strings. */
     private static Arbitrary<Object> fields(int depth) {
         List<Arbitrary<?>> kinds = new ArrayList<>(List.of(
                 Arbitraries.just(null),
@@ -170,7 +170,7 @@ final class ConversionProperties {
     }
 
     @Property(tries = 500)
-    void shouldReturnWhatA091ClientSaid(@ForAll("contents") BasicProperties properties, @ForAll byte[] body)
+    void shouldRoundTripAmqp091Messages(@ForAll("contents") BasicProperties properties, @ForAll byte[] body)
             throws MessageFault {
         Message message = new Message(
                 Amqp091Format.INSTANCE, "e", "k", List.of(), properties.bytes(), body, true, 0, Message.NO_TTL, null);
@@ -194,9 +194,9 @@ final class ConversionProperties {
         assertThat(after.headers()).isEqualTo(properties.headers());
     }
 
-    /** A body that calls itself sections of AMQP 1.0, and may be none. */
+    /** A body labelled as AMQP 1.0 sections may contain arbitrary bytes. */
     @Property(tries = 500)
-    void shouldNotTrustWhatABodyIsCalled(@ForAll byte[] body, @ForAll("messages") byte[] encoded, @ForAll boolean real)
+    void shouldValidateBodyLabelledAsAmqp10(@ForAll byte[] body, @ForAll("messages") byte[] encoded, @ForAll boolean real)
             throws MessageFault {
         BasicPropertiesEditor editor = BasicProperties.EMPTY.edit();
         editor.set(BasicProperty.TYPE, "amqp-1.0");
@@ -216,7 +216,7 @@ final class ConversionProperties {
     }
 
     @Property(tries = 300)
-    void shouldKeepMapsOfJms(@ForAll("fieldsOfMaps") Map<String, Object> fields) throws MessageFault {
+    void shouldPreserveJmsMaps(@ForAll("fieldsOfMaps") Map<String, Object> fields) throws MessageFault {
         byte[] encoded = Sections.none()
                 .annotations(Map.of("x-opt-jms-msg-type", (byte) 2))
                 .value(fields)

@@ -4,7 +4,7 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
 
-/** A delivery of a message, which nobody settles. */
+/** A delivery that is never settled. */
 record FakeDelivery(Message message, boolean redelivered, int deliveryCount, long expiresAtMillis) implements Delivery {
 
     static FakeDelivery first(Message message) {

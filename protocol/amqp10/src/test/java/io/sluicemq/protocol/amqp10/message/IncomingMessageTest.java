@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Messages as clients send them (part 3 §3.2). */
+/** Parsing of incoming messages (part 3 §3.2). */
 final class IncomingMessageTest {
 
     private static final long NOW = 1_700_000_000_000L;
@@ -43,7 +43,7 @@ final class IncomingMessageTest {
     }
 
     @Test
-    void shouldHaveTheDefaultsOfTheHeader() throws MessageFault {
+    void shouldApplyHeaderDefaults() throws MessageFault {
         Message message = message(Sections.none().data((byte) 1));
 
         assertThat(message.durable()).isFalse();
@@ -74,7 +74,7 @@ final class IncomingMessageTest {
     }
 
     @Test
-    void shouldReadWhenAMessageMayBeDelivered() throws MessageFault {
+    void shouldReadScheduledDeliveryTime() throws MessageFault {
         assertThat(
                 message(Sections.none().annotations(Map.of("x-opt-delivery-time", NOW + 7)).data()).notBeforeMillis())
                 .isEqualTo(NOW + 7);
@@ -112,7 +112,7 @@ final class IncomingMessageTest {
         assertThat(message.body()).isEqualTo(Sections.none().data((byte) 7).bytes());
     }
 
-    /** §3.2: bodies of all kinds, none among them, are delivered as they were sent (QPID-6404). */
+    /** §3.2: every kind of body, including a missing one, is delivered unchanged (QPID-6404). */
     @ParameterizedTest
     @MethodSource("unusualBodies")
     void shouldDeliverUnusualBodiesAsSent(byte[] body) throws MessageFault {
@@ -139,7 +139,7 @@ final class IncomingMessageTest {
 
     /** Descriptors may be symbols, or ulongs in their long form (part 1 §1.2). */
     @Test
-    void shouldKnowSectionsByAnyFormOfTheirDescriptor() throws MessageFault {
+    void shouldRecognizeAllDescriptorForms() throws MessageFault {
         Sections symbolic = Sections.none();
         symbolic.raw(0).raw(0xA3, 16);
         "amqp:header:list".chars().forEach(symbolic::raw);
@@ -152,7 +152,7 @@ final class IncomingMessageTest {
 
     @ParameterizedTest
     @MethodSource("faults")
-    void shouldRefuseWhatIsNoMessage(Sections sections) {
+    void shouldRejectMalformedMessages(Sections sections) {
         assertThatThrownBy(() -> read(sections)).isInstanceOf(MessageFault.class);
     }
 
@@ -189,7 +189,7 @@ final class IncomingMessageTest {
                 Sections.none().section(Section.AMQP_SEQUENCE, Map.of()),
                 Sections.none().annotations(Map.of("x-cc", List.of(1))),
                 Sections.none().annotations(Map.of("x-opt-delivery-delay", "soon")),
-                // sizes and counts: too much, negative, not filled, odd, deep, of nothing
+                // sizes and counts: too large, negative, underfilled, odd, too deep, zero-width
                 Sections.none().raw(0, 0x53, 0x75, 0xA0, 5, 1),
                 Sections.none().raw(0, 0x53, 0x75, 0xB0, 0xFF, 0xFF, 0xFF, 0xFF),
                 Sections.none().raw(0, 0x53, 0x77, 0xD0, 0, 0, 0, 4, 0x7F, 0xFF, 0xFF, 0xFF),

@@ -11,7 +11,7 @@ import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
 import net.jqwik.api.constraints.IntRange;
 
-/** Messages of many transfers (part 2 §2.6.14). */
+/** Reassembly of multi-frame messages (part 2 §2.6.14). */
 final class MessageAssemblyTest {
 
     private static final long MOST = 1 << 20;
@@ -21,7 +21,7 @@ final class MessageAssemblyTest {
         return Sections.messages();
     }
 
-    /** What is read of the pieces; null if they are no message. */
+    /** Returns the reassembled message, or null if it is malformed. */
     private static Message assembled(byte[] bytes, int piece) {
         MessageAssembly assembly = new MessageAssembly();
         int held = 0;
@@ -57,13 +57,13 @@ final class MessageAssemblyTest {
     }
 
     @Property(tries = 500)
-    void shouldReadTheSameInPiecesOfAnySize(
+    void shouldParseIdenticallyForAnyFragmentSize(
             @ForAll("messages") byte[] bytes, @ForAll @IntRange(min = 1, max = 100) int piece) {
         assertSame(assembled(bytes, piece), whole(bytes));
     }
 
     @Property(tries = 2000)
-    void shouldRefuseTheSameInPieces(
+    void shouldRejectIdenticallyWhenFragmented(
             @ForAll("messages") byte[] bytes, @ForAll @IntRange(min = 1, max = 100) int piece,
             @ForAll @IntRange(max = 10_000) int place, @ForAll byte octet) {
         byte[] mutated = bytes.clone();
@@ -73,9 +73,9 @@ final class MessageAssemblyTest {
         assertSame(assembled(mutated, piece), whole(mutated));
     }
 
-    /** A large body takes the memory that it says, once a part of it is there, and none twice. */
+    /** The announced size is allocated once, after part of the body has arrived. */
     @Example
-    void shouldGiveALargeBodyAnArrayOfItsOwn() throws MessageFault {
+    void shouldAllocateLargeBodyOnce() throws MessageFault {
         byte[] body = new byte[500_000];
         Arrays.fill(body, (byte) 3);
         byte[] bytes = Sections.none().header(true).properties("id").data(body).bytes();
@@ -94,9 +94,8 @@ final class MessageAssemblyTest {
         assertThat(message.body()).hasSize(500_000 + 8);
     }
 
-    /** Who announces what does not come gets no memory for it. */
     @Example
-    void shouldNotBelieveWhatIsAnnounced() {
+    void shouldNotTrustAnnouncedSize() {
         byte[] start = Sections.none().raw(0, 0x53, 0x75, 0xB0, 0x7F, 0xFF, 0xFF, 0xFF, 1, 2, 3).bytes();
         MessageAssembly assembly = new MessageAssembly();
 

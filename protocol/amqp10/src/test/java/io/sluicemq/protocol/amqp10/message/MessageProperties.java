@@ -17,7 +17,7 @@ import net.jqwik.api.constraints.Size;
 import org.apache.qpid.protonj2.types.messaging.DeliveryAnnotations;
 import org.apache.qpid.protonj2.types.messaging.Header;
 
-/** Messages of AMQP 1.0 part 3 §3.2, whatever is in them, and bytes that are none. */
+/** Generated valid and invalid messages (AMQP 1.0 part 3 §3.2). */
 final class MessageProperties {
 
     private static final long NOW = 1_700_000_000_000L;
@@ -44,7 +44,7 @@ final class MessageProperties {
     }
 
     @Property(tries = 500)
-    void shouldPassOnEverySectionButTheHeaderAsItCame(@ForAll("messages") byte[] encoded) throws MessageFault {
+    void shouldPreserveAllSectionsExceptHeader(@ForAll("messages") byte[] encoded) throws MessageFault {
         Message message = read(encoded);
 
         byte[] sent = sent(message);
@@ -56,7 +56,7 @@ final class MessageProperties {
         assertThat(header.isFirstAcquirer()).isTrue();
     }
 
-    /** The bytes behind header and delivery-annotations. */
+    /** Returns the bytes after the header and delivery-annotations. */
     private static byte[] withoutOwnSections(byte[] encoded) {
         int at = 0;
         while (at < encoded.length && Encoded.section(encoded, at) <= Section.DELIVERY_ANNOTATIONS) {
@@ -66,7 +66,7 @@ final class MessageProperties {
     }
 
     @Property(tries = 300)
-    void shouldSayWhatAnotherDecoderReads(@ForAll("messages") byte[] encoded) throws MessageFault {
+    void shouldAgreeWithReferenceDecoder(@ForAll("messages") byte[] encoded) throws MessageFault {
         IncomingMessage message = new IncomingMessage().read(encoded, 0, encoded.length);
 
         Header header = ProtonReader.find(encoded, Header.class);
@@ -85,7 +85,7 @@ final class MessageProperties {
     }
 
     @Property(tries = 300)
-    void shouldReadTheSameFromAnyPlaceOfAnArray(
+    void shouldParseAtAnyArrayOffset(
             @ForAll("messages") byte[] encoded, @ForAll @IntRange(max = 20) int before,
             @ForAll @IntRange(max = 20) int after)
             throws MessageFault {
@@ -120,15 +120,15 @@ final class MessageProperties {
         assertThat(Arrays.copyOf(early.array(), early.readableBytes())).isEqualTo(whole);
     }
 
-    // ---- bytes of a stranger
+    // ---- untrusted input
 
     @Property(tries = 3000)
-    void shouldRefuseOrUnderstandAnyBytes(@ForAll @Size(max = 60) byte[] bytes) {
+    void shouldRejectOrParseAnyBytes(@ForAll @Size(max = 60) byte[] bytes) {
         assertThatCode(() -> useIfRead(bytes)).doesNotThrowAnyException();
     }
 
     @Property(tries = 3000)
-    void shouldRefuseOrUnderstandAnyMutationOfAMessage(
+    void shouldRejectOrParseAnyMutation(
             @ForAll("messages") byte[] encoded,
             @ForAll @IntRange(max = 10_000) int place,
             @ForAll byte octet,
@@ -145,7 +145,7 @@ final class MessageProperties {
         assertThatCode(() -> useIfRead(bytes)).doesNotThrowAnyException();
     }
 
-    /** What is read once is safe for all that is done with it. */
+    /** A message that passes validation must be safe for every later operation. */
     private static void useIfRead(byte[] bytes) {
         Message message;
         try {

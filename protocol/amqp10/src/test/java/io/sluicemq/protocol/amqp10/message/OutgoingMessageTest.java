@@ -15,7 +15,7 @@ import org.apache.qpid.protonj2.types.messaging.MessageAnnotations;
 import org.apache.qpid.protonj2.types.messaging.Properties;
 import org.junit.jupiter.api.Test;
 
-/** What a delivery adds to a message (part 3 §3.2.1). */
+/** The header and annotations added on delivery (part 3 §3.2.1). */
 final class OutgoingMessageTest {
 
     private static final long NOW = 1_700_000_000_000L;
@@ -29,7 +29,7 @@ final class OutgoingMessageTest {
     }
 
     @Test
-    void shouldSayHowOftenItWasDeliveredInVain() throws MessageFault {
+    void shouldEncodeDeliveryCount() throws MessageFault {
         Message message = message(Sections.none().header(true, new UnsignedInteger.OfByte(9)).data());
 
         Header header = ProtonReader.find(sent(new FakeDelivery(message, true, 300, Delivery.NEVER)), Header.class);
@@ -42,7 +42,7 @@ final class OutgoingMessageTest {
     }
 
     @Test
-    void shouldSayWhatIsLeftOfTheTimeToLive() throws MessageFault {
+    void shouldEncodeRemainingTtl() throws MessageFault {
         Message message = message(Sections.none().header(true, null, new UnsignedInteger.OfInt(3_000_000_000L)).data());
 
         Header header =
@@ -55,7 +55,7 @@ final class OutgoingMessageTest {
     }
 
     @Test
-    void shouldPutTheHistoryIntoTheAnnotationsAndLetReceiversKeepWhatHasExpired() throws MessageFault {
+    void shouldAddDeadLetterHistoryAndRemoveExpiry() throws MessageFault {
         Message message = message(Sections.none()
                 .header(true, null, new UnsignedInteger.OfInt(1000))
                 .annotations(Map.of("x-opt-a", 1, "x-first-death-queue", "claimed"))
@@ -87,9 +87,9 @@ final class OutgoingMessageTest {
         assertThat(sent).endsWith(Sections.none().headers(Map.of("h", 1)).data((byte) 5).bytes());
     }
 
-    /** Whoever sends on what he received claims its history. */
+    /** A republished message carries its history. */
     @Test
-    void shouldReadAHistoryAgain() throws MessageFault {
+    void shouldRoundTripDeadLetterHistory() throws MessageFault {
         Death death = new Death("q", Death.Reason.DELIVERY_LIMIT, 3, NOW, "ex", List.of("rk"), "77");
         Message dead = message(Sections.none().data()).afterDeath("", "k", List.of(), List.of(death));
 

@@ -8,7 +8,7 @@ import org.apache.qpid.protonj2.codec.CodecFactory;
 import org.apache.qpid.protonj2.codec.Decoder;
 import org.apache.qpid.protonj2.types.messaging.Section;
 
-/** Reads messages with the decoder of Qpid protonj2, which knows nothing of ours. */
+/** Reads messages with the independent protonj2 decoder. */
 final class ProtonReader {
 
     private ProtonReader() {}

@@ -79,7 +79,7 @@ final class Sections {
 
     // ---- generated
 
-    /** Messages with all that a message may have. */
+    /** Generates messages with every kind of section. */
     static Arbitrary<byte[]> messages() {
         Arbitrary<Map<Symbol, Object>> annotations =
                 TypedValues.map(TypedValues.any(2)).map(map -> {

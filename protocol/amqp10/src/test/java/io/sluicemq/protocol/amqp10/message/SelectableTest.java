@@ -14,7 +14,7 @@ import java.util.Map;
 import java.util.UUID;
 import org.junit.jupiter.api.Test;
 
-/** What selectors find in messages (Jakarta Messaging §3.8.1.1, and its mapping to AMQP 1.0). */
+/** Selector identifiers (Jakarta Messaging §3.8.1.1, and its mapping to AMQP 1.0). */
 final class SelectableTest {
 
     private static Object of(Sections sections, String identifier) throws MessageFault {
@@ -23,7 +23,7 @@ final class SelectableTest {
     }
 
     @Test
-    void shouldFindTheFieldsThatSelectorsMayName() throws MessageFault {
+    void shouldResolveJmsHeaderFields() throws MessageFault {
         Sections message = Sections.none()
                 .header(true, new UnsignedInteger.OfByte(7))
                 .properties(
@@ -54,7 +54,7 @@ final class SelectableTest {
     }
 
     @Test
-    void shouldShowIdsAsClientsDo() throws MessageFault {
+    void shouldFormatIdsLikeQpidJms() throws MessageFault {
         UUID uuid = new UUID(1, 2);
 
         assertThat(of(Sections.none().properties(uuid).data(), "JMSMessageID")).isEqualTo("ID:AMQP_UUID:" + uuid);
@@ -67,7 +67,7 @@ final class SelectableTest {
     }
 
     @Test
-    void shouldFindPropertiesWithTheNearestTypeThatSelectorsHave() throws MessageFault {
+    void shouldConvertPropertiesToSelectorTypes() throws MessageFault {
         Map<String, Object> map = new LinkedHashMap<>();
         map.put("text", "v");
         map.put("größe", 5);

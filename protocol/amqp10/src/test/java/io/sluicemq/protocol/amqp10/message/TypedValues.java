@@ -20,7 +20,7 @@ import net.jqwik.api.Arbitraries;
 import net.jqwik.api.Arbitrary;
 import net.jqwik.api.Combinators;
 
-/** Values of every type, for properties. */
+/** Generators for values of every AMQP type. */
 final class TypedValues {
 
     private TypedValues() {}
@@ -69,14 +69,13 @@ final class TypedValues {
         return kinds.stream().map(kind -> kind.map(value -> (Object) value)).toList();
     }
 
-    /** Values of every type. */
     static Arbitrary<Object> any(int depth) {
         List<Arbitrary<Object>> kinds = new ArrayList<>(simpleKinds());
         if (depth > 0) {
             Arbitrary<Object> inner = Arbitraries.lazy(() -> any(depth - 1));
             kinds.add(inner.list().ofMaxSize(4).map(list -> list));
             kinds.add(map(Arbitraries.lazy(() -> any(depth - 1))).map(map -> map));
-            // Not a number of the standard's own types, which another decoder would want to understand.
+            // Avoid standard descriptors, which the reference decoder would interpret.
             kinds.add(Combinators.combine(
                     Arbitraries.longs().between(1L << 40, 1L << 50).map(UnsignedLong::new), inner)
                     .as(Described::new));

@@ -10,7 +10,7 @@ import net.jqwik.api.Property;
 import net.jqwik.api.constraints.Chars;
 import net.jqwik.api.constraints.StringLength;
 
-/** Addresses of all kinds of characters. */
+/** Parsing of addresses with arbitrary characters. */
 class AddressProperties {
 
     private static String encoded(String text) {
@@ -22,7 +22,7 @@ class AddressProperties {
     }
 
     @Property
-    void shouldReadBackWhatIsPercentEncoded(
+    void shouldDecodePercentEncoding(
             @ForAll @StringLength(min = 1, max = 60) String name, @ForAll @StringLength(max = 60) String key) {
         Assume.that(isText(name) && isText(key));
         assertThat(Address.parse("/queues/" + encoded(name), NodeKind.ANY)).isEqualTo(new Address.Queue(name, false));
@@ -31,7 +31,7 @@ class AddressProperties {
     }
 
     @Property
-    void shouldReadAnythingAsSomething(
+    void shouldParseAnyInputWithoutThrowing(
             @ForAll @Chars({'/', '%', 'q', '2', 'F', ':', 'ü'}) @StringLength(max = 12) String rest,
             @ForAll NodeKind kind) {
         for (String start : new String[] {"", "/queues/", "/exchanges/", "/exchange/", "/queue/", "/topic/",
@@ -45,7 +45,7 @@ class AddressProperties {
     }
 
     @Property
-    void shouldTakeAPlainNameAsItStands(@ForAll @StringLength(min = 1, max = 60) String name) {
+    void shouldKeepPlainNameUnchanged(@ForAll @StringLength(min = 1, max = 60) String name) {
         Assume.that(!name.startsWith("/") && !name.startsWith("queue://") && !name.startsWith("topic://"));
         assertThat(Address.parse(name, NodeKind.ANY)).isEqualTo(new Address.Name(name));
         assertThat(Address.parse(name, NodeKind.QUEUE)).isEqualTo(new Address.Queue(name, true));

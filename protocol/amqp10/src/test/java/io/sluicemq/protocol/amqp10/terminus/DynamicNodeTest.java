@@ -16,7 +16,7 @@ import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.junit.jupiter.api.Test;
 
-/** Queues and topics that are made for links (AMQP 1.0 part 3, §3.5.9 to §3.5.13). */
+/** Temporary queues and topics (AMQP 1.0 part 3, §3.5.9 to §3.5.13). */
 class DynamicNodeTest {
 
     private static final Symbol LIFETIME = Symbol.valueOf("lifetime-policy");
@@ -41,9 +41,9 @@ class DynamicNodeTest {
         return other.loop.call(() -> other.client.checkExchange(name) != Client.NO_EXCHANGE);
     }
 
-    /** C067: all may send to a temporary queue, only its connection may receive, and it goes with its link. */
+    /** C067: any connection can send, only the owner can receive, and the queue is deleted with its link. */
     @Test
-    void shouldMakeATemporaryQueueThatOnlyItsConnectionReceivesFrom() {
+    void shouldCreateExclusiveTemporaryQueue() {
         TargetNode creating = temporary("temporary-queue");
         Target answer = creating.answer();
         String name = answer.getAddress();
@@ -68,7 +68,7 @@ class DynamicNodeTest {
     }
 
     @Test
-    void shouldLoseItsTemporaryNodesWithTheConnection() {
+    void shouldDeleteTemporaryNodesWithConnection() {
         String queue = temporary("temporary-queue").answer().getAddress();
         String topic = temporary("temporary-topic").answer().getAddress();
         assertThat(exchangeExists(topic)).isTrue();
@@ -80,7 +80,7 @@ class DynamicNodeTest {
     }
 
     @Test
-    void shouldMakeATemporaryTopicThatEachSubscriberGetsAllOf() {
+    void shouldFanOutTemporaryTopic() {
         TargetNode creating = temporary("temporary-topic");
         String name = creating.answer().getAddress();
         Peer.Receiver first = owner.consume(owner.source("one", Peer.volatileOne(name, "temporary-topic")).ok());
@@ -95,7 +95,7 @@ class DynamicNodeTest {
     }
 
     @Test
-    void shouldMakeANodeForAReceivingLink() {
+    void shouldCreateNodeForReceivingLink() {
         SourceNode queue = owner.source("link", new Source().setDynamic(true)).ok();
         assertThat(queue.answer().isDynamic()).isTrue();
         assertThat(queue.answer().getDynamicNodeProperties()).containsEntry(LIFETIME, DeleteOnClose.getInstance());
@@ -109,7 +109,7 @@ class DynamicNodeTest {
     }
 
     @Test
-    void shouldMakeATopicForAReceivingLink() {
+    void shouldCreateTopicForReceivingLink() {
         SourceNode topic = owner.source(
                 "link", new Source().setDynamic(true).setCapabilities(Peer.symbols("temporary-topic"))).ok();
         String name = topic.answer().getAddress();
@@ -124,7 +124,7 @@ class DynamicNodeTest {
         assertThat(owner.queueExists(topic.queue())).isFalse();
     }
 
-    /** The link that makes a node ends with its session if its terminus' expiry policy says so. */
+    /** With the session-end policy, the node outlives a detach. */
     @Test
     void shouldKeepANodeAsLongAsItsTerminusLives() {
         TargetNode node = owner.target(wanted(null).setExpiryPolicy(TerminusExpiryPolicy.SESSION_END)).ok();
@@ -159,7 +159,7 @@ class DynamicNodeTest {
     }
 
     @Test
-    void shouldRefuseLifetimePoliciesThatItDoesNotOffer() {
+    void shouldRefuseUnsupportedLifetimePolicies() {
         assertThat(owner.target(wanted(DeleteOnNoMessages.getInstance())).refusal())
                 .isEqualTo(AmqpError.NOT_IMPLEMENTED);
         assertThat(owner.target(wanted(DeleteOnNoLinksOrMessages.getInstance())).refusal())
@@ -168,7 +168,7 @@ class DynamicNodeTest {
     }
 
     @Test
-    void shouldNotMindThatItsNodeIsGoneAlready() {
+    void shouldTolerateAlreadyDeletedNode() {
         TargetNode queue = temporary("temporary-queue");
         owner.<Long>reply(reply -> owner.client.deleteQueue(queue.answer().getAddress(), false, false, reply));
         assertThat(owner.end(queue, LinkEnd.CLOSED).error()).isNull();

@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** What the queues are like that are made as they are named, or for subscriptions. */
+/** The settings of auto-created and subscription queues. */
 class NewQueuesTest {
 
     private final Lab lab = new Lab(new AddressSettings(List.of(
@@ -25,7 +25,7 @@ class NewQueuesTest {
     }
 
     @Test
-    void shouldHaveWhatIsConfiguredForTheirNames() {
+    void shouldApplyAddressSettings() {
         peer.target("orders.eu").ok();
 
         assertThat(peer.arguments("orders.eu")).isEqualTo(Map.of(
@@ -34,7 +34,7 @@ class NewQueuesTest {
     }
 
     @Test
-    void shouldComeWithTheQueuesOfTheirLettersWhichHaveNoLettersOfTheirOwn() {
+    void shouldCreateDeadLetterQueuesWithoutDeadLetterSettings() {
         peer.source("orders.eu").ok();
         peer.source("twice").ok();
 
@@ -45,7 +45,7 @@ class NewQueuesTest {
     }
 
     @Test
-    void shouldTakeTheQueuesOfTheirLettersAsTheyAre() {
+    void shouldKeepExistingDeadLetterQueues() {
         peer.declareQueue("orders.failed");
         peer.target("orders.eu").ok();
 
@@ -53,7 +53,7 @@ class NewQueuesTest {
     }
 
     @Test
-    void shouldLoseNothingWhereLettersArriveAlsoIfThatQueueIsMadeByBeingNamed() {
+    void shouldNotLimitDeliveriesOnAutoCreatedDeadLetterQueue() {
         peer.target("DLQ").ok();
         peer.target("orders.expired").ok();
 
@@ -62,14 +62,14 @@ class NewQueuesTest {
     }
 
     @Test
-    void shouldHaveNothingThatAMoreSpecificPatternTakesBack() {
+    void shouldLetSpecificPatternClearSettings() {
         peer.target("orders.plain").ok();
 
         assertThat(peer.arguments("orders.plain")).containsOnlyKeys("x-max-priority", "x-made-by-use");
     }
 
     @Test
-    void shouldHaveWhatIsConfiguredForTheTopicThatTheySubscribeTo() {
+    void shouldApplyTopicSettingsToSubscription() {
         String durable = peer.source("name", Peer.durable("stocks.ibm")).ok().queue();
         String volatileOne = peer.source("link", Peer.volatileOne("stocks.ibm")).ok().queue();
 
@@ -83,7 +83,7 @@ class NewQueuesTest {
     }
 
     @Test
-    void shouldStayAsTheyWereMadeWhenOtherThingsAreConfigured() {
+    void shouldKeepSettingsAfterReconfiguration() {
         String durable = peer.source("name", Peer.durable("stocks.ibm")).ok().queue();
         String volatileOne = peer.source("link", Peer.volatileOne("stocks.ibm")).ok().queue();
         peer.target("orders.eu").ok();
@@ -101,7 +101,7 @@ class NewQueuesTest {
     }
 
     @Test
-    void shouldBeWhatAPlainDeclarationWantsAllTheSame() {
+    void shouldMatchLaterPlainDeclaration() {
         peer.target("orders.eu").ok();
 
         peer.declareQueue("orders.eu");

@@ -47,7 +47,7 @@ import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
 /** A client of the real broker with its termini; calls return when all loops are idle. */
 final class Peer {
 
-    /** A broker on loops driven by hand, with a log on a simulated disk. */
+    /** A broker on manually driven event loops, with a journal on a simulated disk. */
     static final class Lab {
 
         final ManualLoops loops = new ManualLoops(2);
@@ -82,7 +82,7 @@ final class Peer {
             settle();
         }
 
-        /** Takes the power away, and starts anew with what is on the disk. */
+        /** Simulates a power failure and restarts from the disk. */
         Lab crashAndReopen() {
             disk.crash(new SplittableRandom(1), Loss.ALL);
             return new Lab(disk, settings);
@@ -94,7 +94,7 @@ final class Peer {
             } while (workers.runAll());
         }
 
-        /** As {@link #settle}, but {@code random} chooses whose turn it is. */
+        /** Like {@link #settle}, with a random schedule. */
         void settle(RandomGenerator random) {
             do {
                 loops.runAll(random);
@@ -114,7 +114,7 @@ final class Peer {
         }
     }
 
-    /** An attach's answer: one of the two. */
+    /** The result of an attach: either a node or an error. */
     record Attached<T>(T node, TerminusError error) {
 
         T ok() {
@@ -128,7 +128,7 @@ final class Peer {
         }
     }
 
-    /** A selector that is its own text; those with a "!" are invalid. Everything matches. */
+    /** A selector that matches everything. Texts containing "!" are invalid. */
     record Selector(String text) implements MessageFilter {
 
         static MessageFilter of(String text) {
@@ -174,7 +174,7 @@ final class Peer {
         public void resourcesRecovered() {}
     }
 
-    // ---- what the broker says
+    // ---- broker requests
 
     <T> T reply(java.util.function.Consumer<Reply<T>> question) {
         List<T> answers = new ArrayList<>();
@@ -194,7 +194,7 @@ final class Peer {
         return answers.getFirst();
     }
 
-    /** The error of a request that is to fail. */
+    /** Returns the error of a request that is expected to fail. */
     BrokerError failure(java.util.function.Consumer<Reply<?>> question) {
         List<BrokerError> errors = new ArrayList<>();
         loop.run(() -> question.accept(new Reply<Object>() {
@@ -282,7 +282,7 @@ final class Peer {
                 .setCapabilities(symbols(capabilities.toArray(String[]::new)));
     }
 
-    /** A subscription that goes with its link, as Qpid JMS asks for it. */
+    /** A non-durable subscription as Qpid JMS requests it. */
     static Source volatileOne(String topic, String... more) {
         return durable(topic, more)
                 .setDurable(TerminusDurability.NONE)
@@ -329,7 +329,7 @@ final class Peer {
         return reached[0];
     }
 
-    /** Consumes as the node says and accepts all, or fails. */
+    /** Subscribes to the source and accepts every delivery. */
     Receiver consume(SourceNode node) {
         Receiver receiver = new Receiver();
         receiver.consumer = this.<Consumer>reply(reply -> client.subscribe(node.consumer(false, 0), receiver, reply));

@@ -39,7 +39,7 @@ class SourceTest {
 
     @ParameterizedTest
     @CsvSource({"q,", "q,queue", "queue://q,", "/queue/q,"})
-    void shouldMakeAQueueThatIsNamedAndIsNotThere(String address, String capability) {
+    void shouldAutoCreateMissingQueue(String address, String capability) {
         String[] capabilities = capability == null ? new String[0] : new String[] {capability};
         SourceNode node = peer.source(address, capabilities).ok();
         assertThat(node.queue()).isEqualTo("q");
@@ -55,14 +55,14 @@ class SourceTest {
         "/queues/none,", "/amq/queue/none,", "none,temporary-queue", "none,temporary-topic", "amq.none,queue",
         "/exchange/none/key,"
     })
-    void shouldNotFindWhatIsNotThereAndNotToBeMade(String address, String capability) {
+    void shouldReportNotFoundWithoutAutoCreation(String address, String capability) {
         String[] capabilities = capability == null ? new String[0] : new String[] {capability};
         assertThat(peer.source(address, capabilities).refusal()).isEqualTo(AmqpError.NOT_FOUND);
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"/exchanges/amq.topic/key", "/exchanges/amq.topic", "/queues/", ""})
-    void shouldRefuseWhatIsNoSource(String address) {
+    void shouldRefuseInvalidSource(String address) {
         assertThat(peer.source(address).refusal()).isEqualTo(AmqpError.INVALID_FIELD);
     }
 
@@ -72,16 +72,16 @@ class SourceTest {
     }
 
     @Test
-    void shouldTakeAPlainNameForTheQueueRatherThanTheExchange() {
+    void shouldPreferQueueToExchange() {
         peer.declareExchange("both", "fanout");
         assertThat(peer.source("both").ok().queue()).isNotEqualTo("both");
         peer.declareQueue("both");
         assertThat(peer.source("both").ok().queue()).isEqualTo("both");
     }
 
-    /** C061: an address is opened again and again in one connection, also twice at once. */
+    /** C061: one connection attaches to an address repeatedly and concurrently. */
     @Test
-    void shouldOpenAnAddressAgainAndAgain() {
+    void shouldAttachToAddressRepeatedly() {
         SourceNode other = peer.source("other", new Source().setAddress("u")).ok();
         Peer.Receiver stays = peer.consume(other);
         for (int i = 0; i < 300; i++) {
@@ -130,7 +130,7 @@ class SourceTest {
     }
 
     @Test
-    void shouldKnowFiltersByTheirSymbolsAndUnderAnyKey() {
+    void shouldRecognizeSymbolicDescriptorsUnderAnyKey() {
         Map<Symbol, Object> filters =
                 filter("what I want", Symbol.valueOf("apache.org:selector-filter:string"), "b = 2");
         filters.putAll(filter("mine", Symbol.valueOf("apache.org:no-local-filter:list"), List.of()));
@@ -140,9 +140,9 @@ class SourceTest {
         assertThat(node.answer().getFilter()).isEqualTo(filters);
     }
 
-    /** §3.5.8: what is missing in the answer is not honoured. */
+    /** §3.5.8: filters missing from the response are not applied. */
     @Test
-    void shouldLeaveOutFiltersThatItDoesNotKnow() {
+    void shouldOmitUnknownFilters() {
         Map<Symbol, Object> filters = filter("xpath", Symbol.valueOf("example.org:xpath"), "//a");
         filters.put(Symbol.valueOf("plain"), "a = 1");
         filters.putAll(filter("key", UnsignedLong.valueOf(0x0000468C00000001L), "a.*"));
@@ -162,10 +162,10 @@ class SourceTest {
         assertThat(peer.queueExists("q")).isFalse();
     }
 
-    // ---- answers
+    // ---- attach responses
 
     @Test
-    void shouldAnswerWhatItDoes() {
+    void shouldReportEffectiveSource() {
         Source answer = peer.source("link", new Source()
                 .setAddress("q")
                 .setCapabilities(Peer.symbols("fancy", "queue", "shared"))
@@ -182,7 +182,7 @@ class SourceTest {
     }
 
     @Test
-    void shouldAnswerTheOutcomesThatAreAskedForAndOffered() {
+    void shouldNegotiateOutcomes() {
         Modified failed = new Modified().setDeliveryFailed(true);
         Source answer = peer.source("link", new Source()
                 .setAddress("q")
@@ -193,7 +193,7 @@ class SourceTest {
     }
 
     @Test
-    void shouldPutEveryRefusalOfTheBrokerIntoTheWordsOfAmqp() {
+    void shouldMapEveryBrokerError() {
         assertThat(TerminusError.of(new BrokerError.NotFound(BrokerError.Kind.QUEUE, "q", "/")))
                 .isEqualTo(new TerminusError(AmqpError.NOT_FOUND, "no queue 'q'"));
         assertThat(TerminusError.of(new BrokerError.AccessRefused("u", BrokerError.Kind.QUEUE, "q", "/", "no"))

@@ -11,7 +11,7 @@ import net.jqwik.api.constraints.StringLength;
 class SubscriptionNameProperties {
 
     @Property
-    void shouldNameNoTwoSubscriptionsAlike(
+    void shouldGenerateUniqueQueueNames(
             @ForAll @Chars({':', '%', '2', '5', 'a'}) @StringLength(max = 4) String container,
             @ForAll @Chars({':', '%', '2', '5', 'a'}) @StringLength(max = 4) String name,
             @ForAll @Chars({':', '%', '2', '5', 'a'}) @StringLength(max = 4) String otherContainer,

@@ -14,7 +14,7 @@ import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Attaches to one name from two connections at the same time, in many orders: each is answered once, and all agree in the end. */
+/** Two connections attach to one subscription under random schedules. Each gets one response, and they agree. */
 class SubscriptionScheduleTest {
 
     static List<Integer> seeds() {
@@ -38,7 +38,7 @@ class SubscriptionScheduleTest {
 
     @ParameterizedTest
     @MethodSource("seeds")
-    void shouldAnswerEachAttachOnceWhileSubscriptionsAreReplaced(int seed) {
+    void shouldCompleteEachAttachOnceDuringReplacement(int seed) {
         SplittableRandom random = new SplittableRandom(seed);
         Lab lab = new Lab();
         List<Peer> peers = List.of(lab.connect(0, "one"), lab.connect(1, "two"));

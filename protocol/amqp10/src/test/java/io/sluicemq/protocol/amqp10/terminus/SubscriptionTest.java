@@ -46,7 +46,7 @@ class SubscriptionTest {
         return peer.reply(reply -> peer.client.describeQueue(node.queue(), reply));
     }
 
-    /** A link comes and goes; what it has received stands in the result. */
+    /** Attaches, consumes and detaches; returns the receiver with its messages. */
     private Receiver visit(Peer at, String link, Source source) {
         SourceNode node = at.source(link, source).ok();
         Receiver receiver = at.consume(node);
@@ -64,7 +64,7 @@ class SubscriptionTest {
         return (Reply<Consumer>) reply;
     }
 
-    // ---- to what
+    // ---- bindings
 
     @Test
     void shouldGiveEachSubscriberAllMessagesOfATopic() {
@@ -77,7 +77,7 @@ class SubscriptionTest {
     }
 
     @Test
-    void shouldSubscribeByTheRulesOfTopicKeys() {
+    void shouldSupportTopicWildcards() {
         Receiver us = peer.consume(peer.source("one", Peer.volatileOne("stocks.us.*")).ok());
         Receiver all = peer.consume(peer.source("two", Peer.volatileOne("#")).ok());
         Receiver prefixed = peer.consume(peer.source("three", new Source().setAddress("topic://stocks.#")).ok());
@@ -90,7 +90,7 @@ class SubscriptionTest {
 
     @ParameterizedTest
     @CsvSource({"topic,any.key", "fanout,any.key", "headers,any.key", "direct,''"})
-    void shouldSubscribeToAllThatAnExchangeCanGive(String type, String key) {
+    void shouldBindWithMatchAllKeyByDefault(String type, String key) {
         peer.declareExchange("ex", type);
         Receiver plain = peer.consume(peer.source("one", new Source().setAddress("ex")).ok());
         Receiver topic = peer.consume(peer.source("two", Peer.volatileOne("ex")).ok());
@@ -114,7 +114,7 @@ class SubscriptionTest {
     }
 
     @Test
-    void shouldBindByTheOldFormsOfRabbit() {
+    void shouldBindWithLegacyRabbitMqAddresses() {
         Receiver one = peer.consume(peer.source("one", new Source().setAddress("/exchange/amq.direct/red")).ok());
         Receiver two = peer.consume(peer.source("two", new Source().setAddress("/topic/a.#")).ok());
         producer.publish(producer.destination("/exchange/amq.direct"), "red");
@@ -126,7 +126,7 @@ class SubscriptionTest {
     // ---- not durable
 
     @Test
-    void shouldAnswerWhatASubscriptionIs() {
+    void shouldReportEffectiveSource() {
         Source answer = peer.source("link", withSelector(Peer.volatileOne("t"), "a = 1")).ok().answer();
         assertThat(answer.getAddress()).isEqualTo("t");
         assertThat(answer.getCapabilities()).isEqualTo(Peer.symbols("topic"));
@@ -137,9 +137,9 @@ class SubscriptionTest {
         assertThat(answer.getFilter()).hasSize(1);
     }
 
-    /** What isn't wanted is never stored: the queue knows. */
+    /** The queue applies the filters, so non-matching messages are never stored. */
     @Test
-    void shouldTellTheQueueWhatIsWanted() {
+    void shouldStoreFiltersInQueueArguments() {
         Source wanted = withSelector(Peer.volatileOne("t"), "a = 1");
         wanted.getFilter().putAll(SourceTest.filter("no-local", SourceTest.NO_LOCAL, List.of()));
         SourceNode node = peer.source("link", wanted).ok();
@@ -153,7 +153,7 @@ class SubscriptionTest {
     /** §3.5.6, without a timeout. */
     @ParameterizedTest
     @EnumSource(names = {"LINK_DETACH", "SESSION_END", "CONNECTION_CLOSE"})
-    void shouldLiveAsTheExpiryPolicySays(TerminusExpiryPolicy policy) {
+    void shouldFollowExpiryPolicy(TerminusExpiryPolicy policy) {
         Source wanted = Peer.volatileOne("t").setExpiryPolicy(policy);
         SourceNode node = peer.source("link", wanted).ok();
         peer.end(node, LinkEnd.DETACHED).ok();
@@ -177,7 +177,7 @@ class SubscriptionTest {
     }
 
     @Test
-    void shouldBeginAnewIfItIsDetachedAndComesBackWithOtherTerms() {
+    void shouldReplaceDetachedSubscriptionWhenDefinitionChanges() {
         Source wanted = Peer.volatileOne("t").setExpiryPolicy(TerminusExpiryPolicy.SESSION_END);
         SourceNode first = peer.source("link", wanted).ok();
         peer.end(first, LinkEnd.DETACHED).ok();
@@ -185,14 +185,14 @@ class SubscriptionTest {
         SourceNode other = peer.source("link", withSelector(wanted.copy(), "a = 1")).ok();
         assertThat(peer.queueExists(first.queue())).isFalse();
         assertThat(peer.consume(other).received).isZero();
-        // The session of the first ends: that is nothing to the one that has its name now.
+        // Ending the first link's session must not affect the current owner.
         peer.end(first, LinkEnd.SESSION_ENDED).ok();
         assertThat(peer.queueExists(other.queue())).isTrue();
     }
 
     /** §3.5.6: a timeout in seconds, counted from the detach; another connection of the container may resume. */
     @Test
-    void shouldLiveAsLongAsItsTimeoutAfterADetach() {
+    void shouldExpireAfterTimeout() {
         Source wanted = Peer.volatileOne("t")
                 .setExpiryPolicy(TerminusExpiryPolicy.CONNECTION_CLOSE)
                 .setTimeout(UnsignedInteger.valueOf(10));
@@ -216,7 +216,7 @@ class SubscriptionTest {
     }
 
     @Test
-    void shouldLiveForEverIfItNeverExpires() {
+    void shouldNotExpireWithPolicyNever() {
         Source wanted = Peer.volatileOne("t").setExpiryPolicy(TerminusExpiryPolicy.NEVER);
         visit(peer, "link", wanted);
         peer.close();
@@ -232,9 +232,9 @@ class SubscriptionTest {
         assertThat(later.queueExists(node.queue())).isFalse();
     }
 
-    /** §2.6.1: another link takes the name, and what the name stands for; the end of the one before is nothing to it. */
+    /** §2.6.1: the stealing link takes over the subscription, which survives the old link's end. */
     @Test
-    void shouldPassOnToTheLinkThatTakesItsName() {
+    void shouldTransferSubscriptionToStealingLink() {
         Source wanted = Peer.volatileOne("t").setExpiryPolicy(TerminusExpiryPolicy.SESSION_END);
         SourceNode first = peer.source("link", wanted).ok();
         SourceNode second = peer.source("link", wanted).ok();
@@ -248,7 +248,7 @@ class SubscriptionTest {
     // ---- durable
 
     @Test
-    void shouldKeepADurableSubscriptionWhileNobodyIsThere() {
+    void shouldKeepOfflineDurableSubscription() {
         SourceNode node = peer.source("S", Peer.durable("t")).ok();
         assertThat(node.tenure()).isEqualTo(Tenure.DURABLE);
         assertThat(node.exclusive()).isTrue();
@@ -264,7 +264,7 @@ class SubscriptionTest {
 
     /** C079: another topic, selector or no-local begins a new subscription, which is empty. */
     @Test
-    void shouldContinueUnchangedAndBeginAnewWhenChanged() {
+    void shouldResumeIfUnchangedAndReplaceOtherwise() {
         Source first = withSelector(Peer.durable("t"), "a = 1");
         visit(peer, "S", first);
         publish("t", 10);
@@ -302,9 +302,9 @@ class SubscriptionTest {
         assertThat(active.received).isEqualTo(1);
     }
 
-    /** C079, across a restart: its terms are kept with it. */
+    /** C079: the subscription's definition survives a restart. */
     @Test
-    void shouldContinueOrBeginAnewAfterARestart() {
+    void shouldResumeOrReplaceAfterRestart() {
         Source wanted = withSelector(Peer.durable("t"), "a = 1");
         visit(peer, "S", wanted);
         visit(peer, "shared|global", Peer.durable("t", "shared", "global"));
@@ -320,7 +320,7 @@ class SubscriptionTest {
     }
 
     @Test
-    void shouldTellContainersAndSubscriptionsApart() {
+    void shouldIsolateContainersAndSubscriptions() {
         SourceNode one = peer.source("b:c", Peer.durable("t")).ok();
         SourceNode two = lab.connect(0, "c:b").source("c", Peer.durable("t")).ok();
         assertThat(one.queue()).isNotEqualTo(two.queue());
@@ -333,9 +333,8 @@ class SubscriptionTest {
         assertThat(peer.queueExists(node.queue())).isFalse();
     }
 
-    /** An error ends the link, not what the client counts on to be kept for it. */
     @Test
-    void shouldKeepWhatIsFoundByNameWhenALinkFails() {
+    void shouldKeepNamedSubscriptionOnLinkError() {
         for (Source wanted : List.of(
                 Peer.durable("t"), Peer.durable("t", "shared"),
                 Peer.volatileOne("t").setTimeout(UnsignedInteger.ONE))) {
@@ -350,7 +349,7 @@ class SubscriptionTest {
     }
 
     @Test
-    void shouldLeaveAQueueAloneThatIsNoSubscription() {
+    void shouldNotModifyNonSubscriptionQueue() {
         peer.declareQueue("subscription:c:S");
         assertThat(peer.source("S", Peer.durable("t")).refusal()).isEqualTo(AmqpError.PRECONDITION_FAILED);
         assertThat(peer.<SourceNode>ask(answer -> peer.termini.lookup("S", answer)).refusal())
@@ -358,7 +357,7 @@ class SubscriptionTest {
         assertThat(peer.queueExists("subscription:c:S")).isTrue();
     }
 
-    /** A topic that becomes an exchange's name reaches those who were subscribed before, when they come back. */
+    /** If an exchange later takes the topic's name, subscribers are bound to it when they reattach. */
     @Test
     void shouldFollowATopicToItsExchange() {
         visit(peer, "S", Peer.durable("t"));
@@ -370,9 +369,9 @@ class SubscriptionTest {
         assertThat(peer.ready(again.queue())).isEqualTo(2);
     }
 
-    /** Management, or somebody else, has deleted the queue of a link that is detached. */
+    /** The queue was deleted externally while the link was detached. */
     @Test
-    void shouldMakeAQueueAgainThatIsGone() {
+    void shouldRecreateDeletedQueue() {
         Source wanted = Peer.volatileOne("t").setExpiryPolicy(TerminusExpiryPolicy.SESSION_END);
         SourceNode first = peer.source("link", wanted).ok();
         peer.end(first, LinkEnd.DETACHED).ok();
@@ -446,7 +445,7 @@ class SubscriptionTest {
         assertThat(first.received).isPositive();
         assertThat(other.received).isPositive();
         peer.cancel(first);
-        // One of several is closed: the subscription stays.
+        // Closing one of several links keeps the subscription.
         peer.end(one, LinkEnd.CLOSED).ok();
         assertThat(peer.queueExists(one.queue())).isTrue();
         second.cancel(other);
@@ -465,9 +464,9 @@ class SubscriptionTest {
         assertThat(global.queue()).isNotIn(mine.queue(), another.queue());
     }
 
-    /** C065: with another selector it begins anew, and is shared as before. */
+    /** C065: a different selector replaces the subscription, which is still shared. */
     @Test
-    void shouldBeginASharedSubscriptionAnewIfNobodyIsAttached() {
+    void shouldReplaceInactiveSharedSubscription() {
         visit(peer, "S", withSelector(Peer.durable("t", "shared"), "a = 'b'"));
         publish("t", 10);
         Source changed = withSelector(Peer.durable("t", "shared"), "a = 'c'");
@@ -485,7 +484,7 @@ class SubscriptionTest {
 
     /** Jakarta Messaging §8.3.4: shared and unshared durable subscriptions of a client have different names. */
     @Test
-    void shouldRefuseToShareWhatIsNotSharedAndTheOtherWayRound() {
+    void shouldRefuseMixingSharedAndUnshared() {
         visit(peer, "U", Peer.durable("t"));
         assertThat(peer.source("U", Peer.durable("t", "shared")).refusal()).isEqualTo(AmqpError.NOT_ALLOWED);
         visit(peer, "S", Peer.durable("t", "shared"));

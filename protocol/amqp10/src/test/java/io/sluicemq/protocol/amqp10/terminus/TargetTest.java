@@ -18,14 +18,14 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What targets lead to (AMQP 1.0 part 3, §3.5.4). */
+/** Target resolution (AMQP 1.0 part 3, §3.5.4). */
 class TargetTest {
 
     private final Lab lab = new Lab();
     private final Peer peer = lab.connect(0, "c");
 
     @Test
-    void shouldMakeAQueueThatIsNamedAndIsNotThere() {
+    void shouldAutoCreateMissingQueue() {
         assertThat(peer.destination("orders")).isEqualTo(Destination.queue("orders"));
         assertThat(peer.queueExists("orders")).isTrue();
         assertThat(peer.publish(peer.destination("orders"), null)).isEqualTo(1);
@@ -43,7 +43,7 @@ class TargetTest {
 
     @ParameterizedTest
     @CsvSource({"q,queue", "queue://q,", "/queue/q,", "q,temporary-queue"})
-    void shouldTakeAQueueByCapabilityOrPrefix(String address, String capability) {
+    void shouldSelectQueueByCapabilityOrPrefix(String address, String capability) {
         peer.declareQueue("q");
         peer.declareExchange("q", "fanout");
         String[] capabilities = capability == null ? new String[0] : new String[] {capability};
@@ -73,7 +73,7 @@ class TargetTest {
     }
 
     @Test
-    void shouldUnderstandTheFormsOfRabbit() {
+    void shouldResolveRabbitMqAddresses() {
         peer.declareQueue("a/b c");
         peer.declareExchange("e/x", "direct");
         assertThat(peer.destination("/queues/a%2Fb%20c")).isEqualTo(Destination.queue("a/b c"));
@@ -98,7 +98,7 @@ class TargetTest {
     }
 
     @Test
-    void shouldRefuseNamesThatNoProtocolCanCarry() {
+    void shouldRefuseOverlongNames() {
         assertThat(peer.target("n".repeat(255)).error()).isNull();
         assertThat(peer.target("n".repeat(256)).refusal()).isEqualTo(AmqpError.INVALID_FIELD);
         assertThat(peer.target("n".repeat(256), "topic").refusal()).isEqualTo(AmqpError.INVALID_FIELD);
@@ -110,13 +110,13 @@ class TargetTest {
         "amq.none,queue",
         "/exchanges/none,", "/exchange/none/key,", "amq.rabbitmq.reply-to.none,"
     })
-    void shouldNotFindWhatIsNotThereAndNotToBeMade(String address, String capability) {
+    void shouldReportNotFoundWithoutAutoCreation(String address, String capability) {
         String[] capabilities = capability == null ? new String[0] : new String[] {capability};
         assertThat(peer.target(address, capabilities).refusal()).isEqualTo(AmqpError.NOT_FOUND);
     }
 
     @Test
-    void shouldMakeNoQueuesWhereThatIsTurnedOff() {
+    void shouldNotAutoCreateWhenDisabled() {
         Peer strict = lab.connect(1, "s", false);
         assertThat(strict.target("orders").refusal()).isEqualTo(AmqpError.NOT_FOUND);
         strict.declareQueue("orders");
@@ -129,9 +129,9 @@ class TargetTest {
         assertThat(peer.target("internal-x").refusal()).isEqualTo(AmqpError.NOT_ALLOWED);
     }
 
-    /** §3.5.4: the answer says what is there. */
+    /** §3.5.4: the response describes the actual target. */
     @Test
-    void shouldAnswerWhatItDoes() {
+    void shouldReportEffectiveTarget() {
         Target answer = peer.target(new Target()
                 .setAddress("topic://t")
                 .setCapabilities(Peer.symbols("queue", "fancy"))
@@ -158,7 +158,7 @@ class TargetTest {
     }
 
     @Test
-    void shouldRelayToWhatEachMessageSays() {
+    void shouldRelayByToField() {
         Relay relay = relay(null);
         assertThat(relay.answer().getAddress()).isNull();
         assertThat(resolve(relay, "orders", NodeKind.ANY).ok()).isEqualTo(Destination.queue("orders"));
@@ -171,7 +171,7 @@ class TargetTest {
     }
 
     @Test
-    void shouldRememberWhereAddressesLeadAsLongAsThatIsTrue() {
+    void shouldCacheDestinationsWhileValid() {
         Relay relay = relay("");
         assertThat(relay.known("t", NodeKind.ANY)).isNull();
         Destination queue = resolve(relay, "t", NodeKind.ANY).ok();
@@ -191,14 +191,14 @@ class TargetTest {
         assertThat(relay.known("topic://1", NodeKind.ANY)).isNotNull();
     }
 
-    /** What was sent first is published first, also while a queue is being made for it. */
+    /** Message order is preserved while the queue is being auto-created. */
     @Test
-    void shouldAnswerInOrderWhileAnAddressIsLookedUp() {
+    void shouldCompleteLookupsInOrder() {
         Relay relay = relay(null);
         List<Integer> order = new ArrayList<>();
         peer.loop.run(() -> relay.resolve("orders", NodeKind.ANY, numbered(order, 1)));
         assertThat(order).isEmpty();
-        // The queue is there before the first answer is: that waits for the log.
+        // The queue exists before the first callback, which waits for the journal.
         lab.loops.runAll();
         assertThat(peer.queueExists("orders")).isTrue();
         assertThat(order).isEmpty();
@@ -223,7 +223,7 @@ class TargetTest {
         };
     }
 
-    /** A requester of AMQP 0-9-1 that waits at a direct reply-to is answered by a responder of AMQP 1.0. */
+    /** An AMQP 1.0 responder replies to an AMQP 0-9-1 direct reply-to address. */
     @Test
     void shouldRelayToReplyAddresses() {
         Peer requester = lab.connect(1, "r");

@@ -2,5 +2,5 @@ package io.sluicemq.architecture.samples.core;
 
 import io.netty.channel.Channel;
 
-/** Knows a channel. */
+/** Uses a Netty channel. */
 record Channels(Channel channel) {}

@@ -5,7 +5,7 @@ import java.time.Instant;
 import java.util.Date;
 import java.util.concurrent.CompletableFuture;
 
-/** Asks the system for the time, and waits. */
+/** Reads the system clock and blocks. */
 class ReadsTheClock {
     long millis() {
         return System.currentTimeMillis();

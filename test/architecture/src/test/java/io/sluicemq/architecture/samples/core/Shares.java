@@ -5,7 +5,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
 
-/** Everything that a class owned by a loop has no need of. */
+/** Uses every concurrency construct that is forbidden on event loops. */
 class Shares {
     final ReentrantLock lock = new ReentrantLock();
     final AtomicLong count = new AtomicLong();

@@ -9,7 +9,7 @@ import java.util.Date;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/** What a class of the core may do, in recent syntax. */
+/** Valid event loop code that uses recent Java syntax. */
 public class Good {
     /** A closed set of shapes. */
     sealed interface Shape {

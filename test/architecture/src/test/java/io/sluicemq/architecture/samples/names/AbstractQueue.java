@@ -1,4 +1,4 @@
 package io.sluicemq.architecture.samples.names;
 
-/** A base that everything would extend. */
+/** Has a forbidden name prefix. */
 abstract class AbstractQueue {}

@@ -1,7 +1,6 @@
 package io.sluicemq.architecture.samples.names;
 
-/** A name that doesn't say what it does. */
+/** Has a forbidden name suffix. */
 class QueueManager {
-    /** Another. */
     interface QueueImpl {}
 }

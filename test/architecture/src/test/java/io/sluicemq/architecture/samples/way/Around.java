@@ -2,7 +2,7 @@ package io.sluicemq.architecture.samples.way;
 
 import java.util.function.Consumer;
 
-/** Goes around the way in: by a call, by one that comes later, and by a reference. */
+/** Calls the restricted method directly, from a lambda and through a method reference. */
 final class Around {
 
     void call(Store store) {

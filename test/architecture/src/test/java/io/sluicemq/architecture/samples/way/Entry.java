@@ -1,6 +1,6 @@
 package io.sluicemq.architecture.samples.way;
 
-/** The one way in, also from a part of it and later. */
+/** The allowed caller, including its nested classes and lambdas. */
 final class Entry {
 
     final class Part {

@@ -1,6 +1,6 @@
 package io.sluicemq.architecture.samples.way;
 
-/** Is not {@link Entry}, though its name begins like that. */
+/** Shares a name prefix with {@link Entry} but is not an allowed caller. */
 final class EntryFee {
 
     void call(Store store) {

@@ -1,6 +1,6 @@
 package io.sluicemq.architecture.samples.way;
 
-/** Something that only {@link Entry} may fill. */
+/** Has a method that only {@link Entry} may call. */
 final class Store {
 
     void add(String item) {

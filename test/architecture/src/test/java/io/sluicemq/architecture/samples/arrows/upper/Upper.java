@@ -2,7 +2,7 @@ package io.sluicemq.architecture.samples.arrows.upper;
 
 import org.assertj.core.api.Assert;
 
-/** Imports a library that its module has not been given. */
+/** Imports a library that its module does not list. */
 public class Upper {
     public Assert<?, ?> library;
 }
