@@ -14,7 +14,7 @@ public interface Authenticator {
     SaslExchange begin(String mechanism, Peer peer, Loop loop);
 
     /** Verifies a new secret for an authenticated user. */
-    void renew(Principal user, byte[] secret, Peer peer, Loop loop, Reply<Principal> reply);
+    void renew(UserPrincipal user, byte[] secret, Peer peer, Loop loop, Callback<UserPrincipal> callback);
 
     /**
      * The remote end of a connection.

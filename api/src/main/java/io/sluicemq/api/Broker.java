@@ -9,16 +9,16 @@ public interface Broker {
      * Opens a session in a virtual host.
      *
      * @param loop the calling event loop, which owns the connection
-     * @param reply fails with {@link BrokerError.NotFound} for an unknown virtual host, or with
+     * @param callback fails with {@link BrokerError.NotFound} for an unknown virtual host, or with
      *     {@link BrokerError.AccessRefused}, {@link BrokerError.LimitReached} or {@link BrokerError.IdentityInUse}
      */
-    void connect(ClientSpec spec, Loop loop, Reply<Client> reply);
+    void connect(SessionSpec spec, Loop loop, Callback<BrokerSession> callback);
 
     /** Returns the event loop that owns state shared by all connections of a protocol. It never changes. */
-    Loop home();
+    Loop homeLoop();
 
-    /** Adjusts the counts of suspended links and their deliveries by the given deltas. Call on {@link #home}. */
-    void kept(int links, int deliveries);
+    /** Adjusts the counts of suspended links and their deliveries by the given deltas. Call on {@link #homeLoop}. */
+    void onSuspendedLinksChanged(int links, int deliveries);
 
     /**
      * The parameters of a new session.
@@ -29,14 +29,14 @@ public interface Broker {
      * @param identity the client ID (container ID) within the virtual host; may be empty
      * @param sole whether the client requires exclusive use of that ID
      */
-    record ClientSpec(
-            String virtualHost, Principal user, String name, String protocol, String product, String identity,
-            boolean sole, ClientEvents events) {
+    record SessionSpec(
+            String virtualHost, UserPrincipal user, String name, String protocol, String product, String identity,
+            boolean sole, SessionListener listener) {
 
         /** Describes a session without a client ID. */
-        public ClientSpec(
-                String virtualHost, Principal user, String name, String protocol, String product, ClientEvents events) {
-            this(virtualHost, user, name, protocol, product, "", false, events);
+        public SessionSpec(
+                String virtualHost, UserPrincipal user, String name, String protocol, String product, SessionListener listener) {
+            this(virtualHost, user, name, protocol, product, "", false, listener);
         }
     }
 }

@@ -12,15 +12,15 @@ public sealed interface BrokerError {
         EXCHANGE("exchange"),
         QUEUE("queue");
 
-        private final String word;
+        private final String label;
 
-        Kind(String word) {
-            this.word = word;
+        Kind(String label) {
+            this.label = label;
         }
 
         /** Returns the name used in error messages. */
-        public String word() {
-            return word;
+        public String label() {
+            return label;
         }
     }
 
@@ -66,7 +66,7 @@ public sealed interface BrokerError {
     record IdentityInUse(String identity, String virtualHost) implements BrokerError {}
 
     /** A limit of the broker, virtual host or queue is reached. */
-    record LimitReached(String what, String name, String virtualHost, long limit) implements BrokerError {}
+    record LimitReached(String resource, String name, String virtualHost, long limit) implements BrokerError {}
 
     /** The address has no capacity for the message. The reason names the limit and the policy. */
     record AddressFull(String address, String virtualHost, String reason) implements BrokerError {}

@@ -11,7 +11,7 @@ import java.util.Map;
  * @param noLocal whether to skip messages published on the same connection
  * @param prefetch the maximum number of unsettled deliveries; 0 for no limit
  * @param priority consumers with a higher priority are served first
- * @param browses whether messages stay in the queue; implies pre-settled deliveries
+ * @param browseOnly whether messages stay in the queue; implies pre-settled deliveries
  * @param filter null to receive all messages
  * @param arguments protocol-specific arguments
  */
@@ -22,18 +22,18 @@ public record ConsumerSpec(
         boolean exclusive,
         boolean noLocal,
         int prefetch,
-        Credit credit,
+        CreditMode credit,
         int priority,
-        boolean browses,
+        boolean browseOnly,
         MessageFilter filter,
         Map<String, Object> arguments) {
 
     /** The credit that a delivery requires in addition to prefetch capacity. */
-    public enum Credit {
+    public enum CreditMode {
         NONE,
-        /** Each delivery needs a {@link Consumer#grant grant} from a pool shared with other consumers. */
+        /** Each delivery needs a {@link ConsumerHandle#grant grant} from a pool shared with other consumers. */
         SHARED,
-        /** The delivery count must be below the {@link Consumer#limit limit}, which starts at zero. */
+        /** The delivery count must be below the {@link ConsumerHandle#limit limit}, which starts at zero. */
         LIMIT
     }
 
@@ -42,11 +42,11 @@ public record ConsumerSpec(
             String queue, String tag, boolean settled, boolean exclusive, boolean noLocal, int prefetch,
             boolean sharedCredit, int priority, Map<String, Object> arguments) {
         this(
-                queue, tag, settled, exclusive, noLocal, prefetch, sharedCredit ? Credit.SHARED : Credit.NONE, priority,
+                queue, tag, settled, exclusive, noLocal, prefetch, sharedCredit ? CreditMode.SHARED : CreditMode.NONE, priority,
                 false, null, arguments);
     }
 
     public boolean sharedCredit() {
-        return credit == Credit.SHARED;
+        return credit == CreditMode.SHARED;
     }
 }

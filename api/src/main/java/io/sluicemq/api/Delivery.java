@@ -1,6 +1,6 @@
 package io.sluicemq.api;
 
-/** A dispatched message, owned by the client's event loop from {@link ConsumerSink#deliver} until it is settled. */
+/** A dispatched message, owned by the client's event loop from {@link ConsumerTarget#deliver} until it is settled. */
 public interface Delivery {
 
     /** The {@link #expiresAtMillis} of a message that does not expire. */
@@ -50,12 +50,12 @@ public interface Delivery {
         return NEVER;
     }
 
-    boolean counted();
+    boolean hasDeliveryLimit();
 
     /** Returns whether the delivery is pre-settled, in which case {@link #settle} must not be called. */
     boolean settled();
 
-    /** Returns the number of ready messages left after {@link Client#get}; 0 for a delivery to a consumer. */
+    /** Returns the number of ready messages left after {@link BrokerSession#get}; 0 for a delivery to a consumer. */
     long remaining();
 
     /** Returns the bytes counted against the consumer's window. */

@@ -1,6 +1,6 @@
 package io.sluicemq.api;
 
-import io.sluicemq.base.Shares;
+import io.sluicemq.base.RefCount;
 import java.util.List;
 import java.util.Map;
 
@@ -32,11 +32,11 @@ public final class Message {
     private final byte priority;
     private final long ttlMillis;
     private final Object publisher;
-    private final List<Death> deaths;
+    private final List<DeadLetterEvent> deaths;
     private List<String> hiddenKeys = List.of();
     /** Counts the queues that hold the message; null unless it was routed to several. */
-    private Shares shares;
-    private Charge charge;
+    private RefCount refCount;
+    private MessageCharge charge;
     private long notBeforeMillis;
     private long publishedMillis;
     private String group;
@@ -48,7 +48,7 @@ public final class Message {
      * @param extraKeys additional routing keys, in a random-access list
      * @param priority from 0 to 255
      * @param ttlMillis the time-to-live in a queue, or {@link #NO_TTL}
-     * @param publisher the publishing {@link Client}, for no-local consumers
+     * @param publisher the publishing {@link BrokerSession}, for no-local consumers
      */
     public Message(
             MessageFormat format,
@@ -86,7 +86,7 @@ public final class Message {
             int priority,
             long ttlMillis,
             Object publisher,
-            List<Death> deaths) {
+            List<DeadLetterEvent> deaths) {
         this.format = format;
         this.exchange = exchange;
         this.routingKey = routingKey;
@@ -101,7 +101,7 @@ public final class Message {
     }
 
     /** Returns a copy for dead-lettering, with the given history and without a time-to-live or publisher. */
-    public Message afterDeath(String exchange, String routingKey, List<String> extraKeys, List<Death> deaths) {
+    public Message deadLettered(String exchange, String routingKey, List<String> extraKeys, List<DeadLetterEvent> deaths) {
         return new Message(
                 format, exchange, routingKey, extraKeys, header, body, durable, priority(), NO_TTL, null, deaths)
                 .group(group);
@@ -191,32 +191,32 @@ public final class Message {
     }
 
     /** Returns the dead-letter history, newest first; empty if the message was never dead-lettered. */
-    public List<Death> deaths() {
+    public List<DeadLetterEvent> deaths() {
         return deaths;
     }
 
     /** Sets the reference count. Each holder must call {@link #releaseShare}. */
     public void share(int holders) {
-        shares = new Shares(holders);
+        refCount = new RefCount(holders);
     }
 
     /** Returns whether several queues hold the message, in which case its bytes are counted only once. */
     public boolean isShared() {
-        return shares != null;
+        return refCount != null;
     }
 
     /** Releases one reference and returns whether it was the last. */
     public boolean releaseShare() {
-        return shares.releaseOne();
+        return refCount.release();
     }
 
-    public Message charge(Charge counted) {
-        charge = counted;
+    public Message charge(MessageCharge value) {
+        charge = value;
         return this;
     }
 
     /** Returns the charge to accounts other than those of its queues, or null. */
-    public Charge charge() {
+    public MessageCharge charge() {
         return charge;
     }
 

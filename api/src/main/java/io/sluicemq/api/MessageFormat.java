@@ -13,7 +13,7 @@ public interface MessageFormat {
     Map<String, Object> headers(Message message);
 
     /** Returns the dead-letter history supplied by the sender, newest first, without malformed entries. */
-    List<Death> claimedDeaths(Message message);
+    List<DeadLetterEvent> senderSuppliedDeaths(Message message);
 
     /** The message's time-to-live in milliseconds as the sender wrote it, for the dead-letter history; null if none. */
     String originalExpiration(Message message);
@@ -23,7 +23,7 @@ public interface MessageFormat {
      *
      * @return a String, Boolean, Byte, Short, Integer, Long, Float, Double or incomparable object; null if absent
      */
-    default Object selectable(Message message, String identifier) {
+    default Object selectorValue(Message message, String identifier) {
         return headers(message).get(identifier);
     }
 
@@ -33,13 +33,13 @@ public interface MessageFormat {
     }
 
     /** Decodes the message into the protocol-neutral form. Only delivery over a different protocol pays this cost. */
-    default PortableMessage portable(Message message) {
+    default PortableMessage toPortable(Message message) {
         return new PortableMessage(
                 null,
                 Map.of(),
                 Map.of(),
                 headers(message),
-                message.deaths().isEmpty() ? claimedDeaths(message) : message.deaths(),
+                message.deaths().isEmpty() ? senderSuppliedDeaths(message) : message.deaths(),
                 new PortableMessage.Body.Data(message.body()));
     }
 }

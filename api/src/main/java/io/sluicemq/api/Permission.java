@@ -9,13 +9,13 @@ public enum Permission {
     /** Consume from or purge a queue; use an exchange as a binding's source; subscribe to a topic. */
     READ("read");
 
-    private final String word;
+    private final String label;
 
-    Permission(String word) {
-        this.word = word;
+    Permission(String label) {
+        this.label = label;
     }
 
-    public String word() {
-        return word;
+    public String label() {
+        return label;
     }
 }

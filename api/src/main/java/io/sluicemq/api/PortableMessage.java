@@ -23,7 +23,7 @@ public record PortableMessage(
         Map<Property, Object> properties,
         Map<String, Object> annotations,
         Map<String, Object> headers,
-        List<Death> deaths,
+        List<DeadLetterEvent> deaths,
         Body body) {
 
     /** The annotation that holds the JMS message type as a Byte, as defined by the AMQP JMS mapping. */

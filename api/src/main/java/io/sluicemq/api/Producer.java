@@ -13,13 +13,13 @@ import io.sluicemq.base.LoopOwned;
 public abstract class Producer {
 
     private final Loop loop;
-    private int holds;
-    private int reach = 1;
-    private boolean held;
+    private int throttlingQueues;
+    private int routedQueues = 1;
+    private boolean throttled;
     private long parkedBytes;
     private int parkedMessages;
-    private Hold hold;
-    private CreditLine credit;
+    private BlockedReason blockedReason;
+    private ProducerCredits credit;
 
     protected Producer(Loop loop) {
         this.loop = loop;
@@ -30,61 +30,61 @@ public abstract class Producer {
     }
 
     /** Records the number of queues to which the latest message was routed. */
-    public final void reached(int queues) {
-        reach = Math.max(1, queues);
+    public final void onRouted(int queues) {
+        routedQueues = Math.max(1, queues);
     }
 
     /** Registers one queue's request to throttle this producer. */
-    public final void hold() {
-        holds++;
+    public final void throttle() {
+        throttlingQueues++;
         update();
     }
 
     /** Withdraws one queue's request. */
-    public final void release() {
-        holds--;
+    public final void unthrottle() {
+        throttlingQueues--;
         update();
     }
 
     /** Throttles only if a majority of the queues ask for it: one slow subscriber must not slow the others. */
     private void update() {
-        boolean now = holds * 2 > reach;
-        if (now != held) {
-            held = now;
-            paced(now);
+        boolean now = throttlingQueues * 2 > routedQueues;
+        if (now != throttled) {
+            throttled = now;
+            onThrottleChanged(now);
         }
     }
 
     // ---- credit
 
     /** Returns the credit that publishes spend, or null if the producer does not use credit. */
-    public final CreditLine credit() {
+    public final ProducerCredits credit() {
         return credit;
     }
 
     /** Called by the broker when it opens the credits, and with null when it closes them. */
-    public final void credit(CreditLine line) {
-        credit = line;
+    public final void credit(ProducerCredits credits) {
+        credit = credits;
     }
 
     // ---- full addresses
 
     /** Called when a publish is parked until its address has capacity. */
-    public final void parked(Hold why, int bytes) {
-        hold = why;
+    public final void onParked(BlockedReason reason, int bytes) {
+        blockedReason = reason;
         parkedBytes += bytes;
         parkedMessages++;
-        parkedChanged();
+        onParkedChanged();
     }
 
     /** Called when a parked publish is admitted or rejected. */
-    public final void unparked(int bytes) {
+    public final void onUnparked(int bytes) {
         parkedBytes -= bytes;
         parkedMessages--;
         if (parkedMessages == 0) {
-            hold = null;
+            blockedReason = null;
         }
-        parkedChanged();
+        onParkedChanged();
     }
 
     public final long parkedBytes() {
@@ -96,18 +96,18 @@ public abstract class Producer {
     }
 
     /** Returns the reason for the most recently parked publish, or null if none is parked. */
-    public final Hold latestHold() {
-        return hold;
+    public final BlockedReason blockedReason() {
+        return blockedReason;
     }
 
     /** Identifies the producer within its connection, such as {@code channel 1}. */
     public abstract String description();
 
-    protected abstract void parkedChanged();
+    protected abstract void onParkedChanged();
 
     /** Reports a rejected publish that has no confirm, so the protocol must notify the client another way. */
-    public abstract void refused(BrokerError error);
+    public abstract void onRejected(BrokerError error);
 
     /** Pauses or resumes publishing, if the protocol can do so without affecting other traffic. */
-    protected abstract void paced(boolean hold);
+    protected abstract void onThrottleChanged(boolean throttled);
 }

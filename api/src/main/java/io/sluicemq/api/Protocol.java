@@ -17,9 +17,9 @@ public interface Protocol {
     /** Tests whether a connection's first bytes belong to this protocol, without consuming them. */
     Match match(ByteBuf firstBytes);
 
-    /** Creates the engine for a connection. The first bytes are then passed to {@link ProtocolSession#input}. */
-    ProtocolSession open(Wire wire);
+    /** Creates the engine for a connection. The first bytes are then passed to {@link ProtocolEngine#input}. */
+    ProtocolEngine open(TransportConnection transport);
 
     /** Returns the protocol header to send to a peer whose own header was not recognised. */
-    byte[] invitation();
+    byte[] protocolHeader();
 }

@@ -13,7 +13,7 @@ public interface SaslExchange {
      * Evaluates the next response. Must not be called while a callback is pending or after the outcome.
      *
      * @param response null only if the peer sent no initial response, which differs from an empty one
-     * @param reply receives the next step, or {@link BrokerError.LoginRefused}, which ends the exchange
+     * @param callback receives the next step, or {@link BrokerError.LoginRefused}, which ends the exchange
      */
-    void respond(byte[] response, Reply<SaslStep> reply);
+    void respond(byte[] response, Callback<SaslStep> callback);
 }

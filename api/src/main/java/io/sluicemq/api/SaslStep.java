@@ -12,5 +12,5 @@ public sealed interface SaslStep {
      * @param additionalData data to send with the outcome, or null. A protocol whose outcome cannot carry data sends it
      *     as a challenge and waits for an empty response first (RFC 4422 §3.6).
      */
-    record Success(Principal user, byte[] additionalData) implements SaslStep {}
+    record Success(UserPrincipal user, byte[] additionalData) implements SaslStep {}
 }

@@ -1,6 +1,6 @@
 /**
- * The protocol-neutral interface between the protocols and the broker. A protocol calls {@link Broker}, {@link Client},
- * {@link Consumer} and {@link Delivery}, and implements {@link Protocol}, {@link ProtocolSession}, {@link ConsumerSink}
+ * The protocol-neutral interface between the protocols and the broker. A protocol calls {@link Broker}, {@link BrokerSession},
+ * {@link ConsumerHandle} and {@link Delivery}, and implements {@link Protocol}, {@link ProtocolEngine}, {@link ConsumerTarget}
  * and {@link MessageFormat}.
  */
 package io.sluicemq.api;

@@ -50,24 +50,24 @@ public final class Histogram {
     }
 
     public void record(long value) {
-        int range = 0;
-        while (range < bounds.length && value > bounds[range]) {
-            range++;
+        int bucket = 0;
+        while (bucket < bounds.length && value > bounds[bucket]) {
+            bucket++;
         }
-        add(range, 1);
+        add(bucket, 1);
         add(values.length - 1, value);
     }
 
-    private void add(int index, long difference) {
-        COUNT.setOpaque(values, index, values[index] + difference);
+    private void add(int index, long delta) {
+        COUNT.setOpaque(values, index, values[index] + delta);
     }
 
     /** Returns an approximate, non-atomic snapshot. */
-    public Distribution snapshot() {
+    public HistogramData snapshot() {
         long[] counts = new long[bounds.length + 1];
         for (int i = 0; i < counts.length; i++) {
             counts[i] = (long) COUNT.getOpaque(values, i);
         }
-        return new Distribution(bounds, counts, (long) COUNT.getOpaque(values, values.length - 1));
+        return new HistogramData(bounds, counts, (long) COUNT.getOpaque(values, values.length - 1));
     }
 }

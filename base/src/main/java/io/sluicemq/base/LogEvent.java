@@ -21,30 +21,30 @@ public enum LogEvent {
     BROKER_STOPPING(1002, Level.INFO,
             "The broker is shutting down after SIGTERM, Ctrl-C or a journal failure.", "None."),
     BROKER_STOPPED(1003, Level.INFO, "The broker shut down cleanly.", "None."),
-    STOPS_FOR_FAILED_LOG(1004, Level.ERROR,
+    STOPPING_AFTER_JOURNAL_FAILURE(1004, Level.ERROR,
             "The broker is shutting down because the journal failed and publishes can no longer be confirmed.",
             "Check the disk and restart. Confirmed messages are on disk."),
-    CONFIGURATION_READ(1101, Level.INFO,
+    CONFIGURATION_RELOADED(1101, Level.INFO,
             "The configuration was reloaded. Lists the applied changes and those that need a restart.",
             "Schedule a restart if a change requires one."),
     CONFIGURATION_INVALID(1102, Level.ERROR,
             "A reload after SIGHUP failed because the configuration is invalid. Nothing was changed.",
             "Fix the errors in the `SMQ1103` lines that follow."),
-    CONFIGURATION_MISTAKE(1103, Level.ERROR,
+    CONFIGURATION_ERROR(1103, Level.ERROR,
             "One configuration error, with its file, line and expected value.",
             "Fix it. `sluicemq config check` validates the file without affecting the broker."),
-    CONFIGURATION_NOT_READ(1104, Level.WARN,
+    RELOAD_SKIPPED(1104, Level.WARN,
             "SIGHUP was ignored because there is no file to reload or the broker is shutting down.",
             "Start the broker with `--config` to enable reloading."),
     CERTIFICATE_RENEWED(1201, Level.INFO,
             "A listener or the HTTP server loaded a new TLS certificate for new connections.", "None."),
-    CERTIFICATE_ENDS_SOON(1202, Level.WARN,
+    CERTIFICATE_EXPIRING(1202, Level.WARN,
             "A TLS certificate expires in less than two weeks. Checked at startup and on reload.",
             "Renew the certificate and run `sluicemq reload`."),
     COUNTERS(1301, Level.INFO,
             "Current statistics and activity since the previous line. Logged every five minutes if changed.",
             "See [counters](operating.md#counters)."),
-    COUNTERS_MISSING(1302, Level.WARN, "Collecting statistics from an event loop timed out.",
+    COUNTERS_TIMEOUT(1302, Level.WARN, "Collecting statistics from an event loop timed out.",
             "Check for CPU saturation. `jcmd PID Thread.print` shows what the event loops are running."),
 
     // ---- 2: connections and protocols
@@ -60,15 +60,15 @@ public enum LogEvent {
             "Usually a plaintext client, a client that does not trust the certificate, or a port scanner."),
     ACCEPT_FAILED(2004, Level.WARN, "Accepting a connection failed. At most one line per 10 s per listener.",
             "Check the open file limit (`ulimit -n`)."),
-    CONNECTION_WITHOUT_MEMORY(2005, Level.WARN,
+    CONNECTION_OUT_OF_MEMORY(2005, Level.WARN,
             "A connection was closed because the broker ran out of memory. At most ten lines per 10 s.",
             "Raise `-XX:MaxDirectMemorySize` or the heap, or allow fewer connections."),
-    CONNECTIONS_CUT(2006, Level.INFO,
+    CONNECTIONS_ABORTED(2006, Level.INFO,
             "Connections were aborted because they did not close within the shutdown timeout.",
             "None. Their clients see a lost connection."),
-    HANDSHAKE_LATE(2101, Level.INFO, "A peer did not log in within `limits.handshake-timeout`.",
+    HANDSHAKE_TIMEOUT(2101, Level.INFO, "A peer did not log in within `limits.handshake-timeout`.",
             "Usually a port scanner or load balancer probe. Otherwise check the client."),
-    PEER_SILENT(2102, Level.INFO,
+    IDLE_TIMEOUT(2102, Level.INFO,
             "A client was disconnected after a heartbeat or idle timeout.",
             "Check the client's host, and any firewall that drops idle connections."),
     CONNECTION_ERROR(2103, Level.WARN,
@@ -82,15 +82,15 @@ public enum LogEvent {
             "Fix the client, unless it expects the error."),
     CLIENT_CLOSED_WITH_ERROR(2107, Level.INFO,
             "An AMQP 1.0 client closed its connection with an error.", "Check the client's log."),
-    LINK_NOT_LEFT_AS_MEANT(2108, Level.INFO,
+    LINK_CLEANUP_FAILED(2108, Level.INFO,
             "Cleaning up the queue or subscription of a detached AMQP 1.0 link failed.",
             "Check the logged reason, which was also sent to the client."),
-    KEPT_LINKS_FULL(2201, Level.WARN,
+    SUSPENDED_LINK_LIMIT(2201, Level.WARN,
             "The oldest suspended links were discarded because a broker or user limit on suspended links or"
                     + " deliveries was reached. At most ten lines per 10 s.",
             "Look for clients that use expiry-policy `never` or long timeouts and do not reconnect, or raise the"
                     + " user's [limit](security.md#limits)."),
-    UNSETTLED_FORGOTTEN(2202, Level.INFO,
+    UNSETTLED_STATE_DISCARDED(2202, Level.INFO,
             "A connection detached too many links with unsettled deliveries, so the oldest state was discarded.",
             "If the client resumes links, make it settle deliveries before it detaches."),
     SETTLED_MESSAGE_DROPPED(2203, Level.WARN,
@@ -99,18 +99,18 @@ public enum LogEvent {
 
     // ---- 3: flow and memory
 
-    MEMORY_FULL(3001, Level.WARN,
+    MEMORY_ALARM(3001, Level.WARN,
             "Memory alarm: message memory exceeds its limit and producers are blocked. Lists the largest queues."
                     + " At most one line per 10 s.",
             "Look for queues without consumers and consumers that do not acknowledge. Otherwise raise"
                     + " `limits.message-memory` or the heap size."),
-    MEMORY_FREE(3002, Level.INFO, "The memory alarm (`SMQ3001`) cleared and producers resumed.", "None."),
+    MEMORY_ALARM_CLEARED(3002, Level.INFO, "The memory alarm (`SMQ3001`) cleared and producers resumed.", "None."),
     ADDRESS_FULL(3101, Level.INFO,
             "A producer is blocked by a full address or virtual host, or by a slow consumer. At most one line per"
                     + " 30 s per address.",
             "Run [`sluicemq why`](operating.md) to see blocked producers and the consumers they depend on."),
-    ADDRESS_FREE(3102, Level.INFO, "The address reported by `SMQ3101` no longer blocks producers.", "None."),
-    PRODUCER_NOT_READ(3103, Level.WARN,
+    ADDRESS_UNBLOCKED(3102, Level.INFO, "The address reported by `SMQ3101` no longer blocks producers.", "None."),
+    PRODUCER_READS_PAUSED(3103, Level.WARN,
             "Reads were paused on a connection that kept publishing to a full address. At most one line per 10 s.",
             "Make the client honour connection.blocked and channel.flow, or use confirms. See"
                     + " [flow control](flow-control.md)."),
@@ -118,7 +118,7 @@ public enum LogEvent {
             "A channel that kept publishing to a full address was closed (`uncooperative-producers: close-channel`)."
                     + " At most one line per 10 s.",
             "See `SMQ3103`."),
-    WAITING_MESSAGES_DROPPED(3105, Level.INFO,
+    PARKED_MESSAGES_DROPPED(3105, Level.INFO,
             "A blocked producer disconnected, and its parked, unconfirmed messages were dropped. At most one line"
                     + " per 30 s per event loop.",
             "None, if the producer uses confirms and resends."),
@@ -129,8 +129,8 @@ public enum LogEvent {
             "A [slow consumer](slow-consumers.md) or offline subscription crossed a threshold. Shows the action"
                     + " taken. At most 50 lines per 10 s per event loop.",
             "If this recurs, add consumers or adjust the thresholds."),
-    CONSUMER_NOT_SLOW(4002, Level.INFO, "The slow consumer reported by `SMQ4001` caught up or closed.", "None."),
-    QUEUE_CYCLES(4003, Level.WARN,
+    CONSUMER_RECOVERED(4002, Level.INFO, "The slow consumer reported by `SMQ4001` caught up or closed.", "None."),
+    OLDEST_MESSAGES_DROPPED(4003, Level.WARN,
             "A queue with the `cycle` policy dropped its oldest messages. Shows the count and the extra capacity"
                     + " needed. At most ten lines per 10 s per event loop.",
             "If the loss is not intended, raise the queue's limit."),
@@ -145,24 +145,24 @@ public enum LogEvent {
 
     // ---- 5: store
 
-    LOG_READ(5001, Level.INFO, "Journal recovery finished. Shows the recovered state and the duration.",
+    JOURNAL_RECOVERED(5001, Level.INFO, "Journal recovery finished. Shows the recovered state and the duration.",
             "None. See [storage](storage.md)."),
-    LOG_CUT(5002, Level.WARN,
+    JOURNAL_TRUNCATED(5002, Level.WARN,
             "Recovery after a crash truncated the incomplete, unconfirmed end of the journal.", "None."),
-    CHECKPOINT_DAMAGED(5003, Level.WARN,
+    CHECKPOINT_CORRUPT(5003, Level.WARN,
             "Recovery skipped a corrupt checkpoint and used an older one or the full journal. No data was lost.",
             "Check the disk for errors."),
     REMOVALS_ASSUMED(5004, Level.WARN,
             "Recovery treated messages as acknowledged because their segments were already deleted. Acknowledgement"
                     + " records can be lost in a failed sync, or a power failure with `storage.sync` `interval` or `os`.",
             "None."),
-    LOG_FULL(5101, Level.WARN,
+    JOURNAL_FULL(5101, Level.WARN,
             "Disk alarm: producers are blocked because the disk is full, free space is below"
                     + " `storage.disk-free-limit`, or the journal reached `storage.max-size`. At most one line per 10 s.",
             "Free disk space (checked twice per second), drain long queues or raise `storage.max-size`. See"
                     + " [flow control](flow-control.md)."),
-    LOG_HAS_ROOM(5102, Level.INFO, "The disk alarm (`SMQ5101`) cleared and producers resumed.", "None."),
-    LOG_FAILED(5103, Level.ERROR,
+    JOURNAL_WRITABLE(5102, Level.INFO, "The disk alarm (`SMQ5101`) cleared and producers resumed.", "None."),
+    JOURNAL_FAILED(5103, Level.ERROR,
             "A journal write or sync failed, and further writes are rejected. Confirmed messages are on disk.",
             "The broker shuts down automatically. Check the disk and restart."),
     MESSAGES_UNREADABLE(5104, Level.ERROR,
@@ -173,7 +173,7 @@ public enum LogEvent {
             "Writing a checkpoint failed and will be retried. Until then, recovery uses the previous checkpoint."
                     + " At most one line per 10 s.",
             "Check for a full disk."),
-    SEGMENT_NOT_EMPTIED(5202, Level.WARN,
+    COMPACTION_FAILED(5202, Level.WARN,
             "A corrupt journal segment cannot be compacted, so its space is not reclaimed.",
             "Stop the broker and run `sluicemq journal verify`."),
     FILE_NOT_DELETED(5203, Level.WARN,
@@ -183,10 +183,10 @@ public enum LogEvent {
             "Check the logged cause. No data was lost."),
     STOP_WITHOUT_CHECKPOINT(5301, Level.WARN,
             "The checkpoint at shutdown timed out, so the next recovery will take longer.", "None."),
-    LOG_NOT_CLOSED(5302, Level.WARN,
+    JOURNAL_NOT_CLOSED(5302, Level.WARN,
             "The journal did not close at shutdown. The data directory stays locked until the process exits.",
             "Check for hung disk I/O, then terminate the process."),
-    DATA_FOLDER_NOT_CLOSED(5303, Level.WARN, "Closing the data directory failed at shutdown.",
+    DATA_DIRECTORY_NOT_CLOSED(5303, Level.WARN, "Closing the data directory failed at shutdown.",
             "Check the logged cause. No data was lost."),
 
     // ---- 6: management
@@ -199,7 +199,7 @@ public enum LogEvent {
     ADMIN_SOCKET_MISSING(6101, Level.WARN,
             "The admin socket could not be created, so commands such as `sluicemq why` work only over HTTP.",
             "Usually the socket path is too long: use a shorter `data` path. See [operating](operating.md)."),
-    ADMIN_SOCKET_ENDED(6102, Level.WARN, "The admin socket stopped listening. Messaging is unaffected.",
+    ADMIN_SOCKET_FAILED(6102, Level.WARN, "The admin socket stopped listening. Messaging is unaffected.",
             "Check the logged cause and schedule a restart."),
     ADMIN_SOCKET_NOT_CLOSED(6103, Level.WARN, "Closing the admin socket failed.", "None."),
     ADMIN_ACCEPT_FAILED(6104, Level.WARN,
@@ -222,21 +222,21 @@ public enum LogEvent {
             "A TLS client certificate was rejected. At most one line per 10 s per listener.",
             "Renew the client's certificate, or add its issuer to `client-ca`."),
     USERS_CHANGED(7101, Level.INFO, "A user was added, changed or removed. Shows the actor and the result.", "None."),
-    CONFIGURATION_READ_BY(7102, Level.INFO, "The configuration was reloaded. Shows the actor and the changes.", "None."),
-    OPERATOR_ACTED(7103, Level.INFO,
+    RELOAD_AUDIT(7102, Level.INFO, "The configuration was reloaded. Shows the actor and the changes.", "None."),
+    ADMIN_ACTION(7103, Level.INFO,
             "An operator acted on a queue or exchange over HTTP, for example by purging it.", "None."),
     CONNECTION_CLOSED_BY_OPERATOR(7104, Level.INFO,
             "An operator closed a client connection over HTTP. Shows the actor and the reason.", "None."),
     LIMITS_SET(7105, Level.INFO, "An operator changed limits over HTTP. Shows the actor and the limits.", "None."),
-    NOBODY_CAN_LOG_IN(7201, Level.WARN,
+    NO_REMOTE_USERS(7201, Level.WARN,
             "A listener accepts remote connections, but the only user is guest, who is restricted to loopback.",
             "Configure [users](configuration.md#users), or listen on 127.0.0.1."),
     KEY_READABLE(7202, Level.WARN, "A TLS private key is world-readable.",
             "Make the broker's user the owner and run `chmod 600`."),
-    USERS_FILE_OPEN(7203, Level.WARN,
+    USERS_FILE_INSECURE(7203, Level.WARN,
             "The users file, which contains password hashes, is readable or writable by users other than its owner.",
             "Make the broker's user the owner and run `chmod 600`."),
-    USERS_FILE_UNCHANGED(7204, Level.ERROR,
+    USERS_FILE_IO_FAILED(7204, Level.ERROR,
             "Changing a user failed because the users file could not be read or written.",
             "Check file permissions and free disk space."),
     USERS_FILE_INVALID(7205, Level.ERROR,
@@ -262,7 +262,7 @@ public enum LogEvent {
             "Report a bug with the stack trace."),
     STOP_FAILED(9006, Level.ERROR, "The broker did not shut down cleanly. The next recovery may take longer.",
             "Report a bug with the stack trace."),
-    CONNECTIONS_LEFT(9007, Level.WARN,
+    CONNECTIONS_LEAKED(9007, Level.WARN,
             "Connections were still open after shutdown aborted them. They close with their event loops.",
             "Report a bug.");
 
@@ -282,7 +282,7 @@ public enum LogEvent {
         STORE(5, "Store"),
         MANAGEMENT(6, "Management"),
         SECURITY(7, "Security and audit"),
-        DEFECTS(9, "Internal errors");
+        INTERNAL_ERRORS(9, "Internal errors");
 
         private final int digit;
         private final String title;
@@ -311,14 +311,14 @@ public enum LogEvent {
 
     private final Area area;
     private final Level level;
-    private final String says;
+    private final String description;
     private final String advice;
     private final Marker marker;
 
-    LogEvent(int number, Level level, String says, String advice) {
+    LogEvent(int number, Level level, String description, String advice) {
         this.area = Area.of(number);
         this.level = level;
-        this.says = says;
+        this.description = description;
         this.advice = advice;
         this.marker = MarkerFactory.getMarker("SMQ" + number);
     }
@@ -337,8 +337,8 @@ public enum LogEvent {
     }
 
     /** Returns the meaning of the event, in Markdown. */
-    public String says() {
-        return says;
+    public String description() {
+        return description;
     }
 
     /** Returns the recommended operator action, in Markdown. */
@@ -360,16 +360,16 @@ public enum LogEvent {
      *     trailing {@link Throwable} is logged with its stack trace.
      */
     public void log(Logger logger, String format, Object... arguments) {
-        Object[] shown = new Object[arguments.length];
+        Object[] sanitized = new Object[arguments.length];
         for (int i = 0; i < arguments.length; i++) {
-            boolean asItIs = arguments[i] instanceof Number
+            boolean verbatim = arguments[i] instanceof Number
                     || arguments[i] instanceof Throwable && i == arguments.length - 1;
-            shown[i] = asItIs ? arguments[i] : Printable.of(String.valueOf(arguments[i]), MAX_CHARACTERS);
+            sanitized[i] = verbatim ? arguments[i] : LogSanitizer.sanitize(String.valueOf(arguments[i]), MAX_CHARACTERS);
         }
         switch (level) {
-            case INFO -> logger.info(marker, format, shown);
-            case WARN -> logger.warn(marker, format, shown);
-            case ERROR -> logger.error(marker, format, shown);
+            case INFO -> logger.info(marker, format, sanitized);
+            case WARN -> logger.warn(marker, format, sanitized);
+            case ERROR -> logger.error(marker, format, sanitized);
         }
     }
 }

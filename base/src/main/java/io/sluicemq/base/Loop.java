@@ -30,7 +30,7 @@ public interface Loop {
      * Runs {@code hook} once at the end of this iteration, before batches are sent. A hook added by another hook runs
      * in the next iteration, after socket I/O. Call only on this loop.
      */
-    void atTurnEnd(Runnable hook);
+    void atIterationEnd(Runnable hook);
 
     /** Runs {@code task} on this loop after {@code delayNanos} nanoseconds. Call on this loop only. */
     Timer schedule(long delayNanos, Runnable task);

@@ -8,12 +8,12 @@ public final class Quota {
     public static final long UNLIMITED = Long.MAX_VALUE;
 
     private final AtomicLong used = new AtomicLong();
-    private volatile long most = UNLIMITED;
+    private volatile long max = UNLIMITED;
 
     /** Increments the usage if it is below the limit, and returns whether it did. */
-    public boolean tryTake() {
+    public boolean tryAcquire() {
         long before = used.get();
-        while (before < most) {
+        while (before < max) {
             if (used.compareAndSet(before, before + 1)) {
                 return true;
             }
@@ -23,11 +23,11 @@ public final class Quota {
     }
 
     /** Increments the usage regardless of the limit. */
-    public void take() {
+    public void acquire() {
         used.incrementAndGet();
     }
 
-    public void give(long count) {
+    public void release(long count) {
         used.addAndGet(-count);
     }
 
@@ -36,11 +36,11 @@ public final class Quota {
     }
 
     public long limit() {
-        return most;
+        return max;
     }
 
     /** Sets the limit; {@link #UNLIMITED} for none. */
-    public void limit(long atMost) {
-        most = atMost;
+    public void limit(long limit) {
+        max = limit;
     }
 }

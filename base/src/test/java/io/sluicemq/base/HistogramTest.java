@@ -16,7 +16,7 @@ class HistogramTest {
             histogram.record(value);
         }
 
-        Distribution snapshot = histogram.snapshot();
+        HistogramData snapshot = histogram.snapshot();
 
         assertThat(snapshot.bounds()).containsExactly(10, 20);
         assertThat(snapshot.counts()).containsExactly(2, 2, 2);
@@ -32,11 +32,11 @@ class HistogramTest {
         other.record(7);
         other.record(70);
 
-        Distribution both = one.snapshot().plus(other.snapshot());
+        HistogramData both = one.snapshot().plus(other.snapshot());
 
         assertThat(both.counts()).containsExactly(2, 1);
         assertThat(both.sum()).isEqualTo(82);
-        Distribution elsewhere = new Histogram(11).snapshot();
+        HistogramData elsewhere = new Histogram(11).snapshot();
         assertThatThrownBy(() -> both.plus(elsewhere)).isInstanceOf(IllegalArgumentException.class);
     }
 

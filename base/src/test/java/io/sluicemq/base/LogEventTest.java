@@ -33,7 +33,7 @@ class LogEventTest {
     @ParameterizedTest
     @EnumSource
     void shouldHaveDescriptionAndAdvice(LogEvent event) {
-        assertThat(event.says()).endsWith(".").doesNotContain("|", "\n");
+        assertThat(event.description()).endsWith(".").doesNotContain("|", "\n");
         assertThat(event.advice()).endsWith(".").doesNotContain("|", "\n");
     }
 

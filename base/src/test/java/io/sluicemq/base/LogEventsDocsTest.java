@@ -56,19 +56,19 @@ class LogEventsDocsTest {
                         .append("\n\n| ID | Level | Meaning | Action |\n| --- | --- | --- | --- |\n");
             }
             reference.append("| ").append(event.id()).append(" | ").append(event.level()).append(" | ")
-                    .append(event.says()).append(" | ").append(event.advice()).append(" |\n");
+                    .append(event.description()).append(" | ").append(event.advice()).append(" |\n");
         }
         return reference.append('\n').toString();
     }
 
     private static Path docs() {
-        Path folder = Path.of("").toAbsolutePath();
-        while (folder != null && !Files.isDirectory(folder.resolve("docs"))) {
-            folder = folder.getParent();
+        Path directory = Path.of("").toAbsolutePath();
+        while (directory != null && !Files.isDirectory(directory.resolve("docs"))) {
+            directory = directory.getParent();
         }
-        if (folder == null) {
+        if (directory == null) {
             throw new IllegalStateException("docs directory not found");
         }
-        return folder.resolve("docs");
+        return directory.resolve("docs");
     }
 }

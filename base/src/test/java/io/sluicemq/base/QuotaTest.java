@@ -13,17 +13,17 @@ class QuotaTest {
 
     @Test
     void shouldBeUnlimitedByDefault() {
-        assertThat(quota.tryTake()).isTrue();
+        assertThat(quota.tryAcquire()).isTrue();
         quota.limit(2);
-        assertThat(quota.tryTake()).isTrue();
-        assertThat(quota.tryTake()).isFalse();
-        quota.give(1);
-        assertThat(quota.tryTake()).isTrue();
+        assertThat(quota.tryAcquire()).isTrue();
+        assertThat(quota.tryAcquire()).isFalse();
+        quota.release(1);
+        assertThat(quota.tryAcquire()).isTrue();
         quota.limit(1);
         assertThat(quota.used()).isEqualTo(2);
-        quota.give(1);
-        assertThat(quota.tryTake()).isFalse();
-        quota.take();
+        quota.release(1);
+        assertThat(quota.tryAcquire()).isFalse();
+        quota.acquire();
         assertThat(quota.used()).isEqualTo(2);
     }
 
@@ -35,7 +35,7 @@ class QuotaTest {
         for (int i = 0; i < 4; i++) {
             threads.add(Thread.ofPlatform().start(() -> {
                 for (int j = 0; j < 1_000; j++) {
-                    taken.addAndGet(quota.tryTake() ? 1 : 0);
+                    taken.addAndGet(quota.tryAcquire() ? 1 : 0);
                 }
             }));
         }

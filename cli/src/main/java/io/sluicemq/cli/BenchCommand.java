@@ -1,18 +1,18 @@
 package io.sluicemq.cli;
 
-import io.sluicemq.cli.bench.Bench;
-import io.sluicemq.cli.bench.BenchFailure;
-import io.sluicemq.cli.bench.BenchPlan;
-import io.sluicemq.cli.bench.BenchResult;
-import io.sluicemq.cli.bench.BenchText;
-import io.sluicemq.cli.bench.ClientIo;
-import io.sluicemq.cli.bench.Dispatch;
-import io.sluicemq.cli.bench.ExchangeKind;
+import io.sluicemq.cli.bench.BenchmarkRunner;
+import io.sluicemq.cli.bench.BenchmarkException;
+import io.sluicemq.cli.bench.BenchmarkConfig;
+import io.sluicemq.cli.bench.BenchmarkResult;
+import io.sluicemq.cli.bench.BenchmarkFormatter;
+import io.sluicemq.cli.bench.ClientIoMode;
+import io.sluicemq.cli.bench.CallbackDispatchMode;
+import io.sluicemq.cli.bench.BenchmarkExchangeType;
 import io.sluicemq.cli.bench.LoadClient;
-import io.sluicemq.cli.bench.Sample;
-import io.sluicemq.cli.bench.WireProtocol;
-import io.sluicemq.cli.http.Trust;
-import io.sluicemq.cli.http.WrongAccess;
+import io.sluicemq.cli.bench.BenchmarkSample;
+import io.sluicemq.cli.bench.BenchmarkProtocol;
+import io.sluicemq.cli.http.TrustStoreLoader;
+import io.sluicemq.cli.http.InvalidClientConfigException;
 import java.io.PrintWriter;
 import java.net.URI;
 import java.net.URISyntaxException;
@@ -55,10 +55,10 @@ import tools.jackson.databind.node.ObjectNode;
         })
 public final class BenchCommand implements Callable<Integer> {
 
-    private static final int HEADING_EVERY = 20;
-    private static final long END_IN_ORDER_SECONDS = 30;
+    private static final int HEADING_INTERVAL_LINES = 20;
+    private static final long SHUTDOWN_TIMEOUT_SECONDS = 30;
 
-    private final LoadClient.Opener opener;
+    private final LoadClient.Factory factory;
 
     @Spec
     private CommandSpec spec;
@@ -84,7 +84,7 @@ public final class BenchCommand implements Callable<Integer> {
             paramLabel = "NAME",
             description = "amqp091 (RabbitMQ Java client) or amqp10 (Qpid JMS) (default: ${DEFAULT-VALUE}).",
             defaultValue = "amqp091")
-    private WireProtocol protocol;
+    private BenchmarkProtocol protocol;
 
     @Option(
             names = "--exchange-type",
@@ -92,7 +92,7 @@ public final class BenchCommand implements Callable<Integer> {
             description = "direct routes each message to one queue; fanout and topic route it to all queues"
                     + " (default: ${DEFAULT-VALUE}).",
             defaultValue = "direct")
-    private ExchangeKind exchangeType;
+    private BenchmarkExchangeType exchangeType;
 
     @Option(names = "--queues", paramLabel = "N", description = "Number of queues (default: 1).")
     private Integer queues;
@@ -202,7 +202,7 @@ public final class BenchCommand implements Callable<Integer> {
             paramLabel = "KIND",
             description = "The client library's transport: socket or netty (default: ${DEFAULT-VALUE}).",
             defaultValue = "socket")
-    private ClientIo io;
+    private ClientIoMode io;
 
     @Option(
             names = "--dispatch",
@@ -210,7 +210,7 @@ public final class BenchCommand implements Callable<Integer> {
             description = "Run consumer callbacks on a thread pool (pool) or on the I/O thread (direct)"
                     + " (default: ${DEFAULT-VALUE}).",
             defaultValue = "direct")
-    private Dispatch dispatch;
+    private CallbackDispatchMode dispatch;
 
     @Option(names = "--allow-loss", description = "Do not fail on lost messages, for example with a length limit.")
     private boolean allowLoss;
@@ -230,8 +230,8 @@ public final class BenchCommand implements Callable<Integer> {
         this(null);
     }
 
-    private BenchCommand(LoadClient.Opener opener) {
-        this.opener = opener;
+    private BenchCommand(LoadClient.Factory factory) {
+        this.factory = factory;
     }
 
     public static void main(String[] arguments) {
@@ -246,46 +246,46 @@ public final class BenchCommand implements Callable<Integer> {
     /**
      * Returns a command line that uses another client library. The URI scheme remains {@code amqp}.
      *
-     * @param opener creates the client; null to select it by {@code --protocol}
+     * @param factory creates the client; null to select it by {@code --protocol}
      */
-    public static CommandLine commandLine(LoadClient.Opener opener) {
-        return new CommandLine(new BenchCommand(opener))
+    public static CommandLine commandLine(LoadClient.Factory factory) {
+        return new CommandLine(new BenchCommand(factory))
                 .setCaseInsensitiveEnumValuesAllowed(true)
-                .setParameterExceptionHandler(new OneLineErrors());
+                .setParameterExceptionHandler(new UsageErrorHandler());
     }
 
     @Override
     public Integer call() throws InterruptedException {
-        Bench bench = new Bench(plan(), opener == null ? protocol::open : opener);
+        BenchmarkRunner bench = new BenchmarkRunner(plan(), factory == null ? protocol::open : factory);
         PrintWriter out = spec.commandLine().getOut();
         PrintWriter err = spec.commandLine().getErr();
-        PrintWriter people = json ? err : out;
+        PrintWriter progress = json ? err : out;
         CountDownLatch done = new CountDownLatch(1);
-        Thread hook = new Thread(() -> endInOrder(bench, done), "bench-interrupt");
+        Thread hook = new Thread(() -> stopGracefully(bench, done), "bench-interrupt");
         Runtime.getRuntime().addShutdownHook(hook);
         try {
-            BenchResult result = bench.run(sample -> show(sample, people));
+            BenchmarkResult result = bench.run(sample -> show(sample, progress));
             if (json) {
                 out.println(toJson(result));
                 out.flush();
             } else {
                 out.println();
-                BenchText.summary(result).forEach(out::println);
+                BenchmarkFormatter.summary(result).forEach(out::println);
                 out.flush();
             }
             if (result.problem() != null) {
                 return fail(err, result.problem());
             }
             return CommandLine.ExitCode.OK;
-        } catch (BenchFailure e) {
+        } catch (BenchmarkException e) {
             int code = fail(err, e.getMessage());
-            for (Throwable further : e.getSuppressed()) {
-                fail(err, further.getMessage());
+            for (Throwable suppressed : e.getSuppressed()) {
+                fail(err, suppressed.getMessage());
             }
             return code;
         } finally {
             done.countDown();
-            removeUnlessItRuns(hook);
+            removeHook(hook);
         }
     }
 
@@ -295,16 +295,16 @@ public final class BenchCommand implements Callable<Integer> {
         return CommandLine.ExitCode.SOFTWARE;
     }
 
-    private static void endInOrder(Bench bench, CountDownLatch done) {
+    private static void stopGracefully(BenchmarkRunner bench, CountDownLatch done) {
         bench.stop();
         try {
-            done.await(END_IN_ORDER_SECONDS, TimeUnit.SECONDS);
+            done.await(SHUTDOWN_TIMEOUT_SECONDS, TimeUnit.SECONDS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
     }
 
-    private static void removeUnlessItRuns(Thread hook) {
+    private static void removeHook(Thread hook) {
         try {
             Runtime.getRuntime().removeShutdownHook(hook);
         } catch (IllegalStateException shutdownHasBegun) {
@@ -313,18 +313,18 @@ public final class BenchCommand implements Callable<Integer> {
         }
     }
 
-    private void show(Sample sample, PrintWriter to) {
+    private void show(BenchmarkSample sample, PrintWriter to) {
         if (quiet) {
             return;
         }
-        if (lines++ % HEADING_EVERY == 0) {
-            to.println(BenchText.heading());
+        if (lines++ % HEADING_INTERVAL_LINES == 0) {
+            to.println(BenchmarkFormatter.heading());
         }
-        to.println(BenchText.line(sample));
+        to.println(BenchmarkFormatter.line(sample));
         to.flush();
     }
 
-    private String toJson(BenchResult result) {
+    private String toJson(BenchmarkResult result) {
         JsonMapper mapper = new JsonMapper();
         ObjectNode tree = mapper.valueToTree(result);
         if (!flowSamples) {
@@ -334,12 +334,12 @@ public final class BenchCommand implements Callable<Integer> {
     }
 
     /** Validates the options; invalid values become a usage error (exit code 2). */
-    BenchPlan plan() {
+    BenchmarkConfig plan() {
         if (flowSamples && !json) {
             throw usage("--flow-samples needs --json");
         }
         if (subscribers != null) {
-            if (exchangeType == ExchangeKind.DIRECT) {
+            if (exchangeType == BenchmarkExchangeType.DIRECT) {
                 throw usage("--subscribers needs --exchange-type fanout or topic");
             }
             if (queues != null || consumers != null) {
@@ -350,7 +350,7 @@ public final class BenchCommand implements Callable<Integer> {
         int acknowledgeEvery = ackEvery != null ? ackEvery : prefetch == 0 ? 50 : Math.clamp(prefetch / 2, 1, 50);
         int consumerCount = consumers != null ? consumers : queueCount;
         try {
-            return new BenchPlan(
+            return new BenchmarkConfig(
                     new URI(uri),
                     trust(),
                     exchangeType,
@@ -376,15 +376,15 @@ public final class BenchCommand implements Callable<Integer> {
                     allowLoss);
         } catch (URISyntaxException e) {
             throw usage("--uri must look like amqp://user:password@host:port/vhost: " + e.getReason());
-        } catch (IllegalArgumentException | WrongAccess e) {
+        } catch (IllegalArgumentException | InvalidClientConfigException e) {
             throw usage(e.getMessage());
         }
     }
 
     /** Returns null for a plaintext connection. */
-    private SSLContext trust() throws WrongAccess {
+    private SSLContext trust() throws InvalidClientConfigException {
         if (ca != null) {
-            return Trust.of(ca);
+            return TrustStoreLoader.load(ca);
         }
         try {
             return uri.regionMatches(true, 0, "amqps:", 0, 6) ? SSLContext.getDefault() : null;

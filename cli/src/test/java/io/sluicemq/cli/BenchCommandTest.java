@@ -2,8 +2,8 @@ package io.sluicemq.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.cli.bench.BenchPlan;
-import io.sluicemq.cli.bench.ExchangeKind;
+import io.sluicemq.cli.bench.BenchmarkConfig;
+import io.sluicemq.cli.bench.BenchmarkExchangeType;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -28,7 +28,7 @@ class BenchCommandTest {
         return line.execute(arguments);
     }
 
-    private static BenchPlan plan(String... arguments) {
+    private static BenchmarkConfig plan(String... arguments) {
         CommandLine line = BenchCommand.commandLine();
         line.parseArgs(arguments);
         return line.<BenchCommand>getCommand().plan();
@@ -36,7 +36,7 @@ class BenchCommandTest {
 
     @Test
     void shouldPlanOneProducerAndOneConsumerByDefault() {
-        BenchPlan plan = plan();
+        BenchmarkConfig plan = plan();
 
         assertThat(plan.queues()).isEqualTo(1);
         assertThat(plan.producers()).isEqualTo(1);
@@ -45,7 +45,7 @@ class BenchCommandTest {
         assertThat(plan.persistent()).isFalse();
         assertThat(plan.confirmWindow()).isZero();
         assertThat(plan.ackEvery()).isEqualTo(50);
-        assertThat(plan.exchangeKind()).isEqualTo(ExchangeKind.DIRECT);
+        assertThat(plan.exchangeKind()).isEqualTo(BenchmarkExchangeType.DIRECT);
         assertThat(plan.warmupSeconds()).isEqualTo(3);
     }
 
@@ -67,9 +67,9 @@ class BenchCommandTest {
 
     @Test
     void shouldExpandSubscribersToQueuesAndConsumers() {
-        BenchPlan plan = plan("--exchange-type", "topic", "--subscribers", "20");
+        BenchmarkConfig plan = plan("--exchange-type", "topic", "--subscribers", "20");
 
-        assertThat(plan.exchangeKind()).isEqualTo(ExchangeKind.TOPIC);
+        assertThat(plan.exchangeKind()).isEqualTo(BenchmarkExchangeType.TOPIC);
         assertThat(plan.queues()).isEqualTo(20);
         assertThat(plan.consumers()).isEqualTo(20);
     }

@@ -1,6 +1,6 @@
 package io.sluicemq.dist;
 
-import io.sluicemq.server.InspectConfig;
+import io.sluicemq.server.ConfigInspector;
 import java.io.PrintWriter;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -48,8 +48,8 @@ final class ConfigCommand implements Runnable {
                 "",
                 "  sluicemq config check --config /etc/sluicemq.yaml"
             })
-    int check(@Mixin ConfigSelection selection) {
-        return InspectConfig.check(selection.options(), out(), err());
+    int check(@Mixin ConfigOptionsMixin selection) {
+        return ConfigInspector.check(selection.options(), out(), err());
     }
 
     @Command(
@@ -60,7 +60,7 @@ final class ConfigCommand implements Runnable {
     int explain(
             @Parameters(paramLabel = "KEY", defaultValue = "",
                     description = "Such as limits.heartbeat (default: list the top-level keys).") String key) {
-        return InspectConfig.explain(key, out(), err());
+        return ConfigInspector.explain(key, out(), err());
     }
 
     @Command(
@@ -74,8 +74,8 @@ final class ConfigCommand implements Runnable {
                 "",
                 "  sluicemq config show-effective --config /etc/sluicemq.yaml"
             })
-    int showEffective(@Mixin ConfigSelection selection) {
-        return InspectConfig.showEffective(selection.options(), out(), err());
+    int showEffective(@Mixin ConfigOptionsMixin selection) {
+        return ConfigInspector.showEffective(selection.options(), out(), err());
     }
 
     @Command(
@@ -84,6 +84,6 @@ final class ConfigCommand implements Runnable {
             description = "Print the JSON Schema of the configuration file, for editor completion and validation.",
             footer = {"", "The distribution includes it as conf/sluicemq.schema.json."})
     int schema() {
-        return InspectConfig.schema(out());
+        return ConfigInspector.schema(out());
     }
 }

@@ -1,8 +1,8 @@
 package io.sluicemq.dist;
 
 import io.sluicemq.cli.BenchCommand;
-import io.sluicemq.cli.HelpText;
-import io.sluicemq.cli.OneLineErrors;
+import io.sluicemq.cli.HelpRenderer;
+import io.sluicemq.cli.UsageErrorHandler;
 import io.sluicemq.cli.admin.AddressesCommand;
 import io.sluicemq.cli.admin.ReloadCommand;
 import io.sluicemq.cli.admin.WhyCommand;
@@ -40,7 +40,7 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "sluicemq",
         mixinStandardHelpOptions = true,
-        versionProvider = Version.class,
+        versionProvider = VersionProvider.class,
         description = "SluiceMQ, a message broker designed around flow control.",
         synopsisSubcommandLabel = "COMMAND",
         footer = {
@@ -62,7 +62,7 @@ public final class Main implements Runnable {
             "bench", "config", "log", "prepare", "completion", "help", "version");
 
     /** Commands that need all other commands loaded. */
-    private static final Set<String> OF_ALL = Set.of("completion", "help");
+    private static final Set<String> NEED_ALL_COMMANDS = Set.of("completion", "help");
 
     @Spec
     private CommandSpec spec;
@@ -73,11 +73,11 @@ public final class Main implements Runnable {
 
     static int run(PrintWriter out, PrintWriter err, String... arguments) {
         // Load only the named command: introspecting all of them takes longer than most commands run.
-        boolean named = arguments.length > 0 && COMMANDS.contains(arguments[0]) && !OF_ALL.contains(arguments[0]);
+        boolean named = arguments.length > 0 && COMMANDS.contains(arguments[0]) && !NEED_ALL_COMMANDS.contains(arguments[0]);
         return commandLine(named ? List.of(arguments[0]) : COMMANDS)
                 .setOut(out)
                 .setErr(err)
-                .setParameterExceptionHandler(new OneLineErrors())
+                .setParameterExceptionHandler(new UsageErrorHandler())
                 .setCaseInsensitiveEnumValuesAllowed(true)
                 .execute(arguments);
     }
@@ -85,7 +85,7 @@ public final class Main implements Runnable {
     static CommandLine commandLine(List<String> commands) {
         CommandLine main = new CommandLine(new Main());
         commands.forEach(name -> main.addSubcommand(name, command(name)));
-        return HelpText.of(main);
+        return HelpRenderer.install(main);
     }
 
     static List<String> commands() {
@@ -117,8 +117,8 @@ public final class Main implements Runnable {
             case "reload" -> new ReloadCommand();
             case "bench" -> new BenchCommand();
             case "config" -> new ConfigCommand();
-            case "log" -> new LogCommand();
-            case "prepare" -> new PrepareCommand();
+            case "log" -> new JournalCommand();
+            case "prepare" -> new AotCacheCommand();
             case "completion" -> new CompletionCommand();
             case "help" -> new HelpCommand();
             case "version" -> new VersionCommand();

@@ -1,6 +1,6 @@
 package io.sluicemq.dist;
 
-import io.sluicemq.server.Serve;
+import io.sluicemq.server.StandaloneServer;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -32,11 +32,11 @@ final class ServeCommand implements Callable<Integer> {
     private CommandSpec spec;
 
     @Mixin
-    private ConfigSelection selection;
+    private ConfigOptionsMixin selection;
 
     @Override
     public Integer call() {
-        return Serve.run(
+        return StandaloneServer.run(
                 selection.options(),
                 spec.commandLine().getOut(),
                 spec.commandLine().getErr());

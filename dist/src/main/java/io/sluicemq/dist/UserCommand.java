@@ -1,11 +1,11 @@
 package io.sluicemq.dist;
 
 import io.sluicemq.api.users.PermissionPatterns;
-import io.sluicemq.api.users.Role;
+import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserChange;
 import io.sluicemq.api.users.UserLimit;
-import io.sluicemq.cli.text.FileFailure;
-import io.sluicemq.server.users.UserEditor;
+import io.sluicemq.cli.text.FileErrorFormatter;
+import io.sluicemq.server.users.UsersFileEditor;
 import java.io.BufferedReader;
 import java.io.Console;
 import java.io.IOException;
@@ -42,13 +42,13 @@ import picocli.CommandLine.Spec.Target;
         description = "Manage users, with or without a running broker.",
         synopsisSubcommandLabel = "COMMAND",
         subcommands = {
-            UserCommand.Add.class,
-            UserCommand.Passwd.class,
-            UserCommand.Alter.class,
-            UserCommand.ListAll.class,
-            UserCommand.Grant.class,
-            UserCommand.Revoke.class,
-            UserCommand.Remove.class
+            UserCommand.AddUser.class,
+            UserCommand.ChangePassword.class,
+            UserCommand.AlterUser.class,
+            UserCommand.ListUsers.class,
+            UserCommand.GrantPermissions.class,
+            UserCommand.RevokePermissions.class,
+            UserCommand.RemoveUser.class
         },
         footer = {
             "",
@@ -72,15 +72,15 @@ final class UserCommand implements Runnable {
                 "missing command: add, passwd, alter, list, grant, revoke or remove");
     }
 
-    static final class RoleWords implements Iterable<String> {
+    static final class RoleCandidates implements Iterable<String> {
 
         @Override
         public Iterator<String> iterator() {
-            return Arrays.stream(Role.values()).map(Role::word).iterator();
+            return Arrays.stream(AdminRole.values()).map(AdminRole::label).iterator();
         }
     }
 
-    static final class Place {
+    static final class UsersFileMixin {
 
         @Spec(Target.MIXEE)
         private CommandSpec spec;
@@ -96,14 +96,14 @@ final class UserCommand implements Runnable {
                 description = "Users file (default: users.yaml in the data directory).")
         private Path usersFile;
 
-        int edit(ToIntFunction<UserEditor> edit) {
-            UserEditor editor = UserEditor.of(
+        int edit(ToIntFunction<UsersFileEditor> edit) {
+            UsersFileEditor editor = UsersFileEditor.of(
                     usersFile, config, data, spec.commandLine().getOut(), spec.commandLine().getErr());
-            return editor == null ? UserEditor.EXIT_USAGE : edit.applyAsInt(editor);
+            return editor == null ? UsersFileEditor.EXIT_USAGE : edit.applyAsInt(editor);
         }
     }
 
-    static final class Secret {
+    static final class PasswordMixin {
 
         @Spec(Target.MIXEE)
         private CommandSpec spec;
@@ -120,13 +120,13 @@ final class UserCommand implements Runnable {
                     }
                 }
                 Console console = System.console();
-                return file == null && console != null && console.isTerminal() ? asked(console) : firstLine(System.in);
+                return file == null && console != null && console.isTerminal() ? prompt(console) : firstLine(System.in);
             } catch (IOException e) {
-                throw new ParameterException(spec.commandLine(), "cannot read the password: " + FileFailure.words(e));
+                throw new ParameterException(spec.commandLine(), "cannot read the password: " + FileErrorFormatter.describe(e));
             }
         }
 
-        private String asked(Console console) {
+        private String prompt(Console console) {
             char[] first = console.readPassword("Password: ");
             char[] again = console.readPassword("Repeat password: ");
             if (first == null || again == null || !Arrays.equals(first, again)) {
@@ -152,14 +152,14 @@ final class UserCommand implements Runnable {
                 "  sluicemq user add ann --role administrator --all",
                 "  sluicemq user add app --password-file secret.txt"
             })
-    static final class Add implements Callable<Integer> {
+    static final class AddUser implements Callable<Integer> {
 
         @Parameters(paramLabel = "NAME", description = "User name.")
         private String name;
 
-        @Option(names = "--role", paramLabel = "ROLE", completionCandidates = RoleWords.class,
+        @Option(names = "--role", paramLabel = "ROLE", completionCandidates = RoleCandidates.class,
                 description = "monitor, operator or administrator (default: none).")
-        private Role role;
+        private AdminRole role;
 
         @Option(names = "--all", arity = "0..1", fallbackValue = "/", paramLabel = "VHOST",
                 description = "Grant all permissions in a virtual host (${FALLBACK-VALUE} if none is named).")
@@ -172,49 +172,49 @@ final class UserCommand implements Runnable {
         private boolean noPassword;
 
         @Mixin
-        private Secret secret;
+        private PasswordMixin secret;
 
         @Mixin
-        private Place place;
+        private UsersFileMixin location;
 
         @Override
         public Integer call() {
             Optional<String> password = noPassword ? Optional.empty() : Optional.of(secret.read());
-            return place.edit(editor -> editor.add(
+            return location.edit(editor -> editor.add(
                     name, new UserChange(password, Optional.ofNullable(role), loopbackOnly),
                     all == null ? List.of() : all));
         }
     }
 
     @Command(name = "passwd", mixinStandardHelpOptions = true, sortOptions = false, description = "Change a password.")
-    static final class Passwd implements Callable<Integer> {
+    static final class ChangePassword implements Callable<Integer> {
 
         @Parameters(paramLabel = "NAME", description = "User name.")
         private String name;
 
         @Mixin
-        private Secret secret;
+        private PasswordMixin secret;
 
         @Mixin
-        private Place place;
+        private UsersFileMixin location;
 
         @Override
         public Integer call() {
             Optional<String> password = Optional.of(secret.read());
-            return place.edit(editor -> editor.alter(name, new UserChange(password, null, null), Map.of()));
+            return location.edit(editor -> editor.alter(name, new UserChange(password, null, null), Map.of()));
         }
     }
 
     @Command(name = "alter", mixinStandardHelpOptions = true, sortOptions = false,
             description = "Change a user's role, loopback restriction or limits.")
-    static final class Alter implements Callable<Integer> {
+    static final class AlterUser implements Callable<Integer> {
 
         @Parameters(paramLabel = "NAME", description = "User name.")
         private String name;
 
-        @Option(names = "--role", paramLabel = "ROLE", completionCandidates = RoleWords.class,
+        @Option(names = "--role", paramLabel = "ROLE", completionCandidates = RoleCandidates.class,
                 description = "monitor, operator or administrator.")
-        private Role role;
+        private AdminRole role;
 
         @Option(names = "--no-role", description = "Remove the role.")
         private boolean noRole;
@@ -238,15 +238,15 @@ final class UserCommand implements Runnable {
 
         @Option(names = "--max-kept-links", paramLabel = "N",
                 description = "Maximum detached AMQP 1.0 links retained for resumption.")
-        private String maxKeptLinks;
+        private String maxSuspendedLinks;
 
         @Mixin
-        private Place place;
+        private UsersFileMixin location;
 
         @Override
         public Integer call() {
-            Optional<Role> changed = noRole ? Optional.empty() : role == null ? null : Optional.of(role);
-            return place.edit(editor -> editor.alter(
+            Optional<AdminRole> changed = noRole ? Optional.empty() : role == null ? null : Optional.of(role);
+            return location.edit(editor -> editor.alter(
                     name, new UserChange(null, changed, loopbackOnly), limits()));
         }
 
@@ -256,7 +256,7 @@ final class UserCommand implements Runnable {
             limits.put(UserLimit.CHANNELS, maxChannels);
             limits.put(UserLimit.QUEUES, maxQueues);
             limits.put(UserLimit.MESSAGE_BYTES, maxMessageSize);
-            limits.put(UserLimit.KEPT_LINKS, maxKeptLinks);
+            limits.put(UserLimit.SUSPENDED_LINKS, maxSuspendedLinks);
             limits.values().removeIf(Objects::isNull);
             return limits;
         }
@@ -264,14 +264,14 @@ final class UserCommand implements Runnable {
 
     @Command(name = "list", mixinStandardHelpOptions = true, sortOptions = false,
             description = "List the stored users and their permissions.")
-    static final class ListAll implements Callable<Integer> {
+    static final class ListUsers implements Callable<Integer> {
 
         @Mixin
-        private Place place;
+        private UsersFileMixin location;
 
         @Override
         public Integer call() {
-            return place.edit(UserEditor::list);
+            return location.edit(UsersFileEditor::list);
         }
     }
 
@@ -284,7 +284,7 @@ final class UserCommand implements Runnable {
                 "",
                 "  sluicemq user grant app --write 'orders.#' --read 'orders.#'"
             })
-    static final class Grant implements Callable<Integer> {
+    static final class GrantPermissions implements Callable<Integer> {
 
         @Parameters(paramLabel = "NAME", description = "User name.")
         private String name;
@@ -303,18 +303,18 @@ final class UserCommand implements Runnable {
         private List<String> read = List.of();
 
         @Mixin
-        private Place place;
+        private UsersFileMixin location;
 
         @Override
         public Integer call() {
-            return place.edit(
+            return location.edit(
                     editor -> editor.grant(name, virtualHost, new PermissionPatterns(configure, write, read)));
         }
     }
 
     @Command(name = "revoke", mixinStandardHelpOptions = true, sortOptions = false,
             description = "Revoke all of a user's permissions in a virtual host.")
-    static final class Revoke implements Callable<Integer> {
+    static final class RevokePermissions implements Callable<Integer> {
 
         @Parameters(paramLabel = "NAME", description = "User name.")
         private String name;
@@ -324,27 +324,27 @@ final class UserCommand implements Runnable {
         private String virtualHost;
 
         @Mixin
-        private Place place;
+        private UsersFileMixin location;
 
         @Override
         public Integer call() {
-            return place.edit(editor -> editor.revoke(name, virtualHost));
+            return location.edit(editor -> editor.revoke(name, virtualHost));
         }
     }
 
     @Command(name = "remove", mixinStandardHelpOptions = true, sortOptions = false,
             description = "Remove a user and close the user's connections.")
-    static final class Remove implements Callable<Integer> {
+    static final class RemoveUser implements Callable<Integer> {
 
         @Parameters(paramLabel = "NAME", description = "User name.")
         private String name;
 
         @Mixin
-        private Place place;
+        private UsersFileMixin location;
 
         @Override
         public Integer call() {
-            return place.edit(editor -> editor.remove(name));
+            return location.edit(editor -> editor.remove(name));
         }
     }
 }

@@ -30,10 +30,10 @@ class ArchiveIT {
     static void unpack() throws IOException, InterruptedException {
         Path parent = Files.createDirectory(temp.resolve("a folder with blanks"));
         elsewhere = Files.createDirectory(temp.resolve("else where"));
-        String name = "sluicemq-" + Version.ofProduct();
+        String name = "sluicemq-" + VersionProvider.productVersion();
         Path archive = Path.of("target", name + ".tar.gz").toAbsolutePath();
         assertThat(archive).isRegularFile();
-        assertThat(Script.run(parent, Map.of(), "tar", "-xzf", archive.toString()).exitCode())
+        assertThat(ScriptRunner.run(parent, Map.of(), "tar", "-xzf", archive.toString()).exitCode())
                 .isZero();
         home = parent.resolve(name);
     }
@@ -53,39 +53,39 @@ class ArchiveIT {
 
     @Test
     void shouldRunFromAnyDirectoryWithoutJvmWarnings() throws Exception {
-        assertTellsVersion(Script.run(elsewhere, Map.of("JAVA_HOME", JAVA), script(), "--version"));
+        assertPrintsVersion(ScriptRunner.run(elsewhere, Map.of("JAVA_HOME", JAVA), script(), "--version"));
     }
 
     @Test
     void shouldRunThroughLinks() throws Exception {
         Path first = Files.createSymbolicLink(elsewhere.resolve("first link"), Path.of(script()));
         Path second = Files.createSymbolicLink(elsewhere.resolve("second"), first.getFileName());
-        assertTellsVersion(Script.run(temp, Map.of("JAVA_HOME", JAVA), second.toString(), "--version"));
+        assertPrintsVersion(ScriptRunner.run(temp, Map.of("JAVA_HOME", JAVA), second.toString(), "--version"));
     }
 
     @Test
     void shouldRunAsAPlainJar() throws Exception {
-        String jar = home.resolve("lib/sluicemq-dist-" + Version.ofProduct() + ".jar").toString();
-        assertTellsVersion(Script.run(elsewhere, Map.of(), JAVA + "/bin/java", "-jar", jar, "--version"));
+        String jar = home.resolve("lib/sluicemq-dist-" + VersionProvider.productVersion() + ".jar").toString();
+        assertPrintsVersion(ScriptRunner.run(elsewhere, Map.of(), JAVA + "/bin/java", "-jar", jar, "--version"));
     }
 
     @Test
     void shouldSkipOutdatedJavaHome() throws Exception {
         Map<String, String> environment = Map.of("JAVA_HOME", fakeJava("17.0.15").toString(), "JAVA25_HOME", JAVA);
-        assertTellsVersion(Script.run(elsewhere, environment, script(), "--version"));
+        assertPrintsVersion(ScriptRunner.run(elsewhere, environment, script(), "--version"));
     }
 
     @Test
     void shouldUseJavaFromPath() throws Exception {
         Map<String, String> environment = Map.of("PATH", JAVA + "/bin:/usr/bin:/bin");
-        assertTellsVersion(Script.run(elsewhere, environment, script(), "--version"));
+        assertPrintsVersion(ScriptRunner.run(elsewhere, environment, script(), "--version"));
     }
 
     @Test
     void shouldReportOutdatedExplicitJava() throws Exception {
         Path old = fakeJava("1.8.0_402");
         Map<String, String> environment = Map.of("SLUICEMQ_JAVA_HOME", old.toString(), "JAVA_HOME", JAVA);
-        Script.Result result = Script.run(elsewhere, environment, script(), "--version");
+        ScriptRunner.Result result = ScriptRunner.run(elsewhere, environment, script(), "--version");
         assertThat(result.exitCode()).isEqualTo(1);
         assertThat(result.out()).isEmpty();
         assertThat(result.err()).containsExactly(
@@ -95,16 +95,16 @@ class ArchiveIT {
     @Test
     void shouldReportMissingExplicitJava() throws Exception {
         Map<String, String> environment = Map.of("SLUICEMQ_JAVA_HOME", "/nowhere", "JAVA_HOME", JAVA);
-        Script.Result result = Script.run(elsewhere, environment, script(), "--version");
+        ScriptRunner.Result result = ScriptRunner.run(elsewhere, environment, script(), "--version");
         assertThat(result.exitCode()).isEqualTo(1);
         assertThat(result.err()).containsExactly("sluicemq: SLUICEMQ_JAVA_HOME has no working bin/java: /nowhere");
     }
 
     @Test
     void shouldReportColonInInstallationPath() throws Exception {
-        Path folder = Files.createDirectories(temp.resolve("co:lon/bin"));
-        Path copy = Files.copy(Path.of(script()), folder.resolve("sluicemq"), StandardCopyOption.COPY_ATTRIBUTES);
-        Script.Result result = Script.run(elsewhere, Map.of("JAVA_HOME", JAVA), copy.toString(), "--version");
+        Path dir = Files.createDirectories(temp.resolve("co:lon/bin"));
+        Path copy = Files.copy(Path.of(script()), dir.resolve("sluicemq"), StandardCopyOption.COPY_ATTRIBUTES);
+        ScriptRunner.Result result = ScriptRunner.run(elsewhere, Map.of("JAVA_HOME", JAVA), copy.toString(), "--version");
         assertThat(result.exitCode()).isEqualTo(1);
         assertThat(result.err()).singleElement().asString()
                 .startsWith("sluicemq: Java cannot run from a directory with a colon in its name: ");
@@ -112,9 +112,9 @@ class ArchiveIT {
 
     @Test
     void shouldReportIncompleteInstallation() throws Exception {
-        Path folder = Files.createDirectories(temp.resolve("not whole/bin"));
-        Path copy = Files.copy(Path.of(script()), folder.resolve("sluicemq"), StandardCopyOption.COPY_ATTRIBUTES);
-        Script.Result result = Script.run(elsewhere, Map.of("JAVA_HOME", JAVA), copy.toString(), "--version");
+        Path dir = Files.createDirectories(temp.resolve("not whole/bin"));
+        Path copy = Files.copy(Path.of(script()), dir.resolve("sluicemq"), StandardCopyOption.COPY_ATTRIBUTES);
+        ScriptRunner.Result result = ScriptRunner.run(elsewhere, Map.of("JAVA_HOME", JAVA), copy.toString(), "--version");
         assertThat(result.exitCode()).isEqualTo(1);
         assertThat(result.err()).singleElement().asString().endsWith("incomplete: missing lib/sluicemq-dist-*.jar");
     }
@@ -122,7 +122,7 @@ class ArchiveIT {
     @Test
     void shouldRejectUnknownLogLevel() throws Exception {
         Map<String, String> environment = Map.of("JAVA_HOME", JAVA, "SLUICEMQ_LOG_LEVEL", "LOUD");
-        Script.Result result = Script.run(elsewhere, environment, script(), "--version");
+        ScriptRunner.Result result = ScriptRunner.run(elsewhere, environment, script(), "--version");
         assertThat(result.exitCode()).isEqualTo(2);
         assertThat(result.err()).containsExactly(
                 "sluicemq: SLUICEMQ_LOG_LEVEL is 'LOUD': expected ERROR, WARN, INFO, DEBUG or TRACE");
@@ -131,7 +131,7 @@ class ArchiveIT {
     @Test
     void shouldRejectUnknownLogFormat() throws Exception {
         Map<String, String> environment = Map.of("JAVA_HOME", JAVA, "SLUICEMQ_LOG_FORMAT", "xml");
-        Script.Result result = Script.run(elsewhere, environment, script(), "--version");
+        ScriptRunner.Result result = ScriptRunner.run(elsewhere, environment, script(), "--version");
         assertThat(result.exitCode()).isEqualTo(2);
         assertThat(result.err())
                 .containsExactly("sluicemq: SLUICEMQ_LOG_FORMAT is 'xml': expected text or json");
@@ -146,7 +146,7 @@ class ArchiveIT {
                 exec "$SCRIPT" serve --config 'dätä/ö.yaml'
                 """);
         Map<String, String> environment = Map.of("JAVA_HOME", JAVA, "LC_ALL", "C", "SCRIPT", script());
-        Script.Result result = Script.run(elsewhere, environment, "sh", command.toString());
+        ScriptRunner.Result result = ScriptRunner.run(elsewhere, environment, "sh", command.toString());
         assertThat(result.exitCode()).isEqualTo(2);
         assertThat(result.err())
                 .containsExactly("dätä/ö.yaml:1:8: loops is 'many': expected a whole number from 1 to 1024");
@@ -157,14 +157,14 @@ class ArchiveIT {
         Map<String, String> environment = Map.of(
                 "JAVA_HOME", JAVA, "JAVA_OPTS", "-Xmx64m -Dfirst=1", "SLUICEMQ_JAVA_OPTS",
                 "-XX:+PrintCommandLineFlags");
-        Script.Result result = Script.run(elsewhere, environment, script(), "--version");
+        ScriptRunner.Result result = ScriptRunner.run(elsewhere, environment, script(), "--version");
         assertThat(result.exitCode()).isZero();
         assertThat(result.out().getFirst()).contains("-XX:MaxHeapSize=67108864");
     }
 
     @Test
     void shouldExitWithTwoForInvalidOption() throws Exception {
-        Script.Result result = Script.run(elsewhere, Map.of("JAVA_HOME", JAVA), script(), "bench", "--nonsense");
+        ScriptRunner.Result result = ScriptRunner.run(elsewhere, Map.of("JAVA_HOME", JAVA), script(), "bench", "--nonsense");
         assertThat(result.exitCode()).isEqualTo(2);
         assertThat(result.err().getFirst()).isEqualTo("sluicemq bench: unknown option --nonsense");
     }
@@ -173,19 +173,19 @@ class ArchiveIT {
         return home.resolve("bin/sluicemq").toString();
     }
 
-    private static void assertTellsVersion(Script.Result result) {
+    private static void assertPrintsVersion(ScriptRunner.Result result) {
         assertThat(result.err()).isEmpty();
-        assertThat(result.out()).singleElement().asString().startsWith("SluiceMQ " + Version.ofProduct());
+        assertThat(result.out()).singleElement().asString().startsWith("SluiceMQ " + VersionProvider.productVersion());
         assertThat(result.exitCode()).isZero();
     }
 
     /** Creates a fake Java home of the given version, whose executable must not be run. */
     private static Path fakeJava(String version) throws IOException {
-        Path folder = Files.createTempDirectory(temp, "java");
-        Path program = Files.createDirectory(folder.resolve("bin")).resolve("java");
+        Path dir = Files.createTempDirectory(temp, "java");
+        Path program = Files.createDirectory(dir.resolve("bin")).resolve("java");
         Files.writeString(program, "#!/bin/sh\nexit 99\n");
         Files.setPosixFilePermissions(program, PosixFilePermissions.fromString("rwxr-xr-x"));
-        Files.writeString(folder.resolve("release"), "JAVA_VERSION=\"" + version + "\"\n");
-        return folder;
+        Files.writeString(dir.resolve("release"), "JAVA_VERSION=\"" + version + "\"\n");
+        return dir;
     }
 }

@@ -7,7 +7,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.impl.NetworkConnection;
-import io.sluicemq.api.operate.Event;
+import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.server.SluiceMQ;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -39,14 +39,14 @@ class BrokerCommandsTest {
     private static final int ABORT_MILLIS = 1_000;
 
     @TempDir
-    Path folder;
+    Path dir;
 
     private SluiceMQ broker;
-    private Shell shell;
+    private InProcessCli shell;
 
     @BeforeEach
     void start() throws Exception {
-        Path config = Files.writeString(folder.resolve("broker.yaml"), """
+        Path config = Files.writeString(dir.resolve("broker.yaml"), """
                 loops: 1
                 virtual-hosts: ["/", "other"]
                 address-settings:
@@ -64,9 +64,9 @@ class BrokerCommandsTest {
                     permissions: [{virtual-host: /, configure: [mine], write: [mine], read: [mine]}]
                 """);
         broker = SluiceMQ.builder()
-                .config(config).port(0).httpPort(0).data(folder.resolve("d"))
+                .config(config).port(0).httpPort(0).data(dir.resolve("d"))
                 .start();
-        shell = Shell.of(broker);
+        shell = InProcessCli.of(broker);
     }
 
     @AfterEach
@@ -86,21 +86,21 @@ class BrokerCommandsTest {
 
     @Test
     void shouldListQueuesInColumns() {
-        shell.done("declare", "queue", "orders");
-        shell.done("send", "orders", "espresso");
+        shell.runOk("declare", "queue", "orders");
+        shell.runOk("send", "orders", "espresso");
 
-        List<String> lines = shell.done("get", "queues").lines();
+        List<String> lines = shell.runOk("get", "queues").lines();
 
         assertThat(lines.getFirst().split(" {2,}")).containsExactly(
                 "NAME", "STATE", "READY", "UNACKED", "BYTES", "CONSUMERS", "BLOCKED", "IN/S", "OUT/S", "OLDEST");
         assertThat(lines.get(1)).matches("orders +running +1 +0 +\\d+ B +0 +0 .*");
         assertThat(lines).hasSize(2);
-        assertThat(shell.done("get", "queue", "orders", "-o", "wide").lines().getFirst())
+        assertThat(shell.runOk("get", "queue", "orders", "-o", "wide").lines().getFirst())
                 .contains("POLICY", "MAX BYTES", "ARGUMENTS");
-        assertThat(shell.done("get", "q", "orders", "-o", "json").json().path("messages_ready").asInt()).isOne();
-        assertThat(shell.done("get", "queues", "-o", "json").json().get(0).path("name").asString())
+        assertThat(shell.runOk("get", "q", "orders", "-o", "json").json().path("messages_ready").asInt()).isOne();
+        assertThat(shell.runOk("get", "queues", "-o", "json").json().get(0).path("name").asString())
                 .isEqualTo("orders");
-        assertThat(shell.done("get", "queue", "orders", "-o", "yaml").out())
+        assertThat(shell.runOk("get", "queue", "orders", "-o", "yaml").out())
                 .contains("name: orders\n").contains("messages_ready: 1\n");
     }
 
@@ -110,42 +110,42 @@ class BrokerCommandsTest {
         "consumers, QUEUE", "addresses, ADDRESS", "vhosts, NAME", "users, NAME", "events, TIME"
     })
     void shouldListEachKindAsTextAndJson(String kind, String heading) throws Exception {
-        shell.done("declare", "queue", "narrow");
+        shell.runOk("declare", "queue", "narrow");
         try (Connection connection = connect()) {
             Channel channel = connection.createChannel();
             channel.basicConsume("narrow", new com.rabbitmq.client.DefaultConsumer(channel));
 
-            List<String> lines = shell.done("get", kind, "-o", "wide").lines();
-            JsonNode json = shell.done("get", kind, "-o", "json").json();
+            List<String> lines = shell.runOk("get", kind, "-o", "wide").lines();
+            JsonNode json = shell.runOk("get", kind, "-o", "json").json();
 
             assertThat(lines.getFirst()).startsWith(heading);
             assertThat(lines).hasSizeGreaterThan(1);
             assertThat(json.isArray()).isTrue();
             assertThat(json.get(0).isObject()).isTrue();
-            assertThat(shell.done("get", kind, "-o", "yaml").out()).startsWith("- ");
+            assertThat(shell.runOk("get", kind, "-o", "yaml").out()).startsWith("- ");
         }
     }
 
     @Test
     void shouldFilterSortAndLimit() {
         for (String name : new String[] {"a.1", "a.2", "b.1"}) {
-            shell.done("declare", "queue", name);
+            shell.runOk("declare", "queue", name);
         }
-        shell.done("send", "a.2", "x", "--count", "3");
-        shell.done("send", "a.1", "x");
+        shell.runOk("send", "a.2", "x", "--count", "3");
+        shell.runOk("send", "a.1", "x");
 
-        assertThat(names(shell.done("get", "queues", "--filter", "A.", "-o", "json"))).containsExactly("a.1", "a.2");
-        assertThat(names(shell.done("get", "queues", "--filter", "^.\\.1$", "--regex", "-o", "json")))
+        assertThat(names(shell.runOk("get", "queues", "--filter", "A.", "-o", "json"))).containsExactly("a.1", "a.2");
+        assertThat(names(shell.runOk("get", "queues", "--filter", "^.\\.1$", "--regex", "-o", "json")))
                 .containsExactly("a.1", "b.1");
-        Shell.Result longest =
-                shell.done("get", "queues", "--sort", "depth", "--reverse", "--limit", "2", "-o", "json");
+        InProcessCli.Result longest =
+                shell.runOk("get", "queues", "--sort", "depth", "--reverse", "--limit", "2", "-o", "json");
         assertThat(names(longest)).containsExactly("a.2", "a.1");
         assertThat(longest.err()).isEqualTo("Showing 2 of 3 queues.\n");
-        assertThat(names(shell.done("get", "vhosts", "--sort", "name", "--reverse", "-o", "json")))
+        assertThat(names(shell.runOk("get", "vhosts", "--sort", "name", "--reverse", "-o", "json")))
                 .containsExactly("other", "/");
-        assertThat(names(shell.done("get", "vhosts", "--filter", "oth", "-o", "json"))).containsExactly("other");
+        assertThat(names(shell.runOk("get", "vhosts", "--filter", "oth", "-o", "json"))).containsExactly("other");
 
-        Shell.Result wrong = shell.run("get", "queues", "--sort", "size");
+        InProcessCli.Result wrong = shell.run("get", "queues", "--sort", "size");
         assertThat(wrong.code()).isEqualTo(1);
         assertThat(wrong.err()).contains("sort is 'size': expected one of name, vhost,");
         assertThat(shell.run("get", "queues", "--sort", "dpeth").err()).endsWith("; did you mean depth?\n");
@@ -153,7 +153,7 @@ class BrokerCommandsTest {
                 .contains("unknown event kind 'slow_consumers': expected one of connection_opened,")
                 .endsWith(", did you mean slow_consumer?\n");
         String kinds = shell.run("get", "events", "teapots").err();
-        for (Event.Kind kind : Event.Kind.values()) {
+        for (BrokerEvent.Kind kind : BrokerEvent.Kind.values()) {
             assertThat(kinds).contains(kind.name().toLowerCase(Locale.ROOT));
         }
         assertThat(shell.run("get", "queues", "--reverse").code()).isEqualTo(2);
@@ -161,7 +161,7 @@ class BrokerCommandsTest {
         assertThat(shell.run("get", "teapots").err()).contains("expected one of queues, exchanges,");
     }
 
-    private static List<String> names(Shell.Result result) {
+    private static List<String> names(InProcessCli.Result result) {
         return result.json().valueStream().map(each -> each.path("name").asString()).toList();
     }
 
@@ -175,8 +175,8 @@ class BrokerCommandsTest {
             channel.queueDeclarePassive("q619");
         }
 
-        List<String> all = names(shell.done("get", "queues", "-o", "json"));
-        List<String> most = names(shell.done("get", "queues", "-o", "json", "--limit", "510"));
+        List<String> all = names(shell.runOk("get", "queues", "-o", "json"));
+        List<String> most = names(shell.runOk("get", "queues", "-o", "json", "--limit", "510"));
 
         assertThat(all).hasSize(620).doesNotHaveDuplicates().isSorted();
         assertThat(most).isEqualTo(all.subList(0, 510));
@@ -184,16 +184,16 @@ class BrokerCommandsTest {
 
     @Test
     void shouldKeepVirtualHostsApart() {
-        shell.done("declare", "queue", "here");
-        shell.done("declare", "queue", "there", "--vhost", "other");
+        shell.runOk("declare", "queue", "here");
+        shell.runOk("declare", "queue", "there", "--vhost", "other");
 
-        assertThat(names(shell.done("get", "queues", "-o", "json"))).containsExactly("here");
-        assertThat(names(shell.done("get", "queues", "-o", "json", "--vhost", "other"))).containsExactly("there");
-        assertThat(shell.done("get", "queues", "-A").lines()).hasSize(3).first().asString().startsWith("VHOST");
-        Shell.Result none = shell.done("get", "consumers");
+        assertThat(names(shell.runOk("get", "queues", "-o", "json"))).containsExactly("here");
+        assertThat(names(shell.runOk("get", "queues", "-o", "json", "--vhost", "other"))).containsExactly("there");
+        assertThat(shell.runOk("get", "queues", "-A").lines()).hasSize(3).first().asString().startsWith("VHOST");
+        InProcessCli.Result none = shell.runOk("get", "consumers");
         assertThat(none.err()).isEqualTo("No consumers found in virtual host /.\n");
         for (String[] wrong : new String[][] {{"get", "queues", "--vhost", "nix"}, {"status", "--vhost", "nix"}}) {
-            Shell.Result nix = shell.run(wrong);
+            InProcessCli.Result nix = shell.run(wrong);
             assertThat(nix.code()).isEqualTo(1);
             assertThat(nix.err()).endsWith(": no vhost 'nix'\n");
         }
@@ -201,7 +201,7 @@ class BrokerCommandsTest {
 
     @Test
     void shouldDescribeQueueWithBlockedProducersAndSlowConsumers() throws Exception {
-        shell.done("declare", "queue", "narrow");
+        shell.runOk("declare", "queue", "narrow");
         Connection connection = connect();
         try {
             Channel consuming = connection.createChannel();
@@ -211,17 +211,17 @@ class BrokerCommandsTest {
             for (int i = 0; i < 3; i++) {
                 channel.basicPublish("", "narrow", null, new byte[10]);
             }
-            await().until(() -> shell.done("get", "address", "narrow", "-o", "json")
+            await().until(() -> shell.runOk("get", "address", "narrow", "-o", "json")
                     .json().get(0).path("waiting").size() == 1);
 
-            Shell.Result described = shell.done("describe", "queue", "narrow");
+            InProcessCli.Result described = shell.runOk("describe", "queue", "narrow");
 
             assertThat(described.lines()).contains("Queue:              narrow", "Messages:", "Consumers:",
                     "Incoming bindings:", "Flow control:",
                     "  queue narrow in virtual host /: 1 producer blocked");
             assertThat(described.out())
                     .contains("blocked for").contains("by max-messages 2").contains("message-count 2 of 1");
-            JsonNode json = shell.done("describe", "queue", "narrow", "-o", "json").json();
+            JsonNode json = shell.runOk("describe", "queue", "narrow", "-o", "json").json();
             assertThat(json.path("queue").path("messages_unacknowledged").asInt()).isOne();
             JsonNode holder = json.path("address").get(0).path("queues").get(0);
             assertThat(holder.path("slow_consumer_rule").path("message_count").asInt()).isOne();
@@ -229,11 +229,11 @@ class BrokerCommandsTest {
             assertThat(holder.path("consumers").get(0).path("measure").path("messages").asInt()).isEqualTo(2);
 
             String port = "127.0.0.1:" + ((NetworkConnection) connection).getLocalPort();
-            Shell.Result client = shell.done("describe", "connection", port);
+            InProcessCli.Result client = shell.runOk("describe", "connection", port);
             assertThat(client.lines()).contains("Channels:", "Consumers:", "Flow control:");
             assertThat(client.out()).contains("capacity in 'narrow' (max-messages 2)");
-            assertThat(shell.done("describe", "address", "narrow").out()).contains("1 producer blocked");
-            Shell.Result none = shell.run("describe", "connection", "127.0.0.1:1 ");
+            assertThat(shell.runOk("describe", "address", "narrow").out()).contains("1 producer blocked");
+            InProcessCli.Result none = shell.run("describe", "connection", "127.0.0.1:1 ");
             assertThat(none.code()).isEqualTo(1);
             assertThat(none.err()).contains("no connection matches '127.0.0.1:1 '");
         } finally {
@@ -243,23 +243,23 @@ class BrokerCommandsTest {
 
     @Test
     void shouldDescribeAnExchange() {
-        shell.done("declare", "exchange", "events", "--type", "topic");
-        shell.done("declare", "queue", "orders");
-        shell.done("declare", "binding", "events", "orders", "--key", "orders.#");
+        shell.runOk("declare", "exchange", "events", "--type", "topic");
+        shell.runOk("declare", "queue", "orders");
+        shell.runOk("declare", "binding", "events", "orders", "--key", "orders.#");
 
-        assertThat(shell.done("describe", "exchange", "events").lines())
+        assertThat(shell.runOk("describe", "exchange", "events").lines())
                 .contains("Type:               topic", "Outgoing bindings:")
                 .anyMatch(line -> line.matches(" +events +queue +orders +orders\\.# +-"));
-        assertThat(shell.done("describe", "exchange", "amq.default").out()).contains("amq.default");
+        assertThat(shell.runOk("describe", "exchange", "amq.default").out()).contains("amq.default");
         assertThat(shell.run("describe", "users", "guest").code()).isEqualTo(2);
     }
 
     @Test
     void shouldPrintSameOutputOverHttpAndSocket() {
-        shell.done("declare", "queue", "narrow");
-        shell.done("send", "narrow", "x", "--count", "2");
-        shell.done("pause", "narrow");
-        String data = folder.resolve("d").toString();
+        shell.runOk("declare", "queue", "narrow");
+        shell.runOk("send", "narrow", "x", "--count", "2");
+        shell.runOk("pause", "narrow");
+        String data = dir.resolve("d").toString();
 
         for (String[] subject : new String[][] {{}, {"narrow"}, {"none"}}) {
             String[] why = new String[1 + subject.length];
@@ -268,12 +268,12 @@ class BrokerCommandsTest {
             String[] bySocket = java.util.Arrays.copyOf(why, why.length + 2);
             bySocket[why.length] = "--data";
             bySocket[why.length + 1] = data;
-            assertThat(shell.done(why).out()).isEqualTo(Shell.plain(bySocket).out()).isNotEmpty();
+            assertThat(shell.runOk(why).out()).isEqualTo(InProcessCli.plain(bySocket).out()).isNotEmpty();
         }
-        assertThat(shell.done("why").out()).contains("queue narrow in virtual host /: no producers blocked");
-        assertThat(shell.done("why", "narrow").out()).contains("delivery paused by an operator");
-        JsonNode json = shell.done("why", "-o", "json").json();
-        JsonNode same = Shell.plain("why", "-o", "json", "--data", data).json();
+        assertThat(shell.runOk("why").out()).contains("queue narrow in virtual host /: no producers blocked");
+        assertThat(shell.runOk("why", "narrow").out()).contains("delivery paused by an operator");
+        JsonNode json = shell.runOk("why", "-o", "json").json();
+        JsonNode same = InProcessCli.plain("why", "-o", "json", "--data", data).json();
         assertThat(json.path("addresses").get(0).path("limits").path("maxMessages"))
                 .isEqualTo(same.path("addresses").get(0).path("limits").path("maxMessages"));
         assertThat(shell.run("why", "--data", data).code()).isEqualTo(2);
@@ -281,26 +281,26 @@ class BrokerCommandsTest {
 
     @Test
     void shouldShowBusiestQueues() throws Exception {
-        shell.done("declare", "queue", "short");
-        shell.done("declare", "queue", "long");
-        shell.done("send", "long", "x", "--count", "3");
+        shell.runOk("declare", "queue", "short");
+        shell.runOk("declare", "queue", "long");
+        shell.runOk("send", "long", "x", "--count", "3");
 
-        List<String> lines = shell.done("top", "--once", "--by", "depth").lines();
+        List<String> lines = shell.runOk("top", "--once", "--by", "depth").lines();
 
         assertThat(lines.get(0)).contains("queues by depth", "2 queues");
         assertThat(lines.get(1)).contains("ready 3");
         assertThat(lines.get(2)).startsWith("QUEUE");
         assertThat(lines.get(3)).startsWith("long");
         assertThat(lines.get(4)).startsWith("short");
-        assertThat(shell.done("top", "--once", "--limit", "1").lines()).hasSize(4);
+        assertThat(shell.runOk("top", "--once", "--limit", "1").lines()).hasSize(4);
         try (Connection connection = connect()) {
             connection.createChannel();
             List<String> connections =
-                    shell.done("top", "connections", "--once", "--interval", "0.1", "--by", "out").lines();
+                    shell.runOk("top", "connections", "--once", "--interval", "0.1", "--by", "out").lines();
             assertThat(connections).hasSize(4);
             assertThat(connections.get(3)).contains("guest", " B ");
         }
-        Shell.Result repeated = shell.untilItPrints("top", "--interval", "0.1");
+        InProcessCli.Result repeated = shell.untilItPrints("top", "--interval", "0.1");
         assertThat(repeated.code()).isZero();
         assertThat(repeated.out()).doesNotContain("\u001b");
         assertThat(shell.run("top", "--by", "colour").code()).isEqualTo(2);
@@ -309,46 +309,46 @@ class BrokerCommandsTest {
 
     @Test
     void shouldReportHealthyStatus() {
-        Shell.Result status = shell.done("status");
+        InProcessCli.Result status = shell.runOk("status");
 
         assertThat(status.lines().getFirst()).matches("SluiceMQ \\S+ at http://127\\.0\\.0\\.1:\\d+: healthy");
-        assertThat(shell.done("status", "-o", "json").json().path("healthy").asBoolean()).isTrue();
-        assertThat(shell.done("status", "--quiet").out()).isEmpty();
+        assertThat(shell.runOk("status", "-o", "json").json().path("healthy").asBoolean()).isTrue();
+        assertThat(shell.runOk("status", "--quiet").out()).isEmpty();
     }
 
     // ---- actions
 
     @Test
     void shouldDeclareAndDelete() {
-        shell.done("declare", "queue", "q", "--transient", "-a", "x-max-length=5", "-a", "x-overflow=reject-publish");
-        JsonNode queue = shell.done("get", "queue", "q", "-o", "json").json();
+        shell.runOk("declare", "queue", "q", "--transient", "-a", "x-max-length=5", "-a", "x-overflow=reject-publish");
+        JsonNode queue = shell.runOk("get", "queue", "q", "-o", "json").json();
         assertThat(queue.path("durable").asBoolean()).isFalse();
         assertThat(queue.path("arguments").path("x-max-length").asInt()).isEqualTo(5);
-        assertThat(shell.done("declare", "queue", "r").err()).isEqualTo("queue r created\n");
-        assertThat(shell.done("declare", "queue", "r").err()).isEqualTo("queue r already exists\n");
+        assertThat(shell.runOk("declare", "queue", "r").err()).isEqualTo("queue r created\n");
+        assertThat(shell.runOk("declare", "queue", "r").err()).isEqualTo("queue r already exists\n");
         assertThat(shell.run("declare", "exchange", "h", "--type", "topik").err())
                 .endsWith("expected one of direct, fanout, topic, headers, did you mean topic?\n");
-        Shell.Result other = shell.run("declare", "queue", "q");
+        InProcessCli.Result other = shell.run("declare", "queue", "q");
         assertThat(other.code()).isEqualTo(1);
         assertThat(other.err()).startsWith("sluicemq declare queue: inequivalent arg 'durable'");
 
-        shell.done("declare", "exchange", "h", "--type", "headers");
-        shell.done("declare", "binding", "h", "q", "-a", "x-match=all", "-a", "cups=2");
-        shell.done("declare", "binding", "h", "q", "-a", "x-match=all", "-a", "cups=3");
-        shell.done("declare", "exchange", "f", "--type", "fanout", "--transient", "--auto-delete");
-        shell.done("declare", "binding", "f", "h", "--to-exchange", "--key", "a/b ~%");
+        shell.runOk("declare", "exchange", "h", "--type", "headers");
+        shell.runOk("declare", "binding", "h", "q", "-a", "x-match=all", "-a", "cups=2");
+        shell.runOk("declare", "binding", "h", "q", "-a", "x-match=all", "-a", "cups=3");
+        shell.runOk("declare", "exchange", "f", "--type", "fanout", "--transient", "--auto-delete");
+        shell.runOk("declare", "binding", "f", "h", "--to-exchange", "--key", "a/b ~%");
         assertThat(shell.run("delete", "binding", "h", "q").err()).contains("2 bindings have this key");
-        shell.done("delete", "binding", "h", "q", "-a", "cups=3", "-a", "x-match=all");
-        assertThat(shell.done("get", "bindings", "q", "-o", "json").json()).hasSize(2);
-        shell.done("delete", "binding", "f", "h", "--to-exchange", "--key", "a/b ~%");
+        shell.runOk("delete", "binding", "h", "q", "-a", "cups=3", "-a", "x-match=all");
+        assertThat(shell.runOk("get", "bindings", "q", "-o", "json").json()).hasSize(2);
+        shell.runOk("delete", "binding", "f", "h", "--to-exchange", "--key", "a/b ~%");
         assertThat(shell.run("delete", "binding", "f", "h", "--to-exchange", "--key", "a/b ~%").code()).isEqualTo(1);
 
         assertThat(shell.run("delete", "exchange", "h", "--if-unused").err()).contains("in use");
-        shell.done("delete", "exchange", "h");
-        shell.done("send", "q", "x");
+        shell.runOk("delete", "exchange", "h");
+        shell.runOk("send", "q", "x");
         assertThat(shell.run("delete", "queue", "q", "--if-empty").err()).contains("not empty");
-        shell.done("delete", "queue", "q", "--if-unused");
-        Shell.Result gone = shell.run("delete", "queue", "q");
+        shell.runOk("delete", "queue", "q", "--if-unused");
+        InProcessCli.Result gone = shell.run("delete", "queue", "q");
         assertThat(gone.code()).isEqualTo(1);
         assertThat(gone.err()).isEqualTo("sluicemq delete queue: no queue 'q' in vhost '/'\n");
         assertThat(gone.out()).isEmpty();
@@ -357,148 +357,148 @@ class BrokerCommandsTest {
 
     @Test
     void shouldSendAndBrowseAndReceive() throws Exception {
-        shell.done("declare", "queue", "q");
-        assertThat(shell.done("send", "q", "espresso", "--persistent", "-p", "content_type=text/plain",
+        shell.runOk("declare", "queue", "q");
+        assertThat(shell.runOk("send", "q", "espresso", "--persistent", "-p", "content_type=text/plain",
                 "-p", "priority=3", "-H", "cups=2", "-H", "to=007").err()).isEqualTo("1 message stored\n");
-        Path binary = Files.write(folder.resolve("binary"), new byte[] {(byte) 0xff, 0, 10});
-        shell.done("send", "q", "--file", binary.toString());
+        Path binary = Files.write(dir.resolve("binary"), new byte[] {(byte) 0xff, 0, 10});
+        shell.runOk("send", "q", "--file", binary.toString());
         InputStream before = System.in;
         System.setIn(new ByteArrayInputStream("one\r\ntwo\n\nfour".getBytes(StandardCharsets.UTF_8)));
         try {
-            assertThat(shell.done("send", "q", "--lines").err()).isEqualTo("4 messages stored\n");
+            assertThat(shell.runOk("send", "q", "--lines").err()).isEqualTo("4 messages stored\n");
         } finally {
             System.setIn(before);
         }
 
-        List<String> table = shell.done("browse", "q").lines();
+        List<String> table = shell.runOk("browse", "q").lines();
         assertThat(table).hasSize(7);
         assertThat(table.get(1)).endsWith("espresso");
         assertThat(table.get(2)).endsWith("(binary)");
-        JsonNode first = shell.done("browse", "q", "-o", "json", "--count", "1").json().get(0);
+        JsonNode first = shell.runOk("browse", "q", "-o", "json", "--count", "1").json().get(0);
         assertThat(first.path("properties").path("headers").path("cups").asInt()).isEqualTo(2);
         assertThat(first.path("properties").path("headers").path("to").asString()).isEqualTo("007");
         assertThat(first.path("properties").path("priority").asInt()).isEqualTo(3);
         assertThat(first.path("delivery_count").asInt()).isZero();
-        assertThat(shell.done("browse", "q", "--body-size", "4", "--count", "1").out()).contains("espr\n");
+        assertThat(shell.runOk("browse", "q", "--body-size", "4", "--count", "1").out()).contains("espr\n");
 
-        assertThat(shell.done("receive", "q", "--outcome", "requeue", "--count", "2").out())
+        assertThat(shell.runOk("receive", "q", "--outcome", "requeue", "--count", "2").out())
                 .startsWith("espresso\n");
-        JsonNode received = shell.done("receive", "q", "-o", "json").json();
+        JsonNode received = shell.runOk("receive", "q", "-o", "json").json();
         assertThat(received.path("payload").asString()).isEqualTo("espresso");
         assertThat(received.path("redelivered").asBoolean()).isTrue();
         assertThat(received.path("properties").path("delivery_mode").asInt()).isEqualTo(2);
         assertThat(received.path("properties").path("headers").path("cups").asInt()).isEqualTo(2);
-        assertThat(shell.done("receive", "q", "-o", "json").json().path("payload").asString()).isEqualTo("/wAK");
-        assertThat(shell.done("receive", "q", "--count", "9").out()).isEqualTo("one\ntwo\n\nfour\n");
-        Shell.Result nothing = shell.run("receive", "q");
+        assertThat(shell.runOk("receive", "q", "-o", "json").json().path("payload").asString()).isEqualTo("/wAK");
+        assertThat(shell.runOk("receive", "q", "--count", "9").out()).isEqualTo("one\ntwo\n\nfour\n");
+        InProcessCli.Result nothing = shell.run("receive", "q");
         assertThat(nothing.code()).isEqualTo(1);
         assertThat(nothing.err()).isEqualTo("No messages available in q.\n");
-        assertThat(shell.done("get", "queue", "q", "-o", "json").json().path("messages").asInt()).isZero();
+        assertThat(shell.runOk("get", "queue", "q", "-o", "json").json().path("messages").asInt()).isZero();
     }
 
     @Test
     void shouldReceiveMoreThanHttpShows() throws Exception {
-        shell.done("declare", "queue", "q");
+        shell.runOk("declare", "queue", "q");
         byte[] large = new byte[3 << 20];
         java.util.Arrays.fill(large, (byte) 'x');
-        shell.done("send", "q", "--file", Files.write(folder.resolve("large"), large).toString());
+        shell.runOk("send", "q", "--file", Files.write(dir.resolve("large"), large).toString());
 
-        assertThat(shell.done("receive", "q").out()).hasSize(large.length + 1);
+        assertThat(shell.runOk("receive", "q").out()).hasSize(large.length + 1);
     }
 
     @Test
     void shouldFollowQueueUntilCountIsReached() {
-        shell.done("declare", "queue", "q");
-        shell.done("send", "q", "x", "--count", "3");
+        shell.runOk("declare", "queue", "q");
+        shell.runOk("send", "q", "x", "--count", "3");
 
-        assertThat(shell.done("receive", "q", "--follow", "--count", "2").out()).isEqualTo("x\nx\n");
+        assertThat(shell.runOk("receive", "q", "--follow", "--count", "2").out()).isEqualTo("x\nx\n");
         await().untilAsserted(() -> assertThat(
-                shell.done("get", "queue", "q", "-o", "json").json().path("messages_ready").asInt()).isOne());
+                shell.runOk("get", "queue", "q", "-o", "json").json().path("messages_ready").asInt()).isOne());
         assertThat(shell.run("receive", "q", "--follow", "--outcome", "requeue").code()).isEqualTo(2);
         assertThat(shell.run("receive", "none").err()).contains("no queue 'none'");
-        Shell.Result nowhere = shell.run("receive", "q", "--amqp", "127.0.0.1:1");
+        InProcessCli.Result nowhere = shell.run("receive", "q", "--amqp", "127.0.0.1:1");
         assertThat(nowhere.code()).isEqualTo(3);
         assertThat(nowhere.err()).contains("cannot receive from 127.0.0.1:1");
-        Shell.Result http = shell.run(
+        InProcessCli.Result http = shell.run(
                 "receive", "q", "--amqp", broker.httpUri().orElseThrow().replace("http://", "amqp://"));
         assertThat(http.code()).isEqualTo(3);
         assertThat(http.err()).contains("invalid AMQP response").doesNotContain("Exception");
-        Shell.Result plain = shell.run("receive", "q", "--amqp", "amqps://127.0.0.1:" + broker.amqpPort());
+        InProcessCli.Result plain = shell.run("receive", "q", "--amqp", "amqps://127.0.0.1:" + broker.amqpPort());
         assertThat(plain.code()).isEqualTo(3);
         assertThat(plain.err()).contains("TLS handshake failed").doesNotContain("Exception");
     }
 
     @Test
     void shouldReportUnroutedMessage() {
-        Shell.Result lost = shell.run("send", "none", "x", "--count", "2");
+        InProcessCli.Result lost = shell.run("send", "none", "x", "--count", "2");
 
         assertThat(lost.code()).isEqualTo(1);
         assertThat(lost.err())
                 .isEqualTo("2 of 2 messages unroutable: no queue 'none' in virtual host '/';"
                         + " create it with 'sluicemq declare queue none'\n");
-        Shell.Result unrouted = shell.run("send", "none", "x", "--exchange", "amq.topic");
+        InProcessCli.Result unrouted = shell.run("send", "none", "x", "--exchange", "amq.topic");
         assertThat(unrouted.err()).isEqualTo("1 of 1 message unroutable\n");
         assertThat(shell.run("send", "q", "x", "-p", "colour=red").err()).contains("unknown message property colour");
         assertThat(shell.run("send", "q", "x", "--file", "y").code()).isEqualTo(2);
-        Shell.Result missing = shell.run("send", "q", "--file", folder.resolve("none").toString());
+        InProcessCli.Result missing = shell.run("send", "q", "--file", dir.resolve("none").toString());
         assertThat(missing.code()).isEqualTo(1);
-        assertThat(missing.err()).endsWith("cannot read the message body: no such file: " + folder.resolve("none") + "\n");
+        assertThat(missing.err()).endsWith("cannot read the message body: no such file: " + dir.resolve("none") + "\n");
         assertThat(shell.run("send", "k", "x", "--exchange", "none").err()).contains("no exchange 'none'");
     }
 
     @Test
     void shouldMoveAndRetryAndPurge() {
-        shell.done("declare", "queue", "dead");
-        shell.done("declare", "queue", "q", "-a", "x-dead-letter-exchange=", "-a", "x-dead-letter-routing-key=dead");
-        shell.done("declare", "queue", "old");
-        shell.done("send", "q", "x", "--count", "7");
+        shell.runOk("declare", "queue", "dead");
+        shell.runOk("declare", "queue", "q", "-a", "x-dead-letter-exchange=", "-a", "x-dead-letter-routing-key=dead");
+        shell.runOk("declare", "queue", "old");
+        shell.runOk("send", "q", "x", "--count", "7");
 
-        Shell.Result moved = shell.done("move", "q", "--to", "old", "--count", "5", "-o", "json");
+        InProcessCli.Result moved = shell.runOk("move", "q", "--to", "old", "--count", "5", "-o", "json");
         assertThat(moved.json().path("moved").asInt()).isEqualTo(5);
         assertThat(moved.err()).isEqualTo("5 messages moved, 2 remaining\n");
-        assertThat(shell.done("move", "old", "--exchange", "amq.default", "--key", "q").out()).isEmpty();
+        assertThat(shell.runOk("move", "old", "--exchange", "amq.default", "--key", "q").out()).isEmpty();
         assertThat(shell.run("move", "q", "--to", "none").err()).contains("no queue 'none'");
         assertThat(shell.run("move", "q", "--exchange", "amq.topic", "--key", "k").code()).isEqualTo(1);
         assertThat(shell.run("move", "q").code()).isEqualTo(2);
-        Shell.Result same = shell.run("move", "q", "--to", "q");
+        InProcessCli.Result same = shell.run("move", "q", "--to", "q");
         assertThat(same.code()).isEqualTo(2);
         assertThat(same.err()).contains("source and destination are the same queue: q");
 
-        shell.done("receive", "q", "--count", "3", "--outcome", "reject");
+        shell.runOk("receive", "q", "--count", "3", "--outcome", "reject");
         await().until(
-                () -> shell.done("get", "queue", "dead", "-o", "json").json().path("messages_ready").asInt() == 3);
-        assertThat(shell.done("retry", "dead", "--count", "2").err()).isEqualTo("2 messages retried, 1 remaining\n");
-        assertThat(shell.done("get", "queue", "q", "-o", "json").json().path("messages_ready").asInt()).isEqualTo(6);
+                () -> shell.runOk("get", "queue", "dead", "-o", "json").json().path("messages_ready").asInt() == 3);
+        assertThat(shell.runOk("retry", "dead", "--count", "2").err()).isEqualTo("2 messages retried, 1 remaining\n");
+        assertThat(shell.runOk("get", "queue", "q", "-o", "json").json().path("messages_ready").asInt()).isEqualTo(6);
 
-        assertThat(shell.done("purge", "q").err()).isEqualTo("queue q purged; it had 6 ready messages\n");
-        assertThat(shell.done("get", "queue", "q", "-o", "json").json().path("messages").asInt()).isZero();
+        assertThat(shell.runOk("purge", "q").err()).isEqualTo("queue q purged; it had 6 ready messages\n");
+        assertThat(shell.runOk("get", "queue", "q", "-o", "json").json().path("messages").asInt()).isZero();
         assertThat(shell.run("purge", "none").code()).isEqualTo(1);
     }
 
     @Test
     void shouldPauseAndResume() {
-        shell.done("declare", "queue", "q");
-        shell.done("send", "q", "x");
+        shell.runOk("declare", "queue", "q");
+        shell.runOk("send", "q", "x");
 
-        shell.done("pause", "q");
-        assertThat(shell.done("get", "queue", "q", "-o", "json").json().path("paused").asBoolean()).isTrue();
-        Shell.Result held = shell.run("receive", "q");
+        shell.runOk("pause", "q");
+        assertThat(shell.runOk("get", "queue", "q", "-o", "json").json().path("paused").asBoolean()).isTrue();
+        InProcessCli.Result held = shell.run("receive", "q");
         assertThat(held.code()).isEqualTo(1);
         assertThat(held.err()).isEqualTo("q is paused; run 'sluicemq resume q' to resume delivery\n");
-        shell.done("resume", "q");
-        assertThat(shell.done("get", "queue", "q", "-o", "json").json().path("paused").asBoolean()).isFalse();
+        shell.runOk("resume", "q");
+        assertThat(shell.runOk("get", "queue", "q", "-o", "json").json().path("paused").asBoolean()).isFalse();
     }
 
     @Test
     void shouldRaiseALimitAndLeaveTheOthers() {
-        shell.done("declare", "queue", "narrow");
+        shell.runOk("declare", "queue", "narrow");
 
-        shell.done("limit", "narrow", "max-messages=5", "hold-limit=10s");
+        shell.runOk("limit", "narrow", "max-messages=5", "hold-limit=10s");
 
-        JsonNode limits = shell.done("get", "queue", "narrow", "-o", "json").json().path("limits");
+        JsonNode limits = shell.runOk("get", "queue", "narrow", "-o", "json").json().path("limits");
         assertThat(limits.path("max_messages").asInt()).isEqualTo(5);
         assertThat(limits.path("policy").asString()).isEqualTo("block");
-        Shell.Result wrong = shell.run("limit", "narrow", "max-massages=1");
+        InProcessCli.Result wrong = shell.run("limit", "narrow", "max-massages=1");
         assertThat(wrong.code()).isEqualTo(1);
         assertThat(wrong.err()).contains("did you mean 'max-messages'?");
         assertThat(shell.run("limit", "narrow").code()).isEqualTo(2);
@@ -508,11 +508,11 @@ class BrokerCommandsTest {
     void shouldCloseAConnectionWithAReason() throws Exception {
         Connection connection = connect();
         try (Connection other = connect()) {
-            Shell.Result both = shell.run("close", "connection", "127.0.0.1:");
+            InProcessCli.Result both = shell.run("close", "connection", "127.0.0.1:");
             assertThat(both.code()).isEqualTo(1);
             assertThat(both.err()).contains("2 connections match '127.0.0.1:'");
 
-            shell.done("close", "connection", "127.0.0.1:" + ((NetworkConnection) connection).getLocalPort() + " ",
+            shell.runOk("close", "connection", "127.0.0.1:" + ((NetworkConnection) connection).getLocalPort() + " ",
                     "--reason", "moving house");
 
             await().until(() -> !connection.isOpen());
@@ -523,20 +523,20 @@ class BrokerCommandsTest {
 
     @Test
     void shouldEscapeTerminalControlCharacters() {
-        shell.done("declare", "queue", ODD);
-        shell.done("send", ODD, "\u001b[2J\u009b2J");
+        shell.runOk("declare", "queue", ODD);
+        shell.runOk("send", ODD, "\u001b[2J\u009b2J");
 
-        assertThat(shell.done("get", "queues").out()).contains(ODD_SHOWN);
+        assertThat(shell.runOk("get", "queues").out()).contains(ODD_SHOWN);
         for (String form : new String[] {"table", "wide", "json", "yaml"}) {
-            assertThat(shell.done("get", "queues", "-o", form).out()).doesNotContain("\u001b", "\u202e");
-            assertThat(shell.done("browse", ODD, "-o", form).out()).doesNotContain("\u001b", "\u009b", "\u202e");
+            assertThat(shell.runOk("get", "queues", "-o", form).out()).doesNotContain("\u001b", "\u202e");
+            assertThat(shell.runOk("browse", ODD, "-o", form).out()).doesNotContain("\u001b", "\u009b", "\u202e");
         }
-        assertThat(shell.done("get", "queue", ODD, "-o", "json").json().path("name").asString()).isEqualTo(ODD);
-        assertThat(shell.done("describe", "queue", ODD).out()).contains(ODD_SHOWN).doesNotContain("\u001b");
-        assertThat(shell.done("top", "--once").out()).contains(ODD_SHOWN).doesNotContain("\u001b");
-        assertThat(shell.done("why", ODD).out()).contains(ODD_SHOWN);
+        assertThat(shell.runOk("get", "queue", ODD, "-o", "json").json().path("name").asString()).isEqualTo(ODD);
+        assertThat(shell.runOk("describe", "queue", ODD).out()).contains(ODD_SHOWN).doesNotContain("\u001b");
+        assertThat(shell.runOk("top", "--once").out()).contains(ODD_SHOWN).doesNotContain("\u001b");
+        assertThat(shell.runOk("why", ODD).out()).contains(ODD_SHOWN);
         assertThat(shell.run("get", "queue", ODD + "x").err()).contains(ODD_SHOWN).doesNotContain("\u001b");
-        assertThat(shell.done("delete", "queue", ODD).err()).contains(ODD_SHOWN);
+        assertThat(shell.runOk("delete", "queue", ODD).err()).contains(ODD_SHOWN);
     }
 
     // ---- access control and unreachable brokers
@@ -545,13 +545,13 @@ class BrokerCommandsTest {
     void shouldReportFailedLogin() throws Exception {
         Path secret = secret("wrong");
 
-        Shell.Result refused = shell.run("get", "queues", "--user", "ann", "--password-file", secret.toString());
+        InProcessCli.Result refused = shell.run("get", "queues", "--user", "ann", "--password-file", secret.toString());
 
         assertThat(refused.code()).isEqualTo(1);
         assertThat(refused.out()).isEmpty();
         assertThat(refused.err())
                 .contains("authentication failed for user 'ann'").contains("SLUICEMQ_PASSWORD").doesNotContain("wrong");
-        Shell.Result missing = shell.run("get", "queues", "--user", "ann");
+        InProcessCli.Result missing = shell.run("get", "queues", "--user", "ann");
         assertThat(missing.code()).isEqualTo(2);
         assertThat(missing.err()).contains("no password for user 'ann'");
     }
@@ -560,7 +560,7 @@ class BrokerCommandsTest {
     void shouldReportDeniedAccess() throws Exception {
         String secret = secret("espresso").toString();
 
-        Shell.Result refused = shell.run("get", "queues", "--user", "ann", "--password-file", secret);
+        InProcessCli.Result refused = shell.run("get", "queues", "--user", "ann", "--password-file", secret);
 
         assertThat(refused.code()).isEqualTo(1);
         assertThat(refused.err()).contains("permission denied: user 'ann' has no access to vhost '/'");
@@ -572,7 +572,7 @@ class BrokerCommandsTest {
     @Test
     void shouldReportMissingPermission() throws Exception {
         String secret = secret("espresso").toString();
-        shell.done("declare", "queue", "theirs");
+        shell.runOk("declare", "queue", "theirs");
 
         String[] monitor = {"--user", "moni", "--password-file", secret};
         assertThat(as(monitor, "get", "queues").code()).isZero();
@@ -580,7 +580,7 @@ class BrokerCommandsTest {
             {"declare", "queue", "q"}, {"purge", "theirs"}, {"send", "theirs", "x"}, {"browse", "theirs"},
             {"pause", "theirs"}, {"delete", "queue", "theirs"}, {"limit", "a", "max-messages=1"}, {"get", "users"}
         }) {
-            Shell.Result refused = as(monitor, act);
+            InProcessCli.Result refused = as(monitor, act);
             assertThat(refused.code()).as(String.join(" ", act)).isEqualTo(1);
             assertThat(refused.err()).contains("permission denied: user 'moni' needs the role ");
             assertThat(refused.out()).isEmpty();
@@ -595,27 +595,27 @@ class BrokerCommandsTest {
             {"receive", "theirs"}, {"delete", "queue", "theirs"}, {"move", "mine", "--to", "theirs"}
         }) {
             as(operator, "send", "mine", "x");
-            Shell.Result refused = as(operator, act);
+            InProcessCli.Result refused = as(operator, act);
             assertThat(refused.code()).as(String.join(" ", act)).isEqualTo(1);
             assertThat(refused.err()).as(String.join(" ", act)).contains("eve");
         }
-        assertThat(shell.done("get", "queue", "theirs", "-o", "json").json().path("messages").asInt()).isZero();
+        assertThat(shell.runOk("get", "queue", "theirs", "-o", "json").json().path("messages").asInt()).isZero();
     }
 
-    private Shell.Result as(String[] user, String... command) {
+    private InProcessCli.Result as(String[] user, String... command) {
         String[] all = java.util.Arrays.copyOf(command, command.length + user.length);
         System.arraycopy(user, 0, all, command.length, user.length);
         return shell.run(all);
     }
 
     private Path secret(String password) throws IOException {
-        Path file = Files.writeString(folder.resolve("secret"), password + "\n");
+        Path file = Files.writeString(dir.resolve("secret"), password + "\n");
         return Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-------"));
     }
 
     @Test
     void shouldReadConnectionSettingsFromOwnerOnlyFile() throws Exception {
-        Path context = Files.writeString(folder.resolve("cli.yaml"), """
+        Path context = Files.writeString(dir.resolve("cli.yaml"), """
                 url: %s
                 user: ann
                 password: espresso
@@ -623,13 +623,13 @@ class BrokerCommandsTest {
                 """.formatted(broker.httpUri().orElseThrow()));
         Files.setPosixFilePermissions(context, PosixFilePermissions.fromString("rw-r--r--"));
 
-        Shell.Result readable = Shell.plain("get", "queues", "--context", context.toString());
+        InProcessCli.Result readable = InProcessCli.plain("get", "queues", "--context", context.toString());
         assertThat(readable.code()).isEqualTo(2);
         assertThat(readable.err()).contains("chmod 600 " + context);
 
         Files.setPosixFilePermissions(context, PosixFilePermissions.fromString("rw-------"));
-        assertThat(Shell.plain("declare", "queue", "q", "--context", context.toString()).code()).isZero();
-        assertThat(names(shell.done("get", "queues", "-o", "json", "--vhost", "other"))).containsExactly("q");
+        assertThat(InProcessCli.plain("declare", "queue", "q", "--context", context.toString()).code()).isZero();
+        assertThat(names(shell.runOk("get", "queues", "-o", "json", "--vhost", "other"))).containsExactly("q");
     }
 
     @Test
@@ -638,18 +638,18 @@ class BrokerCommandsTest {
         try (ServerSocket socket = new ServerSocket(0)) {
             free = socket.getLocalPort();
         }
-        Shell.Result nobody = Shell.plain("status", "--url", "http://127.0.0.1:" + free);
+        InProcessCli.Result nobody = InProcessCli.plain("status", "--url", "http://127.0.0.1:" + free);
         assertThat(nobody.code()).isEqualTo(3);
         assertThat(nobody.out()).isEmpty();
         assertThat(nobody.err()).startsWith(
                 "sluicemq status: cannot reach the broker at http://127.0.0.1:" + free + ": connection refused\n")
                 .contains("check that the broker is running").contains("--url");
 
-        Shell.Result amqp = Shell.plain("get", "queues", "--url", "http://127.0.0.1:" + broker.amqpPort());
+        InProcessCli.Result amqp = InProcessCli.plain("get", "queues", "--url", "http://127.0.0.1:" + broker.amqpPort());
         assertThat(amqp.code()).isEqualTo(3);
         assertThat(amqp.err()).contains("invalid HTTP response").contains("15672");
         String secure = broker.httpUri().orElseThrow().replace("http:", "https:");
-        Shell.Result tls = Shell.plain("get", "queues", "--url", secure);
+        InProcessCli.Result tls = InProcessCli.plain("get", "queues", "--url", secure);
         assertThat(tls.code()).isEqualTo(3);
         assertThat(tls.err()).contains("try " + broker.httpUri().orElseThrow());
     }
@@ -658,7 +658,7 @@ class BrokerCommandsTest {
     @ValueSource(strings = {"127.0.0.1:15672", "ftp://127.0.0.1", "http://guest:guest@127.0.0.1:15672", "http://",
         "http://a b"})
     void shouldRejectInvalidBrokerUrl(String url) {
-        Shell.Result result = Shell.plain("status", "--url", url);
+        InProcessCli.Result result = InProcessCli.plain("status", "--url", url);
 
         assertThat(result.code()).isEqualTo(2);
         assertThat(result.err()).contains(url.contains("@") ? "visible to other local users" : "invalid broker URL");
@@ -669,7 +669,7 @@ class BrokerCommandsTest {
     @ParameterizedTest
     @ValueSource(strings = {"bash", "zsh"})
     void shouldPrintACompletionScript(String which) throws Exception {
-        Shell.Result script = Shell.plain("completion", which);
+        InProcessCli.Result script = InProcessCli.plain("completion", which);
 
         assertThat(script.code()).isZero();
         assertThat(script.out()).contains("complete -F").contains("describe").contains("bashcompinit")
@@ -685,7 +685,7 @@ class BrokerCommandsTest {
     @Test
     void shouldHelpWithEveryCommand() {
         for (String command : Main.commands()) {
-            Shell.Result help = Shell.plain(command, "--help");
+            InProcessCli.Result help = InProcessCli.plain(command, "--help");
             assertThat(help.code()).as(command).isZero();
             assertThat(help.out()).startsWith("Usage: sluicemq " + command).doesNotContain("${");
         }

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Runs every command in docs/cli.md, in order. A real shell parses each line and records the arguments, and the command
- * then runs in this JVM, because one process per command as in {@link PagesIT} would be too slow.
+ * then runs in this JVM, because one process per command as in {@link DocExamplesIT} would be too slow.
  */
 class CliDocsTest {
 
@@ -43,22 +43,22 @@ class CliDocsTest {
             """;
 
     @TempDir
-    Path folder;
+    Path dir;
 
     @Test
     void shouldRunEveryCommandOfThePage() throws Exception {
-        Files.writeString(folder.resolve("ann.secret"), "espresso\n");
-        Files.setPosixFilePermissions(folder.resolve("ann.secret"), PosixFilePermissions.fromString("rw-------"));
-        Files.writeString(folder.resolve("order.json"), "{\"cups\": 2}");
-        Files.writeString(folder.resolve("orders.txt"), "one\ntwo\n");
-        Path config = Files.writeString(folder.resolve("broker.yaml"), """
+        Files.writeString(dir.resolve("ann.secret"), "espresso\n");
+        Files.setPosixFilePermissions(dir.resolve("ann.secret"), PosixFilePermissions.fromString("rw-------"));
+        Files.writeString(dir.resolve("order.json"), "{\"cups\": 2}");
+        Files.writeString(dir.resolve("orders.txt"), "one\ntwo\n");
+        Path config = Files.writeString(dir.resolve("broker.yaml"), """
                 loops: 1
                 users:
                   - {name: guest, password: guest, role: administrator}
                   - {name: ann, password: espresso, role: monitor}
                 """);
         try (SluiceMQ broker = SluiceMQ.builder().config(config).port(0).httpPort(0).start()) {
-            Shell shell = Shell.of(broker);
+            InProcessCli shell = InProcessCli.of(broker);
             prepare(shell);
             Connection connection = connection(broker); // the page closes it
             String address = "127.0.0.1:" + ((NetworkConnection) connection).getLocalPort();
@@ -68,8 +68,8 @@ class CliDocsTest {
                 run(shell, line, Map.of(
                         "10.1.2.3:59118", address,
                         "http://broker.example:15672", broker.httpUri().orElseThrow(),
-                        "ann.secret", folder.resolve("ann.secret").toString(),
-                        "order.json", folder.resolve("order.json").toString()));
+                        "ann.secret", dir.resolve("ann.secret").toString(),
+                        "order.json", dir.resolve("order.json").toString()));
             }
             await().until(() -> !connection.isOpen());
         }
@@ -86,12 +86,12 @@ class CliDocsTest {
     }
 
     /** Creates the objects that the page refers to. */
-    private static void prepare(Shell shell) {
-        shell.done("declare", "queue", "orders.dead");
-        shell.done("declare", "queue", "orders",
+    private static void prepare(InProcessCli shell) {
+        shell.runOk("declare", "queue", "orders.dead");
+        shell.runOk("declare", "queue", "orders",
                 "-a", "x-dead-letter-exchange=", "-a", "x-dead-letter-routing-key=orders.dead");
-        shell.done("declare", "exchange", "events", "--type", "topic");
-        shell.done("send", "orders", "first");
+        shell.runOk("declare", "exchange", "events", "--type", "topic");
+        shell.runOk("send", "orders", "first");
     }
 
     private static Connection connection(SluiceMQ broker) throws Exception {
@@ -104,27 +104,27 @@ class CliDocsTest {
 
     /** The lines of the page's shell blocks that call the program. */
     private static List<String> lines() {
-        return Page.read("docs/cli.md").blocks("sh").stream()
+        return DocPage.read("docs/cli.md").blocks("sh").stream()
                 .flatMap(block -> block.text().lines())
                 .filter(line -> line.contains("sluicemq"))
                 .toList();
     }
 
-    private void run(Shell shell, String line, Map<String, String> stands) throws Exception {
+    private void run(InProcessCli shell, String line, Map<String, String> substitutions) throws Exception {
         for (Call call : calls(line)) {
             List<String> arguments = new ArrayList<>();
             for (String each : call.arguments()) {
-                arguments.add(stands.getOrDefault(each, each));
+                arguments.add(substitutions.getOrDefault(each, each));
             }
             InputStream before = System.in;
             System.setIn(new ByteArrayInputStream(call.input()));
-            Shell.Result result = switch (arguments.getFirst()) {
-                case "completion" -> Shell.plain(arguments.toArray(String[]::new));
+            InProcessCli.Result result = switch (arguments.getFirst()) {
+                case "completion" -> InProcessCli.plain(arguments.toArray(String[]::new));
                 case "top" -> arguments.contains("--once")
                         ? shell.run(arguments.toArray(String[]::new))
                         : shell.untilItPrints(arguments.toArray(String[]::new));
                 default -> arguments.contains("--url")
-                        ? Shell.plain(arguments.toArray(String[]::new))
+                        ? InProcessCli.plain(arguments.toArray(String[]::new))
                         : shell.run(arguments.toArray(String[]::new));
             };
             System.setIn(before);
@@ -136,15 +136,15 @@ class CliDocsTest {
 
     /** Returns the invocations in a line, as parsed by a shell. */
     private List<Call> calls(String line) throws Exception {
-        Path calls = Files.createDirectories(folder.resolve("calls"));
+        Path calls = Files.createDirectories(dir.resolve("calls"));
         Process bash = new ProcessBuilder("bash", "-c", FUNCTION + line)
-                .directory(folder.toFile())
+                .directory(dir.toFile())
                 .redirectInput(Path.of("/dev/null").toFile())
                 .redirectErrorStream(true)
                 .start();
-        String said = new String(bash.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+        String output = new String(bash.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
         assertThat(bash.waitFor(30, TimeUnit.SECONDS)).as(line).isTrue();
-        assertThat(said).as(line).isEmpty();
+        assertThat(output).as(line).isEmpty();
         List<Call> found = new ArrayList<>();
         try (Stream<Path> folders = Files.list(calls)) {
             for (Path each : folders.toList()) {

@@ -20,8 +20,8 @@ class DebianPackageIT {
     @Test
     void shouldContainWorkingBroker() throws Exception {
         assumeTrue(Files.isExecutable(Path.of("/usr/bin/dpkg-deb")), "needs dpkg-deb");
-        Path deb = Path.of("target", "sluicemq_" + Version.ofProduct() + "_all.deb").toAbsolutePath();
-        assertThat(Script.run(root, Map.of(), "dpkg-deb", "-x", deb.toString(), root.toString()).exitCode()).isZero();
+        Path deb = Path.of("target", "sluicemq_" + VersionProvider.productVersion() + "_all.deb").toAbsolutePath();
+        assertThat(ScriptRunner.run(root, Map.of(), "dpkg-deb", "-x", deb.toString(), root.toString()).exitCode()).isZero();
         String script = root.resolve("usr/share/sluicemq/bin/sluicemq").toString();
         String conf = root.resolve("etc/sluicemq/sluicemq.yaml").toString();
 
@@ -30,8 +30,8 @@ class DebianPackageIT {
         assertThat(root.resolve("lib/systemd/system/sluicemq.service")).content()
                 .contains("ExecStart=/usr/share/sluicemq/bin/sluicemq serve --config /etc/sluicemq/sluicemq.yaml");
         assertThat(root.resolve("usr/share/doc/sluicemq/docs/operating.md")).isRegularFile();
-        assertThat(Script.run(root, Map.of(), script, "config", "check", "--config", conf).exitCode()).isZero();
-        Process process = Script.builder(
+        assertThat(ScriptRunner.run(root, Map.of(), script, "config", "check", "--config", conf).exitCode()).isZero();
+        Process process = ScriptRunner.builder(
                 root, Map.of(), script, "serve", "--config", conf, "--port", "0", "--set", "http.port=0", "--data",
                 root.resolve("var/lib/sluicemq").toString()).start();
         try (BufferedReader out = process.inputReader()) {

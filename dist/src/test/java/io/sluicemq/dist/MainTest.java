@@ -97,8 +97,8 @@ class MainTest {
 
     @Test
     void shouldParsePositionsWithoutOctal() {
-        assertThat(new LogCommand.Position().convert("0x4000000")).isEqualTo(0x4000000);
-        assertThat(new LogCommand.Position().convert("0000010")).isEqualTo(10);
+        assertThat(new JournalCommand.PositionConverter().convert("0x4000000")).isEqualTo(0x4000000);
+        assertThat(new JournalCommand.PositionConverter().convert("0000010")).isEqualTo(10);
         for (String wrong : new String[] {"-1", "0x", "4g", ""}) {
             assertThat(run("log", "dump", "none", "--from", wrong)).as(wrong).isEqualTo(2);
             assertThat(err.toString()).contains("invalid position '" + wrong + "': expected a decimal number");

@@ -25,7 +25,7 @@ class ServeIT {
 
     @BeforeAll
     static void install() throws IOException, InterruptedException {
-        home = Installation.get().home();
+        home = TestInstallation.get().home();
     }
 
     @Test
@@ -57,7 +57,7 @@ class ServeIT {
 
     @Test
     void shouldLogJsonIfConfigured() throws Exception {
-        Process process = Script.builder(temp, Map.of("SLUICEMQ_LOG_FORMAT", "json"),
+        Process process = ScriptRunner.builder(temp, Map.of("SLUICEMQ_LOG_FORMAT", "json"),
                 home.resolve("bin/sluicemq").toString(), "serve", "--port", "0", "--set", "http.port=0", "--data",
                 "json").start();
         try (BufferedReader out = process.inputReader(); BufferedReader err = process.errorReader()) {
@@ -78,16 +78,16 @@ class ServeIT {
 
     @Test
     void shouldStartFromAotCache() throws Exception {
-        Script.Result prepared = Installation.get().prepared();
+        ScriptRunner.Result prepared = TestInstallation.get().prepared();
         assertThat(prepared.err()).isEmpty();
         assertThat(prepared.out()).singleElement().asString().startsWith("Created " + home.resolve("lib/sluicemq.aot"));
 
-        Script.Result traced = Script.run(temp, Map.of("SLUICEMQ_JAVA_OPTS", "-Xlog:class+load"),
+        ScriptRunner.Result traced = ScriptRunner.run(temp, Map.of("SLUICEMQ_JAVA_OPTS", "-Xlog:class+load"),
                 home.resolve("bin/sluicemq").toString(), "--version");
         assertThat(traced.out()).anySatisfy(line -> assertThat(line)
                 .contains("io.sluicemq.dist.Main source: shared objects file"));
         // A stale cache is ignored silently.
-        Script.Result other = Script.run(temp, Map.of("SLUICEMQ_JAVA_OPTS", "-XX:-UseCompactObjectHeaders"),
+        ScriptRunner.Result other = ScriptRunner.run(temp, Map.of("SLUICEMQ_JAVA_OPTS", "-XX:-UseCompactObjectHeaders"),
                 home.resolve("bin/sluicemq").toString(), "--version");
         assertThat(other.exitCode()).isZero();
         assertThat(other.err()).isEmpty();
@@ -98,7 +98,7 @@ class ServeIT {
     void shouldExitWithTwoForInvalidConfiguration() throws Exception {
         Path file = Files.writeString(temp.resolve("wrong.yaml"), "lops: 4\n");
 
-        Script.Result result = run("serve", "--config", file.toString());
+        ScriptRunner.Result result = run("serve", "--config", file.toString());
 
         assertThat(result.exitCode()).isEqualTo(2);
         assertThat(result.out()).isEmpty();
@@ -107,7 +107,7 @@ class ServeIT {
 
     @Test
     void shouldApplyEnvironmentAndCommandLineOverrides() throws Exception {
-        Script.Result result = Script.run(temp, Map.of("SLUICEMQ__LIMITS__HEARTBEAT", "7s", "SLUICEMQ_PORT", "tcp://x"),
+        ScriptRunner.Result result = ScriptRunner.run(temp, Map.of("SLUICEMQ__LIMITS__HEARTBEAT", "7s", "SLUICEMQ_PORT", "tcp://x"),
                 home.resolve("bin/sluicemq").toString(), "config", "show-effective", "--set", "loops=3");
 
         assertThat(result.exitCode()).isZero();
@@ -119,8 +119,8 @@ class ServeIT {
     @Test
     void shouldCheckAndExplainConfigurations() throws Exception {
         Path conf = home.resolve("conf/sluicemq.yaml");
-        Script.Result checked = run("config", "check", "--config", conf.toString());
-        Script.Result explained = run("config", "explain", "limits.heartbeat");
+        ScriptRunner.Result checked = run("config", "check", "--config", conf.toString());
+        ScriptRunner.Result explained = run("config", "explain", "limits.heartbeat");
 
         assertThat(checked.exitCode()).isZero();
         assertThat(checked.out()).containsExactly(conf + " is valid.");
@@ -138,7 +138,7 @@ class ServeIT {
 
     @Test
     void shouldExitWithOneForForeignDirectory() throws Exception {
-        Script.Result result = run("serve", "--port", "0", "--set", "http.port=0", "--data", home.toString());
+        ScriptRunner.Result result = run("serve", "--port", "0", "--set", "http.port=0", "--data", home.toString());
 
         assertThat(result.exitCode()).isEqualTo(1);
         assertThat(result.err())
@@ -147,11 +147,11 @@ class ServeIT {
                 .startsWith("sluicemq: " + home + " is not a SluiceMQ data directory: it contains ");
     }
 
-    private static Script.Result run(String... arguments) throws IOException, InterruptedException {
+    private static ScriptRunner.Result run(String... arguments) throws IOException, InterruptedException {
         String[] command = new String[arguments.length + 1];
         command[0] = home.resolve("bin/sluicemq").toString();
         System.arraycopy(arguments, 0, command, 1, arguments.length);
-        return Script.run(temp, Map.of("JAVA_HOME", System.getProperty("java.home")), command);
+        return ScriptRunner.run(temp, Map.of("JAVA_HOME", System.getProperty("java.home")), command);
     }
 
     private static Process start(String... arguments) throws IOException {

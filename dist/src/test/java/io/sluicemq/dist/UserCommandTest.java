@@ -21,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 class UserCommandTest {
 
     @TempDir
-    private Path folder;
+    private Path dir;
 
     private Path data;
     private Path secret;
@@ -30,8 +30,8 @@ class UserCommandTest {
 
     @BeforeEach
     void prepare() throws Exception {
-        data = folder.resolve("data");
-        secret = Files.writeString(folder.resolve("secret"), "correct horse\nnot this\n");
+        data = dir.resolve("data");
+        secret = Files.writeString(dir.resolve("secret"), "correct horse\nnot this\n");
     }
 
     private int run(String... arguments) {
@@ -85,7 +85,7 @@ class UserCommandTest {
                     .isZero();
             assertThat(user("alter", "app", "--max-channels", "-1", "--max-kept-links", "0")).isZero();
             assertThat(broker.users().find("app").orElseThrow().limits().limits()).isEqualTo(Map.of(
-                    UserLimit.QUEUES, 3L, UserLimit.MESSAGE_BYTES, 65_536L, UserLimit.KEPT_LINKS, 0L));
+                    UserLimit.QUEUES, 3L, UserLimit.MESSAGE_BYTES, 65_536L, UserLimit.SUSPENDED_LINKS, 0L));
             assertThat(user("list")).isZero();
             assertThat(out.toString())
                     .contains("app: monitor, no password, max-queues 3, max-message-size 64KiB, max-kept-links 0\n");
@@ -114,7 +114,7 @@ class UserCommandTest {
         assertThat(err.toString()).startsWith("sluicemq user: user 'app' already exists");
         assertThat(user("grant", "app", "--write", "a..b")).isEqualTo(2);
         assertThat(err.toString()).contains("'a..b' has an empty word");
-        assertThat(user("passwd", "app", "--password-file", folder.resolve("none").toString())).isEqualTo(2);
+        assertThat(user("passwd", "app", "--password-file", dir.resolve("none").toString())).isEqualTo(2);
         assertThat(run("user")).isEqualTo(2);
         Files.writeString(data.resolve("users.yaml"), "users: [{nome: x}]\n");
         assertThat(user("list")).isEqualTo(2);
@@ -125,9 +125,9 @@ class UserCommandTest {
     @Test
     void shouldUseConfiguredUsersFile() throws Exception {
         Path config = Files.writeString(
-                folder.resolve("sluicemq.yaml"), "users-file: '" + folder.resolve("elsewhere.yaml") + "'\n");
+                dir.resolve("sluicemq.yaml"), "users-file: '" + dir.resolve("elsewhere.yaml") + "'\n");
         assertThat(run("user", "add", "app", "--no-password", "--config", config.toString())).isZero();
-        assertThat(folder.resolve("elsewhere.yaml")).exists();
+        assertThat(dir.resolve("elsewhere.yaml")).exists();
         try (SluiceMQ broker = SluiceMQ.builder().config(config).port(0).start()) {
             assertThat(broker.users().list()).extracting(UserView::name).containsExactly("app");
         }

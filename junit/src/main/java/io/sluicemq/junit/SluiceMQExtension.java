@@ -48,7 +48,7 @@ public final class SluiceMQExtension
         ParameterResolver {
 
     private final Consumer<SluiceMQBuilder> options;
-    private final Set<String> inside = new HashSet<>();
+    private final Set<String> activeContexts = new HashSet<>();
     private SluiceMQ broker;
 
     /** Uses the default options; for {@code @ExtendWith}. */
@@ -109,11 +109,11 @@ public final class SluiceMQExtension
             options.accept(builder);
             broker = builder.start();
         }
-        inside.add(context.getUniqueId());
+        activeContexts.add(context.getUniqueId());
     }
 
     private synchronized void leave(ExtensionContext context) {
-        if (inside.remove(context.getUniqueId()) && inside.isEmpty()) {
+        if (activeContexts.remove(context.getUniqueId()) && activeContexts.isEmpty()) {
             SluiceMQ last = broker;
             broker = null;
             last.stop();

@@ -183,7 +183,7 @@ class SluiceMQExtensionTest {
     static class WrongOptions {
 
         @RegisterExtension
-        static final SluiceMQExtension BROKER = SluiceMQExtension.with(broker -> broker.loops(0));
+        static final SluiceMQExtension BROKER = SluiceMQExtension.with(broker -> broker.ioThreads(0));
 
         @Test
         void never() {

@@ -1,7 +1,7 @@
 package io.sluicemq.management;
 
 import io.sluicemq.base.LogEvent;
-import io.sluicemq.base.LogLimit;
+import io.sluicemq.base.LogRateLimiter;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
@@ -50,16 +50,16 @@ public final class AdminSocket implements AutoCloseable {
     public static final String FILE = "admin.sock";
 
     /** Private directory in which the socket is created. Shorter than {@link #FILE} because path length is limited. */
-    private static final String WORKSHOP = ".admin";
+    private static final String STAGING_DIRECTORY = ".admin";
 
     private static final int MAX_PEERS = 16;
-    private static final long REST_AFTER_FAILURE_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final long ACCEPT_BACKOFF_NANOS = TimeUnit.SECONDS.toNanos(1);
     static final int MAX_REQUEST_BYTES = 64 << 10;
 
     private static final Logger LOG = LoggerFactory.getLogger(AdminSocket.class);
     private static final JsonMapper JSON = JsonMapper.builder().build();
 
-    public interface Commands {
+    public interface Handler {
 
         /**
          * Handles a request on the socket thread; blocking delays other peers.
@@ -67,58 +67,58 @@ public final class AdminSocket implements AutoCloseable {
          * @return the response, completed on any thread; a failure's message is sent to the peer
          * @throws IllegalArgumentException if the request is invalid
          */
-        CompletableFuture<ObjectNode> run(ObjectNode request);
+        CompletableFuture<ObjectNode> handle(ObjectNode request);
     }
 
     private final Path file;
     private final ServerSocketChannel server;
     private final Selector selector;
     /** Has no interest set during the backoff after a failed accept. Socket thread only. */
-    private final SelectionKey accepting;
+    private final SelectionKey acceptKey;
     private long acceptAgainNanos;
-    private final Commands commands;
-    private final long limitNanos;
+    private final Handler handler;
+    private final long timeoutNanos;
     private final Thread thread;
-    private final LogLimit acceptFailures = new LogLimit(TimeUnit.SECONDS.toNanos(10));
-    private final LogLimit commandFailures = new LogLimit(TimeUnit.SECONDS.toNanos(10));
-    private final Queue<Runnable> answers = new ConcurrentLinkedQueue<>();
+    private final LogRateLimiter acceptFailures = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
+    private final LogRateLimiter commandFailures = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
+    private final Queue<Runnable> responses = new ConcurrentLinkedQueue<>();
     private final List<Peer> peers = new ArrayList<>();
     private volatile boolean closing;
 
     private AdminSocket(
-            Path file, ServerSocketChannel server, Selector selector, SelectionKey accepting, Commands commands,
-            Duration limit) {
-        this.accepting = accepting;
+            Path file, ServerSocketChannel server, Selector selector, SelectionKey acceptKey, Handler handler,
+            Duration timeout) {
+        this.acceptKey = acceptKey;
         this.file = file;
         this.server = server;
         this.selector = selector;
-        this.commands = commands;
-        this.limitNanos = limit.toNanos();
+        this.handler = handler;
+        this.timeoutNanos = timeout.toNanos();
         this.thread = Thread.ofPlatform().daemon().name("sluicemq-admin").unstarted(this::serve);
     }
 
     /** Opens the socket with a 30-second timeout. */
-    public static AdminSocket open(Path folder, Commands commands) throws IOException {
-        return open(folder, Duration.ofSeconds(30), commands);
+    public static AdminSocket open(Path directory, Handler handler) throws IOException {
+        return open(directory, Duration.ofSeconds(30), handler);
     }
 
     /**
      * Starts listening, replacing a stale socket file.
      *
-     * @param limit applies separately to reading the request, handling it, and each write
+     * @param timeout applies separately to reading the request, handling it, and each write
      * @throws IOException if binding fails, for example because the path is too long (107 bytes on Linux)
      */
-    static AdminSocket open(Path folder, Duration limit, Commands commands) throws IOException {
-        Path file = folder.resolve(FILE);
+    static AdminSocket open(Path directory, Duration timeout, Handler handler) throws IOException {
+        Path file = directory.resolve(FILE);
         ServerSocketChannel server = null;
         Selector selector = null;
         try {
             server = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
-            bind(server, folder, file);
+            bind(server, directory, file);
             server.configureBlocking(false);
             selector = Selector.open();
-            SelectionKey accepting = server.register(selector, SelectionKey.OP_ACCEPT);
-            AdminSocket socket = new AdminSocket(file, server, selector, accepting, commands, limit);
+            SelectionKey acceptKey = server.register(selector, SelectionKey.OP_ACCEPT);
+            AdminSocket socket = new AdminSocket(file, server, selector, acceptKey, handler, timeout);
             socket.thread.start();
             server = null;
             selector = null;
@@ -133,20 +133,20 @@ public final class AdminSocket implements AutoCloseable {
         }
     }
 
-    private static void bind(ServerSocketChannel server, Path folder, Path file) throws IOException {
-        FileStore store = Files.getFileStore(folder);
+    private static void bind(ServerSocketChannel server, Path directory, Path file) throws IOException {
+        FileStore store = Files.getFileStore(directory);
         if (!store.supportsFileAttributeView(PosixFileAttributeView.class)) {
             Files.deleteIfExists(file);
             server.bind(UnixDomainSocketAddress.of(file)); // protected only by the directory's permissions
             return;
         }
         // Write permission allows connecting, and the initial mode depends on the umask: bind in a private directory.
-        Path workshop = folder.resolve(WORKSHOP);
-        Path fresh = workshop.resolve("s");
+        Path staging = directory.resolve(STAGING_DIRECTORY);
+        Path fresh = staging.resolve("s");
         Files.deleteIfExists(fresh);
-        Files.deleteIfExists(workshop);
+        Files.deleteIfExists(staging);
         Files.createDirectory(
-                workshop, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+                staging, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
         try {
             server.bind(UnixDomainSocketAddress.of(fresh));
             // The longer final path must also be a valid socket address.
@@ -155,7 +155,7 @@ public final class AdminSocket implements AutoCloseable {
             Files.move(fresh, file, StandardCopyOption.ATOMIC_MOVE);
         } finally {
             Files.deleteIfExists(fresh);
-            Files.deleteIfExists(workshop);
+            Files.deleteIfExists(staging);
         }
     }
 
@@ -178,21 +178,21 @@ public final class AdminSocket implements AutoCloseable {
     private void serve() {
         try {
             while (!closing) {
-                selector.select(this::serve, pauseMillis());
-                for (Runnable answer = answers.poll(); answer != null; answer = answers.poll()) {
-                    answer.run();
+                selector.select(this::serve, selectTimeoutMillis());
+                for (Runnable response = responses.poll(); response != null; response = responses.poll()) {
+                    response.run();
                 }
-                cutTheLate();
-                acceptAgain();
+                expirePeers();
+                resumeAccepting();
             }
         } catch (IOException | ClosedSelectorException e) {
-            LogEvent.ADMIN_SOCKET_ENDED.log(LOG, "Admin socket {} stopped listening: {}", file, e.toString());
+            LogEvent.ADMIN_SOCKET_FAILED.log(LOG, "Admin socket {} stopped listening: {}", file, e.toString());
         } finally {
-            end();
+            cleanUp();
         }
     }
 
-    private void end() {
+    private void cleanUp() {
         List.copyOf(peers).forEach(Peer::close);
         try {
             server.close();
@@ -222,42 +222,42 @@ public final class AdminSocket implements AutoCloseable {
             peer.begin();
         } catch (IOException e) {
             long now = System.nanoTime();
-            long times = acceptFailures.take(now);
+            long times = acceptFailures.tryAcquire(now);
             if (times > 0) {
                 LogEvent.ADMIN_ACCEPT_FAILED.log(LOG, "Failed to accept a connection on admin socket {}: {}{}", file,
-                        e.toString(), more(times));
+                        e.toString(), suppressed(times));
             }
             // Usually file descriptors are exhausted, so an immediate retry would fail too.
-            accepting.interestOps(0);
-            acceptAgainNanos = now + REST_AFTER_FAILURE_NANOS;
+            acceptKey.interestOps(0);
+            acceptAgainNanos = now + ACCEPT_BACKOFF_NANOS;
         }
     }
 
-    private void acceptAgain() {
-        if (accepting.interestOps() == 0 && acceptAgainNanos - System.nanoTime() <= 0) {
-            accepting.interestOps(SelectionKey.OP_ACCEPT);
+    private void resumeAccepting() {
+        if (acceptKey.interestOps() == 0 && acceptAgainNanos - System.nanoTime() <= 0) {
+            acceptKey.interestOps(SelectionKey.OP_ACCEPT);
         }
     }
 
-    private static String more(long times) {
+    private static String suppressed(long times) {
         return times == 1 ? "" : " (" + (times - 1) + " similar messages suppressed)";
     }
 
     /** Returns the time until the next peer deadline or the end of the backoff; 0 for no timeout. */
-    private long pauseMillis() {
+    private long selectTimeoutMillis() {
         long now = System.nanoTime();
-        long first = accepting.interestOps() == 0 ? acceptAgainNanos - now : Long.MAX_VALUE;
+        long first = acceptKey.interestOps() == 0 ? acceptAgainNanos - now : Long.MAX_VALUE;
         for (Peer peer : peers) {
             first = Math.min(first, peer.deadlineNanos - now);
         }
         return first == Long.MAX_VALUE ? 0 : Math.max(1, first / 1_000_000 + 1);
     }
 
-    private void cutTheLate() {
+    private void expirePeers() {
         long now = System.nanoTime();
         for (Peer peer : List.copyOf(peers)) {
             if (peer.deadlineNanos - now <= 0) {
-                peer.late();
+                peer.onTimeout();
             }
         }
     }
@@ -274,17 +274,17 @@ public final class AdminSocket implements AutoCloseable {
         private final SocketChannel channel;
         private ByteBuffer in = ByteBuffer.allocate(1024);
         private ByteBuffer out;
-        private boolean asked;
+        private boolean dispatched;
         private SelectionKey key;
         private long deadlineNanos;
 
         Peer(SocketChannel channel) {
             this.channel = channel;
-            extend();
+            resetDeadline();
         }
 
-        private void extend() {
-            deadlineNanos = System.nanoTime() + limitNanos;
+        private void resetDeadline() {
+            deadlineNanos = System.nanoTime() + timeoutNanos;
         }
 
         void begin() throws IOException {
@@ -315,7 +315,7 @@ public final class AdminSocket implements AutoCloseable {
             }
             int end = lineEnd();
             if (end >= 0) {
-                ask(new String(in.array(), 0, end, StandardCharsets.UTF_8));
+                dispatch(new String(in.array(), 0, end, StandardCharsets.UTF_8));
             } else if (in.position() >= MAX_REQUEST_BYTES) {
                 fail("the request is longer than " + MAX_REQUEST_BYTES + " bytes");
             } else if (!in.hasRemaining()) {
@@ -332,26 +332,26 @@ public final class AdminSocket implements AutoCloseable {
             return -1;
         }
 
-        private void ask(String line) throws IOException {
-            asked = true;
+        private void dispatch(String line) throws IOException {
+            dispatched = true;
             key.interestOps(0);
-            extend();
-            CompletableFuture<ObjectNode> answer;
+            resetDeadline();
+            CompletableFuture<ObjectNode> response;
             try {
-                answer = commands.run(request(line));
+                response = handler.handle(request(line));
             } catch (IllegalArgumentException e) {
                 fail(e.getMessage());
                 return;
             } catch (RuntimeException e) {
-                long times = commandFailures.take(System.nanoTime());
+                long times = commandFailures.tryAcquire(System.nanoTime());
                 if (times > 0) {
-                    LogEvent.COMMAND_FAILED.log(LOG, "Internal error in admin command{}", more(times), e);
+                    LogEvent.COMMAND_FAILED.log(LOG, "Internal error in admin command{}", suppressed(times), e);
                 }
                 fail("the command failed: " + e);
                 return;
             }
-            answer.whenComplete((node, failure) -> {
-                answers.add(() -> answered(node, failure));
+            response.whenComplete((node, failure) -> {
+                responses.add(() -> onResponse(node, failure));
                 selector.wakeup();
             });
         }
@@ -367,13 +367,13 @@ public final class AdminSocket implements AutoCloseable {
             throw new IllegalArgumentException("the request is not a JSON object: expected {\"command\": …}");
         }
 
-        private void answered(ObjectNode node, Throwable failure) {
+        private void onResponse(ObjectNode node, Throwable failure) {
             if (out != null || !channel.isOpen()) {
                 return; // already timed out
             }
             try {
                 if (failure == null) {
-                    answer(line("answer", node));
+                    respond(line("answer", node));
                 } else {
                     Throwable cause = failure instanceof CompletionException && failure.getCause() != null
                             ? failure.getCause()
@@ -386,18 +386,18 @@ public final class AdminSocket implements AutoCloseable {
         }
 
         private void fail(String message) throws IOException {
-            answer(line("error", JSON.getNodeFactory().stringNode(message)));
+            respond(line("error", JSON.getNodeFactory().stringNode(message)));
         }
 
-        private void answer(byte[] bytes) throws IOException {
+        private void respond(byte[] bytes) throws IOException {
             out = ByteBuffer.wrap(bytes);
-            extend();
+            resetDeadline();
             write();
         }
 
         private void write() throws IOException {
             if (channel.write(out) > 0) {
-                extend();
+                resetDeadline();
             }
             if (out.hasRemaining()) {
                 key.interestOps(SelectionKey.OP_WRITE);
@@ -406,10 +406,10 @@ public final class AdminSocket implements AutoCloseable {
             }
         }
 
-        void late() {
+        void onTimeout() {
             try {
                 if (out == null) {
-                    fail(asked ? "timeout waiting for the command to complete" : "timeout waiting for the request");
+                    fail(dispatched ? "timeout waiting for the command to complete" : "timeout waiting for the request");
                 } else {
                     close();
                 }

@@ -32,38 +32,38 @@ class AdminSocketTest {
 
     /** The system temporary directory keeps the socket path short. */
     @TempDir
-    Path folder;
+    Path directory;
 
     @Test
     void shouldServeOneRequestPerConnection() throws Exception {
-        try (AdminSocket socket = AdminSocket.open(folder, AdminSocketTest::echo)) {
-            assertThat(ask("ä line")).isEqualTo("ä line");
-            assertThat(ask("x".repeat(50_000))).hasSize(50_000);
+        try (AdminSocket socket = AdminSocket.open(directory, AdminSocketTest::echo)) {
+            assertThat(request("ä line")).isEqualTo("ä line");
+            assertThat(request("x".repeat(50_000))).hasSize(50_000);
             assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(socket.file())))
                     .isEqualTo("rw-------");
             assertThat(names()).containsExactly("admin.sock");
         }
-        assertThat(folder).isEmptyDirectory();
-        assertThatThrownBy(() -> ask("x"))
-                .isInstanceOf(AdminUnreachable.class)
-                .hasMessage("no broker is running: " + folder.resolve("admin.sock") + " not found");
+        assertThat(directory).isEmptyDirectory();
+        assertThatThrownBy(() -> request("x"))
+                .isInstanceOf(AdminSocketUnreachableException.class)
+                .hasMessage("no broker is running: " + directory.resolve("admin.sock") + " not found");
     }
 
     @Test
     void shouldCompleteRequestsAsynchronouslyInAnyOrder() throws Exception {
         CompletableFuture<ObjectNode> slow = new CompletableFuture<>();
-        AdminSocket.Commands commands =
+        AdminSocket.Handler commands =
                 request -> request.path("text").asString().equals("slow") ? slow : echo(request);
-        try (AdminSocket socket = AdminSocket.open(folder, commands)) {
+        try (AdminSocket socket = AdminSocket.open(directory, commands)) {
             CompletableFuture<String> first = new CompletableFuture<>();
             Thread.ofVirtual().start(() -> {
                 try {
-                    first.complete(ask("slow"));
-                } catch (AdminUnreachable | AdminRefused e) {
+                    first.complete(request("slow"));
+                } catch (AdminSocketUnreachableException | AdminRequestFailedException e) {
                     first.completeExceptionally(e);
                 }
             });
-            assertThat(ask("quick")).isEqualTo("quick");
+            assertThat(request("quick")).isEqualTo("quick");
             assertThat(first).isNotDone();
 
             slow.complete(JSON.createObjectNode().put("text", "at last"));
@@ -75,38 +75,38 @@ class AdminSocketTest {
 
     @Test
     void shouldReportErrorsAndKeepServing() throws Exception {
-        AdminSocket.Commands commands = request -> switch (request.path("text").asString()) {
+        AdminSocket.Handler commands = request -> switch (request.path("text").asString()) {
             case "late" -> CompletableFuture.failedFuture(new IllegalStateException("it broke"));
             case "wrong" -> throw new IllegalArgumentException("no such thing");
             default -> echo(request);
         };
-        try (AdminSocket socket = AdminSocket.open(folder, commands)) {
-            assertThatThrownBy(() -> ask("late")).isInstanceOf(AdminRefused.class).hasMessage("it broke");
-            assertThatThrownBy(() -> ask("wrong")).isInstanceOf(AdminRefused.class).hasMessage("no such thing");
+        try (AdminSocket socket = AdminSocket.open(directory, commands)) {
+            assertThatThrownBy(() -> request("late")).isInstanceOf(AdminRequestFailedException.class).hasMessage("it broke");
+            assertThatThrownBy(() -> request("wrong")).isInstanceOf(AdminRequestFailedException.class).hasMessage("no such thing");
             assertThat(raw(socket, "nonsense\n")).startsWith("{\"error\":\"the request is not JSON: ");
             assertThat(raw(socket, "[1]\n"))
                     .isEqualTo("{\"error\":\"the request is not a JSON object: expected {\\\"command\\\": …}\"}\n");
             assertThat(raw(socket, "x".repeat(AdminSocket.MAX_REQUEST_BYTES)))
                     .isEqualTo("{\"error\":\"the request is longer than 65536 bytes\"}\n");
-            assertThat(ask("fine")).isEqualTo("fine");
+            assertThat(request("fine")).isEqualTo("fine");
         }
     }
 
     @Test
     void shouldReplaceStaleSocket() throws Exception {
-        Path file = folder.resolve(AdminSocket.FILE);
+        Path file = directory.resolve(AdminSocket.FILE);
         try (ServerSocketChannel dead = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
             dead.bind(UnixDomainSocketAddress.of(file));
         }
-        Files.createDirectory(folder.resolve(".admin"));
-        Files.writeString(folder.resolve(".admin/s"), "");
+        Files.createDirectory(directory.resolve(".admin"));
+        Files.writeString(directory.resolve(".admin/s"), "");
         assertThat(file).exists();
-        assertThatThrownBy(() -> ask("x"))
-                .isInstanceOf(AdminUnreachable.class)
-                .hasMessage("no broker is running on " + folder + ": connection refused at " + file);
+        assertThatThrownBy(() -> request("x"))
+                .isInstanceOf(AdminSocketUnreachableException.class)
+                .hasMessage("no broker is running on " + directory + ": connection refused at " + file);
 
-        try (AdminSocket socket = AdminSocket.open(folder, AdminSocketTest::echo)) {
-            assertThat(ask("here")).isEqualTo("here");
+        try (AdminSocket socket = AdminSocket.open(directory, AdminSocketTest::echo)) {
+            assertThat(request("here")).isEqualTo("here");
             assertThat(names()).containsExactly("admin.sock");
             assertThat(socket.file()).isEqualTo(file);
         }
@@ -114,24 +114,24 @@ class AdminSocketTest {
 
     @Test
     void shouldTimeOutRequestsAndResponses() throws Exception {
-        AdminSocket.Commands never = request -> new CompletableFuture<>();
-        try (AdminSocket socket = AdminSocket.open(folder, SHORT, never)) {
+        AdminSocket.Handler never = request -> new CompletableFuture<>();
+        try (AdminSocket socket = AdminSocket.open(directory, SHORT, never)) {
             assertThat(raw(socket, "{\"command\"")).isEqualTo("{\"error\":\"timeout waiting for the request\"}\n");
-            assertThatThrownBy(() -> ask("x")).isInstanceOf(AdminRefused.class)
+            assertThatThrownBy(() -> request("x")).isInstanceOf(AdminRequestFailedException.class)
                     .hasMessage("timeout waiting for the command to complete");
         }
     }
 
     @Test
     void shouldDisconnectPeerThatDoesNotRead() throws Exception {
-        AdminSocket.Commands large = request -> CompletableFuture.completedFuture(
+        AdminSocket.Handler large = request -> CompletableFuture.completedFuture(
                 JSON.createObjectNode().put("text", "x".repeat(8 << 20)));
-        try (AdminSocket socket = AdminSocket.open(folder, SHORT, large);
-                SocketChannel deaf = connect(socket)) {
-            deaf.write(ByteBuffer.wrap("{}\n".getBytes(StandardCharsets.UTF_8)));
+        try (AdminSocket socket = AdminSocket.open(directory, SHORT, large);
+                SocketChannel stalled = connect(socket)) {
+            stalled.write(ByteBuffer.wrap("{}\n".getBytes(StandardCharsets.UTF_8)));
 
             // The server closes the connection with most of the response unsent.
-            assertThatThrownBy(() -> await().atMost(LONG).until(() -> deaf.write(ByteBuffer.allocate(1)) < 0))
+            assertThatThrownBy(() -> await().atMost(LONG).until(() -> stalled.write(ByteBuffer.allocate(1)) < 0))
                     .hasStackTraceContaining("Broken pipe");
         }
     }
@@ -139,16 +139,16 @@ class AdminSocketTest {
     @Test
     void shouldLimitConnections() throws Exception {
         List<SocketChannel> idle = new ArrayList<>();
-        try (AdminSocket socket = AdminSocket.open(folder, AdminSocketTest::echo)) {
+        try (AdminSocket socket = AdminSocket.open(directory, AdminSocketTest::echo)) {
             for (int i = 0; i < 16; i++) {
                 idle.add(connect(socket));
             }
-            assertThatThrownBy(() -> ask("one more"))
+            assertThatThrownBy(() -> request("one more"))
                     .hasMessage("admin socket connection limit of 16 reached; try again");
 
             idle.removeFirst().close();
 
-            await().atMost(LONG).ignoreExceptionsInstanceOf(AdminRefused.class).until(() -> ask("now"), "now"::equals);
+            await().atMost(LONG).ignoreExceptionsInstanceOf(AdminRequestFailedException.class).until(() -> request("now"), "now"::equals);
         } finally {
             for (SocketChannel channel : idle) {
                 channel.close();
@@ -158,7 +158,7 @@ class AdminSocketTest {
 
     @Test
     void shouldRejectOverlongSocketPath() throws Exception {
-        Path deep = folder;
+        Path deep = directory;
         while (deep.toString().length() < 120) {
             deep = deep.resolve("a-rather-long-name");
         }
@@ -169,17 +169,17 @@ class AdminSocketTest {
                 .hasMessageContaining("too long");
         assertThat(tooDeep).isEmptyDirectory();
         Files.writeString(tooDeep.resolve(AdminSocket.FILE), "");
-        assertThatThrownBy(() -> AdminClient.ask(tooDeep, JSON.createObjectNode(), LONG))
-                .isInstanceOf(AdminUnreachable.class)
+        assertThatThrownBy(() -> AdminSocketClient.request(tooDeep, JSON.createObjectNode(), LONG))
+                .isInstanceOf(AdminSocketUnreachableException.class)
                 .hasMessageContaining("too long")
                 .hasMessageEndingWith("; change to a nearby directory and use a relative path");
     }
 
     @Test
     void shouldReportMissingDataDirectory() {
-        Path missing = folder.resolve("missing");
-        assertThatThrownBy(() -> AdminClient.ask(missing, JSON.createObjectNode(), LONG))
-                .isInstanceOf(AdminUnreachable.class)
+        Path missing = directory.resolve("missing");
+        assertThatThrownBy(() -> AdminSocketClient.request(missing, JSON.createObjectNode(), LONG))
+                .isInstanceOf(AdminSocketUnreachableException.class)
                 .hasMessage("data directory " + missing + " not found; set it with --data");
     }
 
@@ -188,8 +188,8 @@ class AdminSocketTest {
                 JSON.createObjectNode().put("text", request.path("text").asString()));
     }
 
-    private String ask(String text) throws AdminUnreachable, AdminRefused {
-        return AdminClient.ask(folder, JSON.createObjectNode().put("text", text), LONG).get("text").asString();
+    private String request(String text) throws AdminSocketUnreachableException, AdminRequestFailedException {
+        return AdminSocketClient.request(directory, JSON.createObjectNode().put("text", text), LONG).get("text").asString();
     }
 
     private static SocketChannel connect(AdminSocket socket) throws IOException {
@@ -203,18 +203,18 @@ class AdminSocketTest {
             while (out.hasRemaining()) {
                 channel.write(out);
             }
-            StringBuilder answer = new StringBuilder();
+            StringBuilder response = new StringBuilder();
             ByteBuffer in = ByteBuffer.allocate(1024);
             while (channel.read(in) >= 0) {
-                answer.append(StandardCharsets.UTF_8.decode(in.flip()));
+                response.append(StandardCharsets.UTF_8.decode(in.flip()));
                 in.clear();
             }
-            return answer.toString();
+            return response.toString();
         }
     }
 
     private List<String> names() throws IOException {
-        try (Stream<Path> files = Files.list(folder)) {
+        try (Stream<Path> files = Files.list(directory)) {
             return files.map(file -> file.getFileName().toString()).toList();
         }
     }

@@ -5,11 +5,11 @@ import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 
 /** A user name and password from a SASL response. The password is a range of the response and is not copied. */
-record Credentials(String name, byte[] response, int passwordAt, int passwordLength) {
+record Credentials(String name, byte[] response, int passwordOffset, int passwordLength) {
 
     Credentials {
         if (name.isEmpty() || passwordLength == 0) {
-            throw Refusal.malformed("empty user name or password");
+            throw AuthenticationException.malformed("empty user name or password");
         }
     }
 
@@ -21,7 +21,7 @@ record Credentials(String name, byte[] response, int passwordAt, int passwordLen
                     .decode(ByteBuffer.wrap(response, from, length))
                     .toString();
         } catch (CharacterCodingException e) {
-            throw Refusal.malformed("user name is not valid UTF-8");
+            throw AuthenticationException.malformed("user name is not valid UTF-8");
         }
     }
 

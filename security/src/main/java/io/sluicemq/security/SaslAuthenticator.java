@@ -1,18 +1,18 @@
 package io.sluicemq.security;
 
-import io.sluicemq.api.Access;
+import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.Authenticator;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Principal;
-import io.sluicemq.api.Reply;
+import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.SaslExchange;
 import io.sluicemq.api.SaslStep;
-import io.sluicemq.base.Audit;
+import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
-import io.sluicemq.base.LogLimit;
+import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
-import io.sluicemq.base.Printable;
-import io.sluicemq.base.Published;
+import io.sluicemq.base.LogSanitizer;
+import io.sluicemq.base.SnapshotRef;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -26,8 +26,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Authenticates {@link Users users} with SCRAM (RFC 5802, RFC 7677), PLAIN (RFC 4616), AMQPLAIN or EXTERNAL (RFC 4422),
- * and optionally loopback peers with ANONYMOUS (RFC 4505). Slow password hashing runs on the {@link SlowHashes}. May be
+ * Authenticates {@link UserSnapshot users} with SCRAM (RFC 5802, RFC 7677), PLAIN (RFC 4616), AMQPLAIN or EXTERNAL (RFC 4422),
+ * and optionally loopback peers with ANONYMOUS (RFC 4505). Slow password hashing runs on the {@link PasswordHashExecutor}. May be
  * called from any event loop.
  *
  * <p>Neither the error nor its timing reveals why a login failed. The reason is logged, with a rate limit.
@@ -37,10 +37,10 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SaslAuthenticator.class);
 
     /** Failures go to the audit logger, so that the logging configuration can restrict access to them. */
-    private static final Logger AUDIT = LoggerFactory.getLogger(Audit.LOGGER);
+    private static final Logger AUDIT = LoggerFactory.getLogger(AuditLogger.LOGGER);
 
     /** The delay for logins with a user name that has too many recent failures. */
-    private static final long WAIT_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final long DELAY_NANOS = TimeUnit.SECONDS.toNanos(1);
     private static final String NEW_SECRET = "update-secret";
     private static final String CHECK = "password";
 
@@ -50,32 +50,32 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
     /** Bounds the cost of a login while allowing tokens of several kilobytes as passwords. */
     private static final int MAX_RESPONSE_BYTES = 32 * 1024;
 
-    private static final Principal ANYONE = new Principal("anonymous", true, new Published<>(Access.ALL));
+    private static final UserPrincipal ANONYMOUS_USER = new UserPrincipal("anonymous", true, new SnapshotRef<>(UserAccess.ALL));
 
-    private final Published<Users> users;
+    private final SnapshotRef<UserSnapshot> users;
     private final boolean anonymousAllowed;
-    private final SlowHashes hashes;
-    private final LogLimit logged = new LogLimit(TimeUnit.SECONDS.toNanos(1));
-    private final LogLimit defects = new LogLimit(TimeUnit.SECONDS.toNanos(10));
+    private final PasswordHashExecutor hashExecutor;
+    private final LogRateLimiter refusalLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(1));
+    private final LogRateLimiter errorLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
     private final LongAdder failures = new LongAdder();
-    private final LongAdder heldOff = new LongAdder();
-    private final FailedLogins failedLogins;
+    private final LongAdder delayedLogins = new LongAdder();
+    private final LoginThrottle throttle;
 
     /**
      * Creates an authenticator that reads the current {@code users} for every login.
      *
      * @param anonymousAllowed whether ANONYMOUS is offered to loopback peers
-     * @param failuresAMinute the failure rate above which logins from an address are rejected
+     * @param failuresPerMinute the failure rate above which logins from an address are rejected
      */
-    public SaslAuthenticator(Published<Users> users, boolean anonymousAllowed, int failuresAMinute) {
-        this(users, anonymousAllowed, failuresAMinute, new SlowHashes());
+    public SaslAuthenticator(SnapshotRef<UserSnapshot> users, boolean anonymousAllowed, int failuresPerMinute) {
+        this(users, anonymousAllowed, failuresPerMinute, new PasswordHashExecutor());
     }
 
-    SaslAuthenticator(Published<Users> users, boolean anonymousAllowed, int failuresAMinute, SlowHashes hashes) {
+    SaslAuthenticator(SnapshotRef<UserSnapshot> users, boolean anonymousAllowed, int failuresPerMinute, PasswordHashExecutor hashExecutor) {
         this.users = users;
         this.anonymousAllowed = anonymousAllowed;
-        this.hashes = hashes;
-        this.failedLogins = new FailedLogins(failuresAMinute);
+        this.hashExecutor = hashExecutor;
+        this.throttle = new LoginThrottle(failuresPerMinute);
     }
 
     @Override
@@ -97,19 +97,19 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
 
     @Override
     public SaslExchange begin(String mechanism, Peer peer, Loop loop) {
-        return new Exchange(mechanism, mechanism(mechanism, peer), peer, loop);
+        return new LoginExchange(mechanism, mechanism(mechanism, peer), peer, loop);
     }
 
-    private Mechanism mechanism(String name, Peer peer) {
+    private SaslMechanism mechanism(String name, Peer peer) {
         if (!mechanisms(peer).contains(name)) {
             return response -> {
-                throw new Refusal(null, "the SASL mechanism was not offered");
+                throw new AuthenticationException(null, "the SASL mechanism was not offered");
             };
         }
         return switch (name) {
-            case "EXTERNAL" -> new ExternalMechanism(users, peer);
-            case "PLAIN" -> new PasswordMechanism(PlainResponse::read, users, peer);
-            case "AMQPLAIN" -> new PasswordMechanism(AmqplainResponse::read, users, peer);
+            case "EXTERNAL" -> new SaslExternalMechanism(users, peer);
+            case "PLAIN" -> new SaslPasswordMechanism(SaslPlainResponseParser::read, users, peer);
+            case "AMQPLAIN" -> new SaslPasswordMechanism(AmqplainResponseParser::read, users, peer);
             case "ANONYMOUS" -> SaslAuthenticator::anonymous;
             default -> new ScramMechanism(scramHash(name), users, peer);
         };
@@ -125,113 +125,113 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
     }
 
     /** Ignores the trace information in the response (RFC 4505 §2). */
-    private static Judgement anonymous(byte[] response) {
-        return response == null ? Mechanism.yourTurn() : Judgement.success(ANYONE);
+    private static AuthenticationResult anonymous(byte[] response) {
+        return response == null ? SaslMechanism.emptyChallenge() : AuthenticationResult.success(ANONYMOUS_USER);
     }
 
     @Override
-    public void renew(Principal user, byte[] secret, Peer peer, Loop loop, Reply<Principal> reply) {
-        Judgement judgement;
+    public void renew(UserPrincipal user, byte[] secret, Peer peer, Loop loop, Callback<UserPrincipal> callback) {
+        AuthenticationResult result;
         try {
             if (user.anonymous()) {
-                throw new Refusal(user.name(), "an anonymous user has no secret to update");
+                throw new AuthenticationException(user.name(), "an anonymous user has no secret to update");
             }
             if (secret.length == 0) {
-                throw new Refusal(user.name(), "the new secret is empty");
+                throw new AuthenticationException(user.name(), "the new secret is empty");
             }
-            judgement = users.get().judge(new Credentials(user.name(), secret, 0, secret.length), peer);
-        } catch (Refusal e) {
-            refuse(e, NEW_SECRET, peer, loop, reply);
+            result = users.get().authenticate(new Credentials(user.name(), secret, 0, secret.length), peer);
+        } catch (AuthenticationException e) {
+            refuse(e, NEW_SECRET, peer, loop, callback);
             return;
         }
-        conclude(judgement, peer, loop, step -> reply.done(((SaslStep.Success) step).user()),
-                refusal -> refuse(refusal, NEW_SECRET, peer, loop, reply));
+        complete(result, peer, loop, step -> callback.onSuccess(((SaslStep.Success) step).user()),
+                failure -> refuse(failure, NEW_SECRET, peer, loop, callback));
     }
 
     /** Verifies a name and UTF-8 password. On failure, logs the reason and yields an empty result. Thread-safe. */
     public CompletableFuture<Optional<User>> check(String name, byte[] password, Peer peer, long nowNanos) {
-        switch (failedLogins.verdict(peer, name, nowNanos)) {
-            case JUDGED -> {
-                return judged(name, password, peer, nowNanos);
+        switch (throttle.decide(peer, name, nowNanos)) {
+            case ALLOW -> {
+                return verify(name, password, peer, nowNanos);
             }
-            case REFUSED -> {
-                log(tooManyFailed(name), CHECK, peer, nowNanos);
+            case REJECT -> {
+                log(throttled(name), CHECK, peer, nowNanos);
                 return CompletableFuture.completedFuture(Optional.empty());
             }
-            case WAITS -> {
-                heldOff.increment();
-                Executor later = CompletableFuture.delayedExecutor(WAIT_NANOS, TimeUnit.NANOSECONDS);
+            case DELAY -> {
+                delayedLogins.increment();
+                Executor later = CompletableFuture.delayedExecutor(DELAY_NANOS, TimeUnit.NANOSECONDS);
                 return CompletableFuture.runAsync(() -> {}, later)
-                        .thenCompose(waited -> judged(name, password, peer, nowNanos));
+                        .thenCompose(waited -> verify(name, password, peer, nowNanos));
             }
         }
         throw new IllegalStateException("unhandled login throttle decision");
     }
 
-    private CompletableFuture<Optional<User>> judged(String name, byte[] password, Peer peer, long nowNanos) {
+    private CompletableFuture<Optional<User>> verify(String name, byte[] password, Peer peer, long nowNanos) {
         try {
-            Users all = users.get();
-            Judgement judgement = all.judge(new Credentials(name, password, 0, password.length), peer);
-            if (judgement instanceof Judgement.Now) {
-                failedLogins.succeeded(peer, name);
+            UserSnapshot all = users.get();
+            AuthenticationResult result = all.authenticate(new Credentials(name, password, 0, password.length), peer);
+            if (result instanceof AuthenticationResult.Immediate) {
+                throttle.onSuccess(peer, name);
                 return CompletableFuture.completedFuture(Optional.ofNullable(all.find(name)));
             }
-            CompletableFuture<Optional<User>> answer = new CompletableFuture<>();
-            boolean begun = hashes.tryRun(() -> {
+            CompletableFuture<Optional<User>> future = new CompletableFuture<>();
+            boolean submitted = hashExecutor.tryRun(() -> {
                 try {
-                    ((Judgement.Slowly) judgement).finding().get();
-                    failedLogins.succeeded(peer, name);
-                    answer.complete(Optional.ofNullable(all.find(name)));
-                } catch (Refusal e) {
-                    failed(e, CHECK, peer, nowNanos);
-                    answer.complete(Optional.empty());
+                    ((AuthenticationResult.Deferred) result).verification().get();
+                    throttle.onSuccess(peer, name);
+                    future.complete(Optional.ofNullable(all.find(name)));
+                } catch (AuthenticationException e) {
+                    recordFailure(e, CHECK, peer, nowNanos);
+                    future.complete(Optional.empty());
                 } catch (RuntimeException | Error e) {
-                    answer.completeExceptionally(e);
+                    future.completeExceptionally(e);
                 }
             });
-            if (!begun) {
-                log(tooMany(name), CHECK, peer, nowNanos);
+            if (!submitted) {
+                log(overloaded(name), CHECK, peer, nowNanos);
                 return CompletableFuture.completedFuture(Optional.empty());
             }
-            return answer;
-        } catch (Refusal e) {
-            failed(e, CHECK, peer, nowNanos);
+            return future;
+        } catch (AuthenticationException e) {
+            recordFailure(e, CHECK, peer, nowNanos);
             return CompletableFuture.completedFuture(Optional.empty());
         }
     }
 
     /** Reports a result on the event loop, subject to login throttling. */
-    private void conclude(
-            Judgement judgement, Peer peer, Loop loop, Consumer<SaslStep> done, Consumer<Refusal> refused) {
-        switch (judgement) {
-            case Judgement.Now now when now.step() instanceof SaslStep.Success success -> held(
+    private void complete(
+            AuthenticationResult result, Peer peer, Loop loop, Consumer<SaslStep> done, Consumer<AuthenticationException> refused) {
+        switch (result) {
+            case AuthenticationResult.Immediate now when now.step() instanceof SaslStep.Success success -> applyThrottle(
                     success.user().name(), peer, loop, refused, () -> {
-                        failedLogins.succeeded(peer, success.user().name());
+                        throttle.onSuccess(peer, success.user().name());
                         done.accept(success);
                     });
-            case Judgement.Now now -> done.accept(now.step());
-            case Judgement.Slowly slowly -> held(
-                    slowly.user(), peer, loop, refused, () -> hash(slowly, peer, loop, done, refused));
+            case AuthenticationResult.Immediate now -> done.accept(now.step());
+            case AuthenticationResult.Deferred deferred -> applyThrottle(
+                    deferred.user(), peer, loop, refused, () -> hash(deferred, peer, loop, done, refused));
         }
     }
 
     /** Continues, delays or rejects a login, depending on recent failures. */
-    private void held(String user, Peer peer, Loop loop, Consumer<Refusal> refused, Runnable goOn) {
-        switch (failedLogins.verdict(peer, user, loop.nanoTime())) {
-            case JUDGED -> goOn.run();
-            case WAITS -> {
-                heldOff.increment();
-                loop.schedule(WAIT_NANOS, goOn);
+    private void applyThrottle(String user, Peer peer, Loop loop, Consumer<AuthenticationException> refused, Runnable proceed) {
+        switch (throttle.decide(peer, user, loop.nanoTime())) {
+            case ALLOW -> proceed.run();
+            case DELAY -> {
+                delayedLogins.increment();
+                loop.schedule(DELAY_NANOS, proceed);
             }
-            case REFUSED -> refused.accept(tooManyFailed(user));
+            case REJECT -> refused.accept(throttled(user));
         }
     }
 
     private void hash(
-            Judgement.Slowly slowly, Peer peer, Loop loop, Consumer<SaslStep> done, Consumer<Refusal> refused) {
-        boolean begun = hashes.tryRun(() -> {
-            Runnable outcome = found(slowly, step -> {
-                failedLogins.succeeded(peer, slowly.user());
+            AuthenticationResult.Deferred deferred, Peer peer, Loop loop, Consumer<SaslStep> done, Consumer<AuthenticationException> refused) {
+        boolean submitted = hashExecutor.tryRun(() -> {
+            Runnable outcome = runVerification(deferred, step -> {
+                throttle.onSuccess(peer, deferred.user());
                 done.accept(step);
             }, refused);
             try {
@@ -240,57 +240,57 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
                 LOG.debug("Login result discarded because the broker is shutting down", e);
             }
         });
-        if (!begun) {
-            refused.accept(tooMany(slowly.user()));
+        if (!submitted) {
+            refused.accept(overloaded(deferred.user()));
         }
     }
 
-    private Runnable found(Judgement.Slowly slowly, Consumer<SaslStep> done, Consumer<Refusal> refused) {
+    private Runnable runVerification(AuthenticationResult.Deferred deferred, Consumer<SaslStep> done, Consumer<AuthenticationException> refused) {
         try {
-            SaslStep step = slowly.finding().get();
+            SaslStep step = deferred.verification().get();
             return () -> done.accept(step);
-        } catch (Refusal e) {
+        } catch (AuthenticationException e) {
             return () -> refused.accept(e);
         } catch (RuntimeException | Error e) {
-            long times = defects.take(System.nanoTime());
-            if (times > 0) {
+            long count = errorLimiter.tryAcquire(System.nanoTime());
+            if (count > 0) {
                 LogEvent.PASSWORD_CHECK_FAILED.log(LOG,
                         "Password verification failed with an internal error{}",
-                        times == 1 ? "" : " (" + (times - 1) + " similar lines suppressed)", e);
+                        count == 1 ? "" : " (" + (count - 1) + " similar lines suppressed)", e);
             }
-            return () -> refused.accept(new Refusal(null, "internal error during password verification"));
+            return () -> refused.accept(new AuthenticationException(null, "internal error during password verification"));
         }
     }
 
-    private static Refusal tooMany(String user) {
-        return Refusal.unjudged(user, "too many logins are waiting for password verification");
+    private static AuthenticationException overloaded(String user) {
+        return AuthenticationException.notEvaluated(user, "too many logins are waiting for password verification");
     }
 
-    private static Refusal tooManyFailed(String user) {
-        return Refusal.unjudged(user, "too many recent failed logins from this address");
+    private static AuthenticationException throttled(String user) {
+        return AuthenticationException.notEvaluated(user, "too many recent failed logins from this address");
     }
 
     /** Stops the hashing threads. Queued logins never complete. */
     @Override
     public void close() {
-        hashes.close();
+        hashExecutor.close();
     }
 
     /** One login, with limits on the number and size of responses. Owned by the peer's event loop. */
-    private final class Exchange implements SaslExchange {
+    private final class LoginExchange implements SaslExchange {
 
         private final String name;
-        private final Mechanism mechanism;
+        private final SaslMechanism mechanism;
         private final Peer peer;
         private final Loop loop;
         private int responses;
         private long bytes;
-        private boolean over;
-        private boolean awaited;
+        private boolean finished;
+        private boolean inProgress;
         /** Whether the mechanism uses a password and therefore needs throttling. */
         private final boolean guessable;
 
-        Exchange(String name, Mechanism mechanism, Peer peer, Loop loop) {
+        LoginExchange(String name, SaslMechanism mechanism, Peer peer, Loop loop) {
             this.name = name;
             this.mechanism = mechanism;
             this.peer = peer;
@@ -299,58 +299,58 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
         }
 
         @Override
-        public void respond(byte[] response, Reply<SaslStep> reply) {
-            if (over || awaited) {
+        public void respond(byte[] response, Callback<SaslStep> callback) {
+            if (finished || inProgress) {
                 throw new IllegalStateException(
-                        over ? "SASL response after the outcome" : "SASL response while another is being evaluated");
+                        finished ? "SASL response after the outcome" : "SASL response while another is being evaluated");
             }
-            Judgement next;
-            awaited = true;
+            AuthenticationResult next;
+            inProgress = true;
             try {
-                next = judge(response);
-            } catch (Refusal e) {
+                next = evaluate(response);
+            } catch (AuthenticationException e) {
                 if (e.user() == null) {
-                    refused(e, reply);
+                    refused(e, callback);
                 } else {
                     // Throttle failures like successes, so that timing does not reveal the outcome.
-                    held(e.user(), peer, loop, refusal -> refused(refusal, reply), () -> refused(e, reply));
+                    applyThrottle(e.user(), peer, loop, failure -> refused(failure, callback), () -> refused(e, callback));
                 }
                 return;
             }
             Consumer<SaslStep> done = step -> {
-                awaited = false;
-                over = step instanceof SaslStep.Success;
-                reply.done(step);
+                inProgress = false;
+                finished = step instanceof SaslStep.Success;
+                callback.onSuccess(step);
             };
-            if (next instanceof Judgement.Now now && !guessable) {
+            if (next instanceof AuthenticationResult.Immediate now && !guessable) {
                 done.accept(now.step());
             } else {
-                conclude(next, peer, loop, done, refusal -> refused(refusal, reply));
+                complete(next, peer, loop, done, failure -> refused(failure, callback));
             }
         }
 
-        private void refused(Refusal refusal, Reply<SaslStep> reply) {
-            awaited = false;
-            over = true;
-            refuse(refusal, name, peer, loop, reply);
+        private void refused(AuthenticationException failure, Callback<SaslStep> callback) {
+            inProgress = false;
+            finished = true;
+            refuse(failure, name, peer, loop, callback);
         }
 
-        private Judgement judge(byte[] response) {
+        private AuthenticationResult evaluate(byte[] response) {
             responses++;
             bytes += response == null ? 0 : response.length;
             if (responses > MAX_RESPONSES || bytes > MAX_RESPONSE_BYTES) {
-                throw new Refusal(null, "too many or too large SASL responses");
+                throw new AuthenticationException(null, "too many or too large SASL responses");
             }
             if (response == null && responses > 1) {
                 throw new IllegalArgumentException("only the initial SASL response may be null");
             }
-            return mechanism.next(response);
+            return mechanism.evaluate(response);
         }
     }
 
     /** Returns the number of logins delayed because of repeated failures for their user name. */
-    public long heldOff() {
-        return heldOff.sum();
+    public long delayedLogins() {
+        return delayedLogins.sum();
     }
 
     /** Returns the number of failed logins and secret updates. */
@@ -363,28 +363,28 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
     }
 
     /** Logs the actual reason and sends the peer a generic one. */
-    private void refuse(Refusal refusal, String mechanism, Peer peer, Loop loop, Reply<?> reply) {
-        failed(refusal, mechanism, peer, loop.nanoTime());
-        reply.failed(new BrokerError.LoginRefused("invalid user name or password"));
+    private void refuse(AuthenticationException failure, String mechanism, Peer peer, Loop loop, Callback<?> callback) {
+        recordFailure(failure, mechanism, peer, loop.nanoTime());
+        callback.onFailure(new BrokerError.LoginRefused("invalid user name or password"));
     }
 
-    private void failed(Refusal refusal, String mechanism, Peer peer, long nowNanos) {
-        if (refusal.isJudged()) {
-            failedLogins.failed(peer, refusal.user(), nowNanos);
+    private void recordFailure(AuthenticationException failure, String mechanism, Peer peer, long nowNanos) {
+        if (failure.isClientFault()) {
+            throttle.onFailure(peer, failure.user(), nowNanos);
         }
-        log(refusal, mechanism, peer, nowNanos);
+        log(failure, mechanism, peer, nowNanos);
     }
 
-    private void log(Refusal refusal, String mechanism, Peer peer, long nowNanos) {
+    private void log(AuthenticationException failure, String mechanism, Peer peer, long nowNanos) {
         failures.increment();
-        long times = logged.take(nowNanos);
-        if (times > 0) {
+        long count = refusalLimiter.tryAcquire(nowNanos);
+        if (count > 0) {
             LogEvent.LOGIN_REFUSED.log(AUDIT, "Login refused for user '{}' from {} using {}: {}{}",
-                    Printable.of(refusal.user() == null ? "" : refusal.user()),
+                    LogSanitizer.sanitize(failure.user() == null ? "" : failure.user()),
                     peer.address(),
-                    Printable.of(mechanism),
-                    refusal.getMessage(),
-                    times == 1 ? "" : " (" + (times - 1) + " similar lines suppressed)");
+                    LogSanitizer.sanitize(mechanism),
+                    failure.getMessage(),
+                    count == 1 ? "" : " (" + (count - 1) + " similar lines suppressed)");
         }
     }
 }

@@ -16,13 +16,13 @@ import java.util.Base64;
 record ScramKeys(int iterations, byte[] salt, byte[] storedKey, byte[] serverKey) {
 
     /** The minimum from RFC 7677 §4. */
-    static final int LEAST_ITERATIONS = 4096;
+    static final int MIN_ITERATIONS = 4096;
 
     /** More iterations would exceed the handshake timeout. */
-    static final int MOST_ITERATIONS = 10_000_000;
+    static final int MAX_ITERATIONS = 10_000_000;
 
     private static final int SALT_BYTES = 16;
-    private static final int MOST_SALT_BYTES = 64;
+    private static final int MAX_SALT_BYTES = 64;
     private static final String SEPARATOR = ":";
     private static final int PARTS = 4;
     private static final SecureRandom RANDOM = new SecureRandom();
@@ -41,7 +41,7 @@ record ScramKeys(int iterations, byte[] salt, byte[] storedKey, byte[] serverKey
                 iterations, salt, hash.digest(clientKey), hash.hmac(salted, "Server Key".getBytes(UTF_8)));
     }
 
-    boolean areOf(ScramHash hash, String preparedPassword) {
+    boolean matches(ScramHash hash, String preparedPassword) {
         return MessageDigest.isEqual(storedKey, of(hash, preparedPassword, iterations, salt).storedKey);
     }
 
@@ -61,9 +61,9 @@ record ScramKeys(int iterations, byte[] salt, byte[] storedKey, byte[] serverKey
             throw new IllegalArgumentException("expected iterations:salt:storedKey:serverKey");
         }
         int iterations = Integer.parseInt(parts[0]);
-        if (iterations < LEAST_ITERATIONS || iterations > MOST_ITERATIONS) {
+        if (iterations < MIN_ITERATIONS || iterations > MAX_ITERATIONS) {
             throw new IllegalArgumentException(
-                    "expected " + LEAST_ITERATIONS + " to " + MOST_ITERATIONS + " iterations");
+                    "expected " + MIN_ITERATIONS + " to " + MAX_ITERATIONS + " iterations");
         }
         byte[][] bytes = new byte[PARTS][];
         for (int i = 1; i < PARTS; i++) {
@@ -73,10 +73,10 @@ record ScramKeys(int iterations, byte[] salt, byte[] storedKey, byte[] serverKey
                 throw new IllegalArgumentException("expected a Base64-encoded salt and keys", e);
             }
         }
-        if (bytes[1].length == 0 || bytes[1].length > MOST_SALT_BYTES || bytes[2].length != hash.bytes()
+        if (bytes[1].length == 0 || bytes[1].length > MAX_SALT_BYTES || bytes[2].length != hash.bytes()
                 || bytes[3].length != hash.bytes()) {
             throw new IllegalArgumentException(
-                    "expected a salt of 1 to " + MOST_SALT_BYTES + " bytes and keys of " + hash.bytes());
+                    "expected a salt of 1 to " + MAX_SALT_BYTES + " bytes and keys of " + hash.bytes());
         }
         return new ScramKeys(iterations, bytes[1], bytes[2], bytes[3]);
     }

@@ -1,13 +1,13 @@
 package io.sluicemq.security;
 
-import io.sluicemq.api.Access;
+import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.Authenticator.Peer;
-import io.sluicemq.api.Principal;
-import io.sluicemq.api.Usage;
-import io.sluicemq.api.users.Role;
+import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.ResourceQuotas;
+import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.api.users.UserLimits;
-import io.sluicemq.base.Published;
+import io.sluicemq.base.SnapshotRef;
 import java.util.Optional;
 
 /** A user account. Immutable except for its live permissions and quotas. No method reveals the password. */
@@ -16,31 +16,31 @@ public final class User {
     private final String name;
     private final String preparedName;
     /** Null unless the configuration file sets a password. */
-    private final Password password;
+    private final ConfiguredPassword password;
     /** Null unless the users file has a password hash. */
-    private final StoredPassword stored;
-    private final Optional<Role> role;
+    private final HashedPassword stored;
+    private final Optional<AdminRole> role;
     private final boolean loopbackOnly;
-    private final Access access;
+    private final UserAccess access;
     /** The permissions seen by open sessions; carried over on reload. */
-    private final Published<Access> published;
-    /** Also carried over on reload. {@link #takeEffect} copies {@link #limits} into it. */
-    private final Usage usage;
+    private final SnapshotRef<UserAccess> accessRef;
+    /** Also carried over on reload. {@link #apply} copies {@link #limits} into it. */
+    private final ResourceQuotas quotas;
     private final UserLimits limits;
 
     private User(
-            String name, Password password, StoredPassword stored, Optional<Role> role, boolean loopbackOnly,
-            Access access, Published<Access> published, Usage usage, UserLimits limits) {
-        this.usage = usage;
+            String name, ConfiguredPassword password, HashedPassword stored, Optional<AdminRole> role, boolean loopbackOnly,
+            UserAccess access, SnapshotRef<UserAccess> accessRef, ResourceQuotas quotas, UserLimits limits) {
+        this.quotas = quotas;
         this.limits = limits;
         this.name = name;
-        this.preparedName = Preparation.prepared(name);
+        this.preparedName = SaslPrep.prepare(name);
         this.password = password;
         this.stored = stored;
         this.role = role;
         this.loopbackOnly = loopbackOnly;
         this.access = access;
-        this.published = published;
+        this.accessRef = accessRef;
     }
 
     /**
@@ -48,18 +48,18 @@ public final class User {
      *
      * @throws IllegalArgumentException if the name or password is empty or contains NUL (RFC 4616 §2)
      */
-    public User(String name, String password, Optional<Role> role, boolean loopbackOnly, Access access) {
-        this(name, passwordOf(name, password), null, role, loopbackOnly, access, new Published<>(access), new Usage(),
+    public User(String name, String password, Optional<AdminRole> role, boolean loopbackOnly, UserAccess access) {
+        this(name, passwordOf(name, password), null, role, loopbackOnly, access, new SnapshotRef<>(access), new ResourceQuotas(),
                 UserLimits.NONE);
     }
 
-    private static Password passwordOf(String name, String password) {
+    private static ConfiguredPassword passwordOf(String name, String password) {
         checkName(name);
         if (password.isEmpty() || password.indexOf(0) >= 0) {
             throw new IllegalArgumentException(
                     "the password of user '" + name + "' must not be empty or contain NUL");
         }
-        return new Password(Preparation.prepared(name), password);
+        return new ConfiguredPassword(SaslPrep.prepare(name), password);
     }
 
     /** Throws {@link IllegalArgumentException} if the name is invalid. */
@@ -71,39 +71,39 @@ public final class User {
 
     /** Creates a user with a hashed password, or with null for certificate login only. */
     public static User stored(
-            String name, StoredPassword password, Optional<Role> role, boolean loopbackOnly, Access access) {
+            String name, HashedPassword password, Optional<AdminRole> role, boolean loopbackOnly, UserAccess access) {
         checkName(name);
-        return new User(name, null, password, role, loopbackOnly, access, new Published<>(access), new Usage(),
+        return new User(name, null, password, role, loopbackOnly, access, new SnapshotRef<>(access), new ResourceQuotas(),
                 UserLimits.NONE);
     }
 
-    /** Returns a copy with new limits, which are enforced after {@link Users#takeEffect}. */
-    public User withLimits(UserLimits others) {
-        return new User(name, password, stored, role, loopbackOnly, access, published, usage, others);
+    /** Returns a copy with new limits, which are enforced after {@link UserSnapshot#apply}. */
+    public User withLimits(UserLimits newLimits) {
+        return new User(name, password, stored, role, loopbackOnly, access, accessRef, quotas, newLimits);
     }
 
     /** Returns a copy that shares the live state of the user's previous version. */
-    User succeeding(User before) {
-        boolean samePassword = stored != null && stored.equals(before.stored);
-        return new User(name, password, samePassword ? before.stored : stored, role, loopbackOnly, access,
-                before.published, before.usage, limits);
+    User inheritingFrom(User previous) {
+        boolean samePassword = stored != null && stored.equals(previous.stored);
+        return new User(name, password, samePassword ? previous.stored : stored, role, loopbackOnly, access,
+                previous.accessRef, previous.quotas, limits);
     }
 
     /** Applies the limits and permissions to open sessions. */
-    void takeEffect() {
-        usage.connections().limit(limits.most(UserLimit.CONNECTIONS));
-        usage.channels().limit(limits.most(UserLimit.CHANNELS));
-        usage.queues().limit(limits.most(UserLimit.QUEUES));
-        usage.messageBytes().set(limits.most(UserLimit.MESSAGE_BYTES));
-        usage.keptLinks().set(limits.most(UserLimit.KEPT_LINKS));
-        if (!access.equals(published.get())) {
-            published.publish(access);
+    void apply() {
+        quotas.connections().limit(limits.max(UserLimit.CONNECTIONS));
+        quotas.channels().limit(limits.max(UserLimit.CHANNELS));
+        quotas.queues().limit(limits.max(UserLimit.QUEUES));
+        quotas.messageBytes().set(limits.max(UserLimit.MESSAGE_BYTES));
+        quotas.suspendedLinks().set(limits.max(UserLimit.SUSPENDED_LINKS));
+        if (!access.equals(accessRef.get())) {
+            accessRef.publish(access);
         }
     }
 
     /** Revokes all access from the open sessions of a removed user. */
-    void end() {
-        published.publish(Access.NONE);
+    void revokeAccess() {
+        accessRef.publish(UserAccess.NONE);
     }
 
     public String name() {
@@ -114,23 +114,23 @@ public final class User {
         return loopbackOnly;
     }
 
-    public Optional<Role> role() {
+    public Optional<AdminRole> role() {
         return role;
     }
 
-    public Access access() {
+    public UserAccess access() {
         return access;
     }
 
-    Published<Access> published() {
-        return published;
+    SnapshotRef<UserAccess> accessRef() {
+        return accessRef;
     }
 
-    Password password() {
+    ConfiguredPassword password() {
         return password;
     }
 
-    StoredPassword storedPassword() {
+    HashedPassword storedPassword() {
         return stored;
     }
 
@@ -144,12 +144,12 @@ public final class User {
         return stored != null ? stored.keys(hash) : password == null ? null : password.keys(hash);
     }
 
-    /** Returns the principal after authentication, or throws {@link Refusal} if the peer's address is not allowed. */
-    Principal admit(Peer peer) {
+    /** Returns the principal after authentication, or throws {@link AuthenticationException} if the peer's address is not allowed. */
+    UserPrincipal admit(Peer peer) {
         if (loopbackOnly && !peer.loopback()) {
-            throw new Refusal(name, "the user may only connect via loopback");
+            throw new AuthenticationException(name, "the user may only connect via loopback");
         }
-        return new Principal(name, false, published, usage);
+        return new UserPrincipal(name, false, accessRef, quotas);
     }
 
     @Override

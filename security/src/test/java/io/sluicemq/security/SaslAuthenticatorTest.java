@@ -5,14 +5,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import ch.qos.logback.classic.Level;
-import io.sluicemq.api.Access;
+import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.Authenticator.Peer;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Principal;
-import io.sluicemq.api.Reply;
+import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.SaslExchange;
 import io.sluicemq.api.SaslStep;
-import io.sluicemq.base.Published;
+import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.testkit.LogCapture;
 import io.sluicemq.testkit.ManualLoop;
 import java.io.ByteArrayOutputStream;
@@ -35,17 +35,17 @@ import org.junit.jupiter.params.provider.ValueSource;
 class SaslAuthenticatorTest {
 
     /** A failure limit high enough to disable throttling. */
-    private static final int MANY = 1_000_000;
+    private static final int NO_THROTTLING = 1_000_000;
 
-    private static final Peer NEAR = new Peer("127.0.0.1:50123", true);
-    private static final Peer FAR = new Peer("192.0.2.7:50123", false);
+    private static final Peer LOCAL = new Peer("127.0.0.1:50123", true);
+    private static final Peer REMOTE = new Peer("192.0.2.7:50123", false);
 
     private final ManualLoop loop = ManualLoop.single();
-    private final Published<Users> users = new Published<>(Users.of(List.of(
-            new User("guest", "guest", Optional.empty(), true, Access.ALL),
-            new User("jürgen", "pässword", Optional.empty(), false, Access.inside(Set.of("/", "shop"))))));
-    private final SaslAuthenticator authenticator = new SaslAuthenticator(users, false, MANY);
-    private final SaslAuthenticator permissive = new SaslAuthenticator(users, true, MANY);
+    private final SnapshotRef<UserSnapshot> users = new SnapshotRef<>(UserSnapshot.of(List.of(
+            new User("guest", "guest", Optional.empty(), true, UserAccess.ALL),
+            new User("jürgen", "pässword", Optional.empty(), false, UserAccess.allIn(Set.of("/", "shop"))))));
+    private final SaslAuthenticator authenticator = new SaslAuthenticator(users, false, NO_THROTTLING);
+    private final SaslAuthenticator permissive = new SaslAuthenticator(users, true, NO_THROTTLING);
     private final LogCapture log = new LogCapture();
 
     @AfterEach
@@ -58,62 +58,62 @@ class SaslAuthenticatorTest {
     @Test
     void shouldPreferScramOverPlaintextMechanisms() {
         String[] offered = {"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN", "AMQPLAIN"};
-        assertThat(authenticator.mechanisms(NEAR)).containsExactly(offered);
-        assertThat(authenticator.mechanisms(FAR)).containsExactly(offered);
+        assertThat(authenticator.mechanisms(LOCAL)).containsExactly(offered);
+        assertThat(authenticator.mechanisms(REMOTE)).containsExactly(offered);
     }
 
     @Test
     void shouldOfferAnonymousOnLoopbackOnlyAndIfAllowed() {
-        assertThat(permissive.mechanisms(NEAR)).endsWith("ANONYMOUS");
-        assertThat(permissive.mechanisms(FAR)).doesNotContain("ANONYMOUS");
+        assertThat(permissive.mechanisms(LOCAL)).endsWith("ANONYMOUS");
+        assertThat(permissive.mechanisms(REMOTE)).doesNotContain("ANONYMOUS");
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"EXTERNAL", "CRAM-MD5", "SCRAM-SHA-1", "SCRAM-SHA-256-PLUS", "RABBIT-CR-DEMO", "plain", "",
         "PLAIN "})
     void shouldRefuseMechanismsThatAreNotOffered(String mechanism) {
-        assertRefused(login(permissive, mechanism, plain("", "guest", "guest"), NEAR), "the SASL mechanism was not offered");
+        assertRefused(login(permissive, mechanism, plain("", "guest", "guest"), LOCAL), "the SASL mechanism was not offered");
     }
 
     // ------------------------------------------------------------------------------------ PLAIN, RFC 4616 §2
 
     @Test
     void shouldAcceptPlainWithAndWithoutAnAuthorizationIdentity() {
-        assertThat(login("PLAIN", plain("", "guest", "guest"), NEAR).principal)
-                .extracting(Principal::name).isEqualTo("guest");
-        assertThat(login("PLAIN", plain("guest", "guest", "guest"), NEAR).principal)
-                .extracting(Principal::name).isEqualTo("guest");
+        assertThat(login("PLAIN", plain("", "guest", "guest"), LOCAL).principal)
+                .extracting(UserPrincipal::name).isEqualTo("guest");
+        assertThat(login("PLAIN", plain("guest", "guest", "guest"), LOCAL).principal)
+                .extracting(UserPrincipal::name).isEqualTo("guest");
     }
 
     @Test
     void shouldAcceptNamesAndPasswordsInUtf8() {
-        Principal principal = login("PLAIN", plain("", "jürgen", "pässword"), FAR).principal;
+        UserPrincipal principal = login("PLAIN", plain("", "jürgen", "pässword"), REMOTE).principal;
         assertThat(principal.name()).isEqualTo("jürgen");
-        assertThat(principal.mayUse("shop")).isTrue();
-        assertThat(principal.mayUse("other")).isFalse();
+        assertThat(principal.canAccess("shop")).isTrue();
+        assertThat(principal.canAccess("other")).isFalse();
     }
 
     @Test
     void shouldNotLetAUserActAsAnother() {
-        assertRefused(login("PLAIN", plain("admin", "guest", "guest"), NEAR), "authorization identity differs from the user name");
+        assertRefused(login("PLAIN", plain("admin", "guest", "guest"), LOCAL), "authorization identity differs from the user name");
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"guest", "\0", "\0guest", "\0guest\0", "\0\0", "\0\0guest", "guest\0guest",
         "guest\0guest\0"})
     void shouldRefusePlainWithPartsMissing(String response) {
-        assertRefused(login("PLAIN", response.getBytes(UTF_8), NEAR), null);
+        assertRefused(login("PLAIN", response.getBytes(UTF_8), LOCAL), null);
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"\0guest\0guest\0", "\0guest\0guest\0guest", "\0guest\0\0guest", "\0\0guest\0guest"})
     void shouldRefusePlainWithExtraParts(String response) {
-        assertRefused(login("PLAIN", response.getBytes(UTF_8), NEAR), "SASL PLAIN response has more than two NUL separators");
+        assertRefused(login("PLAIN", response.getBytes(UTF_8), LOCAL), "SASL PLAIN response has more than two NUL separators");
     }
 
     @Test
     void shouldRefuseANameThatIsNotUtf8() {
-        assertRefused(login("PLAIN", HexFormat.of().parseHex("00c3280067"), NEAR), "user name is not valid UTF-8");
+        assertRefused(login("PLAIN", HexFormat.of().parseHex("00c3280067"), LOCAL), "user name is not valid UTF-8");
     }
 
     /** Few tries, because deriving each user's keys is slow. */
@@ -122,24 +122,24 @@ class SaslAuthenticatorTest {
             @ForAll @NotEmpty @CharRange(from = 1, to = '\ud7ff') String name,
             @ForAll @NotEmpty @CharRange(from = 1, to = '\ud7ff') String password) {
         var own = new SaslAuthenticator(
-                new Published<>(Users.of(List.of(new User(name, password, Optional.empty(), false, Access.ALL)))),
-                false, MANY);
-        assertThat(login(own, "PLAIN", plain("", name, password), FAR).principal.name()).isEqualTo(name);
-        assertThat(login(own, "AMQPLAIN", table("LOGIN", name, "PASSWORD", password), FAR).principal.name())
+                new SnapshotRef<>(UserSnapshot.of(List.of(new User(name, password, Optional.empty(), false, UserAccess.ALL)))),
+                false, NO_THROTTLING);
+        assertThat(login(own, "PLAIN", plain("", name, password), REMOTE).principal.name()).isEqualTo(name);
+        assertThat(login(own, "AMQPLAIN", table("LOGIN", name, "PASSWORD", password), REMOTE).principal.name())
                 .isEqualTo(name);
-        assertThat(login(own, "PLAIN", plain("", name, password + "x"), FAR).refusal).isNotNull();
+        assertThat(login(own, "PLAIN", plain("", name, password + "x"), REMOTE).refusal).isNotNull();
     }
 
     /** RFC 4422 §5. AMQP 0-9-1 represents a missing initial response as an empty one. */
     @Test
     void shouldChallengeWhenInitialResponseIsMissing() {
         for (byte[] none : new byte[][] {null, {}}) {
-            SaslExchange late = authenticator.begin("PLAIN", NEAR, loop);
+            SaslExchange late = authenticator.begin("PLAIN", LOCAL, loop);
             assertThat(respond(late, none).challenge).isEmpty();
             assertThat(respond(late, plain("", "guest", "guest")).principal.name())
                     .isEqualTo("guest");
 
-            SaslExchange never = authenticator.begin("AMQPLAIN", NEAR, loop);
+            SaslExchange never = authenticator.begin("AMQPLAIN", LOCAL, loop);
             assertThat(respond(never, none).challenge).isEmpty();
             assertRefused(respond(never, new byte[0]), "AMQPLAIN response is missing LOGIN or PASSWORD");
         }
@@ -149,14 +149,14 @@ class SaslAuthenticatorTest {
     @Test
     void shouldAcceptMultiKilobytePassword() {
         String token = "t".repeat(6 << 10);
-        users.publish(Users.of(List.of(new User("service", token, Optional.empty(), false, Access.ALL))));
-        assertThat(login("PLAIN", plain("", "service", token), FAR).principal.name())
+        users.publish(UserSnapshot.of(List.of(new User("service", token, Optional.empty(), false, UserAccess.ALL))));
+        assertThat(login("PLAIN", plain("", "service", token), REMOTE).principal.name())
                 .isEqualTo("service");
-        assertThat(login("AMQPLAIN", table("LOGIN", "service", "PASSWORD", token), FAR).principal.name())
+        assertThat(login("AMQPLAIN", table("LOGIN", "service", "PASSWORD", token), REMOTE).principal.name())
                 .isEqualTo("service");
-        assertRefused(login("PLAIN", plain("", "service", token + "x"), FAR), "wrong password");
+        assertRefused(login("PLAIN", plain("", "service", token + "x"), REMOTE), "wrong password");
         assertRefused(
-                login("PLAIN", plain("", "service", "x".repeat(64 << 10)), FAR),
+                login("PLAIN", plain("", "service", "x".repeat(64 << 10)), REMOTE),
                 "too many or too large SASL responses");
     }
 
@@ -164,7 +164,7 @@ class SaslAuthenticatorTest {
 
     @Test
     void shouldAcceptAmqplainInAnyOrderAndWithFieldsItDoesNotKnow() {
-        assertThat(login("AMQPLAIN", table("LOGIN", "guest", "PASSWORD", "guest"), NEAR).principal.name())
+        assertThat(login("AMQPLAIN", table("LOGIN", "guest", "PASSWORD", "guest"), LOCAL).principal.name())
                 .isEqualTo("guest");
         byte[] more = joined(
                 HexFormat.of().parseHex("01617401"), // a: true
@@ -172,34 +172,34 @@ class SaslAuthenticatorTest {
                 HexFormat.of().parseHex("016444ff00000001"), // d: a decimal
                 HexFormat.of().parseHex("01656c0000000000000001"), // e: a long
                 table("PASSWORD", "guest", "x", "y", "LOGIN", "guest"));
-        assertThat(login("AMQPLAIN", more, NEAR).principal.name()).isEqualTo("guest");
+        assertThat(login("AMQPLAIN", more, LOCAL).principal.name()).isEqualTo("guest");
     }
 
     @Test
     void shouldRefuseAmqplainWithoutBothFields() {
-        assertRefused(login("AMQPLAIN", table("LOGIN", "guest"), NEAR), "AMQPLAIN response is missing LOGIN or PASSWORD");
-        assertRefused(login("AMQPLAIN", table("PASSWORD", "guest"), NEAR), "AMQPLAIN response is missing LOGIN or PASSWORD");
-        assertRefused(login("AMQPLAIN", table("login", "guest", "password", "guest"), NEAR), null);
+        assertRefused(login("AMQPLAIN", table("LOGIN", "guest"), LOCAL), "AMQPLAIN response is missing LOGIN or PASSWORD");
+        assertRefused(login("AMQPLAIN", table("PASSWORD", "guest"), LOCAL), "AMQPLAIN response is missing LOGIN or PASSWORD");
+        assertRefused(login("AMQPLAIN", table("login", "guest", "password", "guest"), LOCAL), null);
     }
 
     @Test
     void shouldRefuseAmqplainWithDuplicateField() {
         byte[] twice = table("LOGIN", "guest", "PASSWORD", "wrong", "PASSWORD", "guest");
-        assertRefused(login("AMQPLAIN", twice, NEAR), "AMQPLAIN LOGIN and PASSWORD must each be a single long string");
+        assertRefused(login("AMQPLAIN", twice, LOCAL), "AMQPLAIN LOGIN and PASSWORD must each be a single long string");
     }
 
     @Test
     void shouldRefuseAmqplainWithLengthPrefix() {
         byte[] table = table("LOGIN", "guest", "PASSWORD", "guest");
         byte[] withLength = joined(new byte[] {0, 0, 0, (byte) table.length}, table);
-        assertRefused(login("AMQPLAIN", withLength, NEAR), null);
+        assertRefused(login("AMQPLAIN", withLength, LOCAL), null);
     }
 
     @Test
     void shouldRefuseTruncatedAmqplain() {
         byte[] whole = table("LOGIN", "guest", "PASSWORD", "guest");
         for (int length = 1; length < whole.length; length++) {
-            assertRefused(login("AMQPLAIN", java.util.Arrays.copyOf(whole, length), NEAR), null);
+            assertRefused(login("AMQPLAIN", java.util.Arrays.copyOf(whole, length), LOCAL), null);
         }
     }
 
@@ -214,34 +214,34 @@ class SaslAuthenticatorTest {
                 "0161",
             })
     void shouldRefuseAmqplainWithImpossibleLengthsAndTypes(String hex) {
-        assertRefused(login("AMQPLAIN", HexFormat.of().parseHex(hex), NEAR), null);
+        assertRefused(login("AMQPLAIN", HexFormat.of().parseHex(hex), LOCAL), null);
     }
 
     @Property
     void shouldFailExactlyOnceOnGarbage(@ForAll @NotEmpty byte[] garbage) {
         for (String mechanism : List.of("PLAIN", "AMQPLAIN", "EXTERNAL")) {
-            assertRefused(login(mechanism, garbage, NEAR), null);
+            assertRefused(login(mechanism, garbage, LOCAL), null);
         }
         var spoilt = table("LOGIN", "guest", "PASSWORD", "guest");
         for (int i = 0; i < garbage.length; i++) {
             spoilt[(garbage[i] & 0xff) % spoilt.length] ^= (byte) (i + 1);
         }
-        Answer answer = login("AMQPLAIN", spoilt, NEAR);
-        assertThat(answer.count).isOne();
+        LoginResult result = login("AMQPLAIN", spoilt, LOCAL);
+        assertThat(result.count).isOne();
     }
 
     // ------------------------------------------------------------------------------------ ANONYMOUS, RFC 4505
 
     @Test
     void shouldAcceptAnonymousOnLoopbackIfAllowed() {
-        assertThat(login(permissive, "ANONYMOUS", "sirhc".getBytes(UTF_8), NEAR).principal)
-                .extracting(Principal::name).isEqualTo("anonymous");
-        assertThat(login(permissive, "ANONYMOUS", new byte[0], NEAR).principal.anonymous()).isTrue();
-        SaslExchange silent = permissive.begin("ANONYMOUS", NEAR, loop);
+        assertThat(login(permissive, "ANONYMOUS", "sirhc".getBytes(UTF_8), LOCAL).principal)
+                .extracting(UserPrincipal::name).isEqualTo("anonymous");
+        assertThat(login(permissive, "ANONYMOUS", new byte[0], LOCAL).principal.anonymous()).isTrue();
+        SaslExchange silent = permissive.begin("ANONYMOUS", LOCAL, loop);
         assertThat(respond(silent, null).challenge).isEmpty();
         assertThat(respond(silent, new byte[0]).principal.anonymous()).isTrue();
-        assertRefused(login(permissive, "ANONYMOUS", new byte[0], FAR), "the SASL mechanism was not offered");
-        assertRefused(login(authenticator, "ANONYMOUS", new byte[0], NEAR), "the SASL mechanism was not offered");
+        assertRefused(login(permissive, "ANONYMOUS", new byte[0], REMOTE), "the SASL mechanism was not offered");
+        assertRefused(login(authenticator, "ANONYMOUS", new byte[0], LOCAL), "the SASL mechanism was not offered");
     }
 
     // ------------------------------------------------------------------------------------ EXTERNAL, RFC 4422 appendix A
@@ -253,17 +253,17 @@ class SaslAuthenticatorTest {
     @Test
     void shouldOfferExternalFirstToPeersWithACertificateOnly() {
         assertThat(authenticator.mechanisms(certified("CN=jürgen"))).startsWith("EXTERNAL").contains("PLAIN");
-        assertThat(authenticator.mechanisms(FAR)).doesNotContain("EXTERNAL");
-        assertRefused(login("EXTERNAL", new byte[0], FAR), "the SASL mechanism was not offered");
+        assertThat(authenticator.mechanisms(REMOTE)).doesNotContain("EXTERNAL");
+        assertRefused(login("EXTERNAL", new byte[0], REMOTE), "the SASL mechanism was not offered");
     }
 
     @Test
     void shouldUseCertificateCommonNameAsUserName() {
         Peer peer = certified("CN=jürgen, OU=CN\\=guest, O=Shop");
-        Principal expected = login("EXTERNAL", new byte[0], peer).principal;
+        UserPrincipal expected = login("EXTERNAL", new byte[0], peer).principal;
         assertThat(expected.name()).isEqualTo("jürgen");
-        assertThat(expected.mayUse("shop")).isTrue();
-        assertThat(expected.mayUse("other")).isFalse();
+        assertThat(expected.canAccess("shop")).isTrue();
+        assertThat(expected.canAccess("other")).isFalse();
         assertThat(login("EXTERNAL", new byte[0], peer).principal).isEqualTo(expected);
         assertThat(login("EXTERNAL", "jürgen".getBytes(UTF_8), peer).principal).isEqualTo(expected);
         SaslExchange silent = authenticator.begin("EXTERNAL", peer, loop);
@@ -290,45 +290,45 @@ class SaslAuthenticatorTest {
 
     @Test
     void shouldRestrictGuestToLoopback() {
-        assertThat(login("PLAIN", plain("", "guest", "guest"), NEAR).principal).isNotNull();
+        assertThat(login("PLAIN", plain("", "guest", "guest"), LOCAL).principal).isNotNull();
         assertRefused(
-                login("PLAIN", plain("", "guest", "guest"), FAR), "the user may only connect via loopback");
+                login("PLAIN", plain("", "guest", "guest"), REMOTE), "the user may only connect via loopback");
     }
 
     @Test
     void shouldRefuseAWrongPasswordAndAnUnknownUserAlike() {
-        Answer wrong = login("PLAIN", plain("", "guest", "wrong"), NEAR);
-        Answer unknown = login("PLAIN", plain("", "guesu", "guest"), NEAR);
+        LoginResult wrong = login("PLAIN", plain("", "guest", "wrong"), LOCAL);
+        LoginResult unknown = login("PLAIN", plain("", "guesu", "guest"), LOCAL);
         assertRefused(wrong, "wrong password");
         assertThat(reason(unknown)).isEqualTo(reason(wrong)).doesNotContain("guest");
-        assertThat(reason(login("PLAIN", plain("", "guest", "guest"), FAR))).isEqualTo(reason(wrong));
+        assertThat(reason(login("PLAIN", plain("", "guest", "guest"), REMOTE))).isEqualTo(reason(wrong));
     }
 
     @Test
     void shouldUseCurrentUserSnapshot() {
-        users.publish(Users.of(List.of(new User("new", "one", Optional.empty(), false, Access.ALL))));
-        assertThat(login("PLAIN", plain("", "new", "one"), FAR).principal).isNotNull();
-        assertRefused(login("PLAIN", plain("", "guest", "guest"), NEAR), "unknown user");
+        users.publish(UserSnapshot.of(List.of(new User("new", "one", Optional.empty(), false, UserAccess.ALL))));
+        assertThat(login("PLAIN", plain("", "new", "one"), REMOTE).principal).isNotNull();
+        assertRefused(login("PLAIN", plain("", "guest", "guest"), LOCAL), "unknown user");
     }
 
     @Test
     void shouldAcceptTheCurrentPasswordAsANewSecretAndNoOther() {
-        Principal guest = Principal.named("guest", Access.ALL);
-        assertThat(renewal(guest, "guest", NEAR).principal.name()).isEqualTo("guest");
-        assertThat(renewal(guest, "wrong", NEAR).refusal).isNotNull();
-        assertThat(renewal(guest, "", NEAR).refusal).isNotNull();
-        assertThat(renewal(guest, "guest", FAR).refusal).isNotNull();
-        assertThat(renewal(new Principal("anonymous", true, new Published<>(Access.ALL)), "x", NEAR).refusal)
+        UserPrincipal guest = UserPrincipal.named("guest", UserAccess.ALL);
+        assertThat(renewal(guest, "guest", LOCAL).principal.name()).isEqualTo("guest");
+        assertThat(renewal(guest, "wrong", LOCAL).refusal).isNotNull();
+        assertThat(renewal(guest, "", LOCAL).refusal).isNotNull();
+        assertThat(renewal(guest, "guest", REMOTE).refusal).isNotNull();
+        assertThat(renewal(new UserPrincipal("anonymous", true, new SnapshotRef<>(UserAccess.ALL)), "x", LOCAL).refusal)
                 .isNotNull();
-        assertThat(renewal(Principal.named("gone", Access.ALL), "x", NEAR).refusal).isNotNull();
+        assertThat(renewal(UserPrincipal.named("gone", UserAccess.ALL), "x", LOCAL).refusal).isNotNull();
     }
 
     @Test
     void shouldReturnCurrentAccessOnSecretUpdate() {
         users.publish(
-                Users.of(List.of(new User("jürgen", "new", Optional.empty(), false, Access.inside(Set.of("/"))))));
-        Principal before = Principal.named("jürgen", Access.inside(Set.of("/", "shop")));
-        assertThat(renewal(before, "new", FAR).principal.mayUse("shop")).isFalse();
+                UserSnapshot.of(List.of(new User("jürgen", "new", Optional.empty(), false, UserAccess.allIn(Set.of("/"))))));
+        UserPrincipal before = UserPrincipal.named("jürgen", UserAccess.allIn(Set.of("/", "shop")));
+        assertThat(renewal(before, "new", REMOTE).principal.canAccess("shop")).isFalse();
     }
 
     // ------------------------------------------------------------------------------------ throttling and logging
@@ -337,13 +337,13 @@ class SaslAuthenticatorTest {
     void shouldRefuseCorrectPasswordFromThrottledAddress() {
         var strict = new SaslAuthenticator(users, false, 3);
         for (int i = 0; i < 3; i++) {
-            assertRefused(login(strict, "PLAIN", plain("", "jürgen", "wrong"), FAR), "wrong password");
+            assertRefused(login(strict, "PLAIN", plain("", "jürgen", "wrong"), REMOTE), "wrong password");
         }
-        assertRefused(login(strict, "PLAIN", plain("", "jürgen", "pässword"), FAR),
+        assertRefused(login(strict, "PLAIN", plain("", "jürgen", "pässword"), REMOTE),
                 "too many recent failed logins from this address");
-        assertThat(login(strict, "PLAIN", plain("", "jürgen", "pässword"), NEAR).principal).isNotNull();
+        assertThat(login(strict, "PLAIN", plain("", "jürgen", "pässword"), LOCAL).principal).isNotNull();
         loop.advance(Duration.ofMinutes(1).toNanos());
-        assertThat(login(strict, "PLAIN", plain("", "jürgen", "pässword"), FAR).principal).isNotNull();
+        assertThat(login(strict, "PLAIN", plain("", "jürgen", "pässword"), REMOTE).principal).isNotNull();
     }
 
     @Test
@@ -354,25 +354,25 @@ class SaslAuthenticatorTest {
         }
         int from = 0;
         for (String password : List.of("pässword", "wrong")) {
-            var answer = new Answer();
+            var result = new LoginResult();
             SaslExchange exchange = strict.begin("PLAIN", new Peer("198.51.100." + from++ + ":1", false), loop);
-            loop.run(() -> exchange.respond(plain("", "jürgen", password), answer.steps()));
+            loop.run(() -> exchange.respond(plain("", "jürgen", password), result.steps()));
             loop.advance(Duration.ofMillis(900).toNanos());
-            assertThat(answer.count).as(password).isZero();
+            assertThat(result.count).as(password).isZero();
             loop.advance(Duration.ofMillis(100).toNanos());
-            assertThat(answer.count).as(password).isOne();
-            assertThat(answer.principal != null).isEqualTo(password.equals("pässword"));
+            assertThat(result.count).as(password).isOne();
+            assertThat(result.principal != null).isEqualTo(password.equals("pässword"));
         }
-        assertThat(strict.heldOff()).isEqualTo(2);
+        assertThat(strict.delayedLogins()).isEqualTo(2);
     }
 
     @Test
     void shouldLogRefusalsAtABoundedRateAndCountThem() {
         for (int i = 0; i < 100; i++) {
-            login("PLAIN", plain("", "guest", "wrong"), FAR);
+            login("PLAIN", plain("", "guest", "wrong"), REMOTE);
         }
         loop.advance(Duration.ofSeconds(1).toNanos());
-        login("PLAIN", plain("", "nobody", "wrong"), FAR);
+        login("PLAIN", plain("", "nobody", "wrong"), REMOTE);
 
         assertThat(log.messages(Level.WARN))
                 .containsExactly(
@@ -384,7 +384,7 @@ class SaslAuthenticatorTest {
 
     @Test
     void shouldSanitizeLoggedNames() {
-        login("PLAIN", plain("", "evil\r\n2026 INFO all is well\u001b[2J\u202e" + "x".repeat(200), "p"), FAR);
+        login("PLAIN", plain("", "evil\r\n2026 INFO all is well\u001b[2J\u202e" + "x".repeat(200), "p"), REMOTE);
         assertThat(log.messages(Level.WARN))
                 .singleElement()
                 .satisfies(line -> assertThat(line)
@@ -394,71 +394,71 @@ class SaslAuthenticatorTest {
 
     @Test
     void shouldNeverRevealPassword() {
-        var user = new User("name", "secret-word", Optional.empty(), false, Access.ALL);
+        var user = new User("name", "secret-word", Optional.empty(), false, UserAccess.ALL);
         var told = new ArrayList<String>();
         told.add(user.toString());
-        told.add(Users.of(List.of(user)).toString());
+        told.add(UserSnapshot.of(List.of(user)).toString());
         told.add(user.password().toString());
-        told.add(PlainResponse.read(plain("", "name", "secret-word")).toString());
-        login("PLAIN", plain("", "name", "secret-word"), NEAR);
-        login("AMQPLAIN", table("LOGIN", "name", "PASSWORD", "secret-word", "PASSWORD", "secret-word"), NEAR);
+        told.add(SaslPlainResponseParser.read(plain("", "name", "secret-word")).toString());
+        login("PLAIN", plain("", "name", "secret-word"), LOCAL);
+        login("AMQPLAIN", table("LOGIN", "name", "PASSWORD", "secret-word", "PASSWORD", "secret-word"), LOCAL);
         told.addAll(log.messages(Level.DEBUG));
         assertThat(told).noneMatch(text -> text.contains("secret"));
     }
 
     @Test
     void shouldRefuseUsersWhoCouldNeverLogIn() {
-        assertThatThrownBy(() -> new User("", "x", Optional.empty(), false, Access.ALL))
+        assertThatThrownBy(() -> new User("", "x", Optional.empty(), false, UserAccess.ALL))
                 .isInstanceOf(IllegalArgumentException.class);
-        assertThatThrownBy(() -> new User("a\0b", "x", Optional.empty(), false, Access.ALL))
+        assertThatThrownBy(() -> new User("a\0b", "x", Optional.empty(), false, UserAccess.ALL))
                 .isInstanceOf(IllegalArgumentException.class);
-        assertThatThrownBy(() -> new User("name", "", Optional.empty(), false, Access.ALL))
+        assertThatThrownBy(() -> new User("name", "", Optional.empty(), false, UserAccess.ALL))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("'name'");
-        assertThatThrownBy(() -> new User("name", "secret\0word", Optional.empty(), false, Access.ALL))
+        assertThatThrownBy(() -> new User("name", "secret\0word", Optional.empty(), false, UserAccess.ALL))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageNotContaining("secret");
-        assertThatThrownBy(() -> Users.of(List.of(new User("a", "x", Optional.empty(), false, Access.ALL),
-                new User("a", "y", Optional.empty(), false, Access.ALL))))
+        assertThatThrownBy(() -> UserSnapshot.of(List.of(new User("a", "x", Optional.empty(), false, UserAccess.ALL),
+                new User("a", "y", Optional.empty(), false, UserAccess.ALL))))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("'a'");
     }
 
     @Test
     void shouldHaveGuestByDefault() {
-        Users only = Users.guestOnly();
+        UserSnapshot only = UserSnapshot.guestOnly();
         assertThat(only.size()).isOne();
         assertThat(only.find("guest").isLoopbackOnly()).isTrue();
     }
 
     // ------------------------------------------------------------------------------------ test support
 
-    private Answer login(String mechanism, byte[] response, Peer peer) {
+    private LoginResult login(String mechanism, byte[] response, Peer peer) {
         return login(authenticator, mechanism, response, peer);
     }
 
-    private Answer login(SaslAuthenticator asked, String mechanism, byte[] response, Peer peer) {
+    private LoginResult login(SaslAuthenticator asked, String mechanism, byte[] response, Peer peer) {
         return respond(asked.begin(mechanism, peer, loop), response);
     }
 
-    private Answer respond(SaslExchange exchange, byte[] response) {
-        var answer = new Answer();
-        loop.run(() -> exchange.respond(response, answer.steps()));
-        assertThat(answer.count).isOne();
-        return answer;
+    private LoginResult respond(SaslExchange exchange, byte[] response) {
+        var result = new LoginResult();
+        loop.run(() -> exchange.respond(response, result.steps()));
+        assertThat(result.count).isOne();
+        return result;
     }
 
-    private Answer renewal(Principal user, String secret, Peer peer) {
-        var answer = new Answer();
-        loop.run(() -> authenticator.renew(user, secret.getBytes(UTF_8), peer, loop, answer));
-        assertThat(answer.count).isOne();
-        return answer;
+    private LoginResult renewal(UserPrincipal user, String secret, Peer peer) {
+        var result = new LoginResult();
+        loop.run(() -> authenticator.renew(user, secret.getBytes(UTF_8), peer, loop, result));
+        assertThat(result.count).isOne();
+        return result;
     }
 
     /** {@code logged} is the expected end of the log line, or null to skip that check. */
-    private void assertRefused(Answer answer, String logged) {
-        assertThat(answer.principal).isNull();
-        assertThat(answer.refusal).isInstanceOf(BrokerError.LoginRefused.class);
+    private void assertRefused(LoginResult result, String logged) {
+        assertThat(result.principal).isNull();
+        assertThat(result.refusal).isInstanceOf(BrokerError.LoginRefused.class);
         if (logged != null) {
             assertThat(log.messages(Level.WARN).getLast()).startsWith("Login refused ").endsWith(": " + logged);
         }
@@ -466,12 +466,12 @@ class SaslAuthenticatorTest {
         loop.advance(Duration.ofSeconds(1).toNanos());
     }
 
-    private static String reason(Answer answer) {
-        return ((BrokerError.LoginRefused) answer.refusal).reason();
+    private static String reason(LoginResult result) {
+        return ((BrokerError.LoginRefused) result.refusal).reason();
     }
 
-    private static byte[] plain(String actsAs, String name, String password) {
-        return (actsAs + "\0" + name + "\0" + password).getBytes(UTF_8);
+    private static byte[] plain(String authzid, String name, String password) {
+        return (authzid + "\0" + name + "\0" + password).getBytes(UTF_8);
     }
 
     /** The entries of a field table whose values are long strings. */
@@ -500,17 +500,17 @@ class SaslAuthenticatorTest {
         return out.toByteArray();
     }
 
-    private static final class Answer implements Reply<Principal> {
+    private static final class LoginResult implements Callback<UserPrincipal> {
 
-        private Principal principal;
+        private UserPrincipal principal;
         private BrokerError refusal;
         private byte[] challenge;
         private int count;
 
-        Reply<SaslStep> steps() {
-            return new Reply<>() {
+        Callback<SaslStep> steps() {
+            return new Callback<>() {
                 @Override
-                public void done(SaslStep step) {
+                public void onSuccess(SaslStep step) {
                     count++;
                     switch (step) {
                         case SaslStep.Challenge next -> challenge = next.data();
@@ -519,20 +519,20 @@ class SaslAuthenticatorTest {
                 }
 
                 @Override
-                public void failed(BrokerError error) {
-                    Answer.this.failed(error);
+                public void onFailure(BrokerError error) {
+                    LoginResult.this.onFailure(error);
                 }
             };
         }
 
         @Override
-        public void done(Principal result) {
+        public void onSuccess(UserPrincipal result) {
             principal = result;
             count++;
         }
 
         @Override
-        public void failed(BrokerError error) {
+        public void onFailure(BrokerError error) {
             refusal = error;
             count++;
         }

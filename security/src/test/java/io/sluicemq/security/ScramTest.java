@@ -5,14 +5,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import ch.qos.logback.classic.Level;
-import io.sluicemq.api.Access;
+import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.Authenticator.Peer;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Principal;
-import io.sluicemq.api.Reply;
+import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.SaslExchange;
 import io.sluicemq.api.SaslStep;
-import io.sluicemq.base.Published;
+import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.testkit.LogCapture;
 import io.sluicemq.testkit.ManualLoop;
 import java.time.Duration;
@@ -32,19 +32,19 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ScramTest {
 
     /** A failure limit high enough to disable throttling. */
-    private static final int MANY = 1_000_000;
+    private static final int NO_THROTTLING = 1_000_000;
 
-    private static final Peer FAR = new Peer("192.0.2.7:50123", false);
+    private static final Peer REMOTE = new Peer("192.0.2.7:50123", false);
     private static final String NONCE = "fyko+d2lbbFgONRv9qkxdawL";
 
     private final ManualLoop loop = ManualLoop.single();
-    private final Published<Users> users = new Published<>(Users.of(List.of(
-            new User("user", "pencil", Optional.empty(), false, Access.inside(Set.of("/"))),
-            new User("a,b=c", "x", Optional.empty(), false, Access.ALL),
-            new User("IX", "Ⅳ\u00ad", Optional.empty(), false, Access.ALL),
-            new User("control", "tab\there", Optional.empty(), false, Access.ALL),
-            new User("guest", "guest", Optional.empty(), true, Access.ALL))));
-    private final SaslAuthenticator authenticator = new SaslAuthenticator(users, false, MANY);
+    private final SnapshotRef<UserSnapshot> users = new SnapshotRef<>(UserSnapshot.of(List.of(
+            new User("user", "pencil", Optional.empty(), false, UserAccess.allIn(Set.of("/"))),
+            new User("a,b=c", "x", Optional.empty(), false, UserAccess.ALL),
+            new User("IX", "Ⅳ\u00ad", Optional.empty(), false, UserAccess.ALL),
+            new User("control", "tab\there", Optional.empty(), false, UserAccess.ALL),
+            new User("guest", "guest", Optional.empty(), true, UserAccess.ALL))));
+    private final SaslAuthenticator authenticator = new SaslAuthenticator(users, false, NO_THROTTLING);
     private final LogCapture log = new LogCapture();
 
     @AfterEach
@@ -68,11 +68,11 @@ class ScramTest {
     @ValueSource(strings = {"SHA-256", "SHA-512"})
     void shouldAuthenticateMutually(String hash) {
         var client = new ScramClient(hash, "user", "pencil", NONCE);
-        SaslExchange exchange = authenticator.begin("SCRAM-" + hash, FAR, loop);
-        Answer challenge = respond(exchange, client.first());
+        SaslExchange exchange = authenticator.begin("SCRAM-" + hash, REMOTE, loop);
+        LoginResult challenge = respond(exchange, client.first());
         assertThat(new String(challenge.challenge, UTF_8))
                 .matches("r=" + java.util.regex.Pattern.quote(NONCE) + "[!-+\\--~]{32},s=[A-Za-z0-9+/]{22}==,i=4096");
-        Answer outcome = respond(exchange, client.last(challenge.challenge));
+        LoginResult outcome = respond(exchange, client.last(challenge.challenge));
         assertThat(outcome.principal.name()).isEqualTo("user");
         assertThat(outcome.additional()).isEqualTo("v=" + ScramClient.base64(client.serverSignature));
     }
@@ -80,16 +80,16 @@ class ScramTest {
     @Test
     void shouldAskForTheFirstMessageIfNoneWasSent() {
         var client = new ScramClient("SHA-256", "user", "pencil", NONCE);
-        SaslExchange exchange = authenticator.begin("SCRAM-SHA-256", FAR, loop);
+        SaslExchange exchange = authenticator.begin("SCRAM-SHA-256", REMOTE, loop);
         assertThat(respond(exchange, null).challenge).isEmpty();
-        Answer challenge = respond(exchange, client.first());
+        LoginResult challenge = respond(exchange, client.first());
         assertThat(respond(exchange, client.last(challenge.challenge)).principal.name())
                 .isEqualTo("user");
     }
 
     @Test
     void shouldSendOnlyOneEmptyChallenge() {
-        SaslExchange exchange = authenticator.begin("SCRAM-SHA-256", FAR, loop);
+        SaslExchange exchange = authenticator.begin("SCRAM-SHA-256", REMOTE, loop);
         assertThat(respond(exchange, new byte[0]).challenge).isEmpty();
         assertRefused(respond(exchange, new byte[0]), "incomplete SCRAM message");
     }
@@ -108,17 +108,17 @@ class ScramTest {
         assertRefused(login("IX", "VI"), "wrong password");
         assertRefused(login("user\u0007", "pencil"), "user name contains prohibited characters");
         assertThatThrownBy(
-                () -> Users.of(List.of(new User("IX", "x", Optional.empty(), false, Access.ALL),
-                        new User("\u2168", "x", Optional.empty(), false, Access.ALL))))
+                () -> UserSnapshot.of(List.of(new User("IX", "x", Optional.empty(), false, UserAccess.ALL),
+                        new User("\u2168", "x", Optional.empty(), false, UserAccess.ALL))))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("SASLprep");
     }
 
     @Test
     void shouldRefuseWrongPasswordAndUnknownUserIdentically() {
-        Answer wrong = login("user", "pen");
+        LoginResult wrong = login("user", "pen");
         assertRefused(wrong, "wrong password");
-        Answer unknown = login("nobody", "pencil");
+        LoginResult unknown = login("nobody", "pencil");
         assertThat(((BrokerError.LoginRefused) unknown.refusal).reason())
                 .isEqualTo(((BrokerError.LoginRefused) wrong.refusal).reason());
         assertRefused(unknown, "unknown user, or password not valid for SASLprep (RFC 4013)");
@@ -133,13 +133,13 @@ class ScramTest {
                 .isNotEqualTo(salt("SHA-256", "user"));
         assertThat(salt("SHA-256", "nobody")).isNotEqualTo(salt("SHA-512", "nobody"));
         String before = salt("SHA-256", "user");
-        users.publish(Users.of(List.of(new User("nobody", "now", Optional.empty(), false, Access.ALL))));
+        users.publish(UserSnapshot.of(List.of(new User("nobody", "now", Optional.empty(), false, UserAccess.ALL))));
         assertThat(salt("SHA-256", "user")).isEqualTo(before);
         assertThat(login("nobody", "now").principal.name()).isEqualTo("nobody");
     }
 
     private String salt(String hash, String name) {
-        SaslExchange exchange = authenticator.begin("SCRAM-" + hash, FAR, loop);
+        SaslExchange exchange = authenticator.begin("SCRAM-" + hash, REMOTE, loop);
         byte[] first = new ScramClient(hash, name, "", NONCE).first();
         return new String(respond(exchange, first).challenge, UTF_8).split(",")[1];
     }
@@ -147,8 +147,8 @@ class ScramTest {
     @Test
     void shouldUseFreshNoncePerExchange() {
         byte[] first = new ScramClient("SHA-256", "user", "", NONCE).first();
-        var one = respond(authenticator.begin("SCRAM-SHA-256", FAR, loop), first).challenge;
-        var other = respond(authenticator.begin("SCRAM-SHA-256", FAR, loop), first).challenge;
+        var one = respond(authenticator.begin("SCRAM-SHA-256", REMOTE, loop), first).challenge;
+        var other = respond(authenticator.begin("SCRAM-SHA-256", REMOTE, loop), first).challenge;
         assertThat(one).isNotEqualTo(other);
     }
 
@@ -166,8 +166,8 @@ class ScramTest {
     @Test
     void shouldRefuseChangedGs2Header() {
         var client = new ScramClient("SHA-256", "user", "pencil", NONCE);
-        SaslExchange exchange = authenticator.begin("SCRAM-SHA-256", FAR, loop);
-        Answer challenge = respond(exchange, client.first());
+        SaslExchange exchange = authenticator.begin("SCRAM-SHA-256", REMOTE, loop);
+        LoginResult challenge = respond(exchange, client.first());
         client.gs2Header = "y,,";
         assertRefused(respond(exchange, client.last(challenge.challenge)), "SCRAM channel binding mismatch");
     }
@@ -185,9 +185,9 @@ class ScramTest {
     @Test
     void shouldRefuseReplayedProof() {
         var client = new ScramClient("SHA-256", "user", "pencil", NONCE);
-        SaslExchange listened = authenticator.begin("SCRAM-SHA-256", FAR, loop);
+        SaslExchange listened = authenticator.begin("SCRAM-SHA-256", REMOTE, loop);
         byte[] proof = client.last(respond(listened, client.first()).challenge);
-        SaslExchange replayed = authenticator.begin("SCRAM-SHA-256", FAR, loop);
+        SaslExchange replayed = authenticator.begin("SCRAM-SHA-256", REMOTE, loop);
         respond(replayed, client.first());
         assertRefused(respond(replayed, proof), "SCRAM nonce mismatch");
     }
@@ -201,7 +201,7 @@ class ScramTest {
                 "p=tls-unique,,n=user,r=abc", "p=,,n=user,r=abc", "user", "\0user\0pencil"
             })
     void shouldRefuseMalformedFirstMessage(String first) {
-        assertRefused(respond(authenticator.begin("SCRAM-SHA-256", FAR, loop), first.getBytes(UTF_8)), null);
+        assertRefused(respond(authenticator.begin("SCRAM-SHA-256", REMOTE, loop), first.getBytes(UTF_8)), null);
     }
 
     /** RFC 5802 §7: extensions after the nonce are optional. */
@@ -220,8 +220,8 @@ class ScramTest {
                 "c=biws,r=,p=AAAA", "c=biws,p=AAAA", ",,", "c=biws,r=NONCEx,p=AAAA", "\0user\0pencil"
             })
     void shouldRefuseMalformedFinalMessage(String last) {
-        SaslExchange exchange = authenticator.begin("SCRAM-SHA-256", FAR, loop);
-        Answer challenge = respond(exchange, new ScramClient("SHA-256", "user", "", NONCE).first());
+        SaslExchange exchange = authenticator.begin("SCRAM-SHA-256", REMOTE, loop);
+        LoginResult challenge = respond(exchange, new ScramClient("SHA-256", "user", "", NONCE).first());
         String nonce = new String(challenge.challenge, UTF_8).split(",")[0].substring(2);
         assertRefused(respond(exchange, last.replace("NONCE", nonce).getBytes(UTF_8)), null);
     }
@@ -229,17 +229,17 @@ class ScramTest {
     @Property(tries = 300)
     void shouldRefuseFinalMessageWithAnyBitFlipped(@ForAll @IntRange(max = 3000) int bit) {
         var client = new ScramClient("SHA-256", "user", "pencil", NONCE);
-        SaslExchange exchange = authenticator.begin("SCRAM-SHA-256", FAR, loop);
+        SaslExchange exchange = authenticator.begin("SCRAM-SHA-256", REMOTE, loop);
         byte[] last = client.last(respond(exchange, client.first()).challenge);
         byte[] spoilt = last.clone();
         spoilt[bit / 8 % spoilt.length] ^= (byte) (1 << bit % 8);
-        if (!meansTheSame(last, spoilt)) {
+        if (!decodesEqually(last, spoilt)) {
             assertRefused(respond(exchange, spoilt), null);
         }
     }
 
     /** The last Base64 character has unused bits. */
-    private static boolean meansTheSame(byte[] one, byte[] other) {
+    private static boolean decodesEqually(byte[] one, byte[] other) {
         String[] ones = new String(one, UTF_8).split(",");
         String[] others = new String(other, UTF_8).split(",");
         try {
@@ -258,23 +258,23 @@ class ScramTest {
 
     @Property(tries = 300)
     void shouldFailExactlyOnceOnGarbage(@ForAll byte[] first, @ForAll byte[] second) {
-        SaslExchange exchange = authenticator.begin("SCRAM-SHA-512", FAR, loop);
-        Answer answer = respond(exchange, first);
-        if (answer.challenge != null) {
-            answer = respond(exchange, second);
-            if (answer.challenge == null) {
-                assertRefused(answer, null);
+        SaslExchange exchange = authenticator.begin("SCRAM-SHA-512", REMOTE, loop);
+        LoginResult result = respond(exchange, first);
+        if (result.challenge != null) {
+            result = respond(exchange, second);
+            if (result.challenge == null) {
+                assertRefused(result, null);
             }
         } else {
-            assertRefused(answer, null);
+            assertRefused(result, null);
         }
     }
 
     @Test
     void shouldRejectResponseAfterOutcome() {
-        SaslExchange exchange = authenticator.begin("SCRAM-SHA-256", FAR, loop);
+        SaslExchange exchange = authenticator.begin("SCRAM-SHA-256", REMOTE, loop);
         assertRefused(respond(exchange, "x".getBytes(UTF_8)), null);
-        assertThatThrownBy(() -> exchange.respond(new byte[0], new Answer())).isInstanceOf(IllegalStateException.class);
+        assertThatThrownBy(() -> exchange.respond(new byte[0], new LoginResult())).isInstanceOf(IllegalStateException.class);
     }
 
     @Test
@@ -284,27 +284,27 @@ class ScramTest {
 
     // ------------------------------------------------------------------------------------ test support
 
-    private Answer login(String name, String password) {
+    private LoginResult login(String name, String password) {
         return login(new ScramClient("SHA-256", name, password, NONCE));
     }
 
-    private Answer login(ScramClient client) {
-        SaslExchange exchange = authenticator.begin("SCRAM-SHA-256", FAR, loop);
-        Answer answer = respond(exchange, client.first());
-        return answer.challenge == null ? answer : respond(exchange, client.last(answer.challenge));
+    private LoginResult login(ScramClient client) {
+        SaslExchange exchange = authenticator.begin("SCRAM-SHA-256", REMOTE, loop);
+        LoginResult result = respond(exchange, client.first());
+        return result.challenge == null ? result : respond(exchange, client.last(result.challenge));
     }
 
-    private Answer respond(SaslExchange exchange, byte[] response) {
-        var answer = new Answer();
-        loop.run(() -> exchange.respond(response, answer));
-        assertThat(answer.count).isOne();
-        return answer;
+    private LoginResult respond(SaslExchange exchange, byte[] response) {
+        var result = new LoginResult();
+        loop.run(() -> exchange.respond(response, result));
+        assertThat(result.count).isOne();
+        return result;
     }
 
     /** {@code logged} is the expected end of the log line, or null to skip that check. */
-    private void assertRefused(Answer answer, String logged) {
-        assertThat(answer.principal).isNull();
-        assertThat(answer.refusal).isInstanceOf(BrokerError.LoginRefused.class);
+    private void assertRefused(LoginResult result, String logged) {
+        assertThat(result.principal).isNull();
+        assertThat(result.refusal).isInstanceOf(BrokerError.LoginRefused.class);
         if (logged != null) {
             assertThat(log.messages(Level.WARN).getLast()).startsWith("Login refused ").endsWith(": " + logged);
         }
@@ -312,10 +312,10 @@ class ScramTest {
         loop.advance(Duration.ofSeconds(1).toNanos());
     }
 
-    private static final class Answer implements Reply<SaslStep> {
+    private static final class LoginResult implements Callback<SaslStep> {
 
         private byte[] challenge;
-        private Principal principal;
+        private UserPrincipal principal;
         private byte[] additionalData;
         private BrokerError refusal;
         private int count;
@@ -325,7 +325,7 @@ class ScramTest {
         }
 
         @Override
-        public void done(SaslStep step) {
+        public void onSuccess(SaslStep step) {
             count++;
             switch (step) {
                 case SaslStep.Challenge next -> challenge = next.data();
@@ -337,7 +337,7 @@ class ScramTest {
         }
 
         @Override
-        public void failed(BrokerError error) {
+        public void onFailure(BrokerError error) {
             count++;
             refusal = error;
         }

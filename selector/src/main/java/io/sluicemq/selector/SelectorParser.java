@@ -1,8 +1,8 @@
 package io.sluicemq.selector;
 
-import io.sluicemq.selector.Comparison.Operator;
-import io.sluicemq.selector.Expression.Type;
-import io.sluicemq.selector.Token.Kind;
+import io.sluicemq.selector.ComparisonExpression.Operator;
+import io.sluicemq.selector.SelectorExpression.Type;
+import io.sluicemq.selector.SelectorToken.Kind;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -34,18 +34,18 @@ final class SelectorParser {
     private static final Set<String> HEADER_FIELDS = Set.of(
             "JMSDeliveryMode", "JMSPriority", "JMSMessageID", "JMSTimestamp", "JMSCorrelationID", "JMSType");
 
-    private final Tokens tokens;
-    private Token token;
+    private final SelectorLexer lexer;
+    private SelectorToken token;
     private int depth;
 
     SelectorParser(String text) {
-        this.tokens = new Tokens(text);
+        this.lexer = new SelectorLexer(text);
     }
 
-    Expression parse() throws InvalidSelector {
-        token = tokens.next();
+    SelectorExpression parse() throws InvalidSelectorException {
+        token = lexer.next();
         int begin = token.position();
-        Expression selector = or();
+        SelectorExpression selector = or();
         if (token.kind() != Kind.END) {
             throw unexpected("an operator or the end");
         }
@@ -54,59 +54,59 @@ final class SelectorParser {
 
     // ---- conditions
 
-    private Expression or() throws InvalidSelector {
+    private SelectorExpression or() throws InvalidSelectorException {
         int begin = token.position();
-        Expression first = and();
+        SelectorExpression first = and();
         if (!token.is(Kind.KEYWORD, "OR")) {
             return first;
         }
-        List<Expression> conditions = new ArrayList<>(List.of(condition(first, begin)));
+        List<SelectorExpression> conditions = new ArrayList<>(List.of(condition(first, begin)));
         while (takeKeyword("OR")) {
             int position = token.position();
             conditions.add(condition(and(), position));
         }
-        return new AnyOf(conditions.toArray(Expression[]::new));
+        return new OrExpression(conditions.toArray(SelectorExpression[]::new));
     }
 
-    private Expression and() throws InvalidSelector {
+    private SelectorExpression and() throws InvalidSelectorException {
         int begin = token.position();
-        Expression first = not();
+        SelectorExpression first = not();
         if (!token.is(Kind.KEYWORD, "AND")) {
             return first;
         }
-        List<Expression> conditions = new ArrayList<>(List.of(condition(first, begin)));
+        List<SelectorExpression> conditions = new ArrayList<>(List.of(condition(first, begin)));
         while (takeKeyword("AND")) {
             int position = token.position();
             conditions.add(condition(not(), position));
         }
-        return new AllOf(conditions.toArray(Expression[]::new));
+        return new AndExpression(conditions.toArray(SelectorExpression[]::new));
     }
 
-    private Expression not() throws InvalidSelector {
+    private SelectorExpression not() throws InvalidSelectorException {
         if (!token.is(Kind.KEYWORD, "NOT")) {
             return test();
         }
-        deeper();
+        enterNested();
         advance();
         int position = token.position();
-        Expression negated = new Not(condition(not(), position));
+        SelectorExpression negated = new NotExpression(condition(not(), position));
         depth--;
         return negated;
     }
 
-    private Expression test() throws InvalidSelector {
+    private SelectorExpression test() throws InvalidSelectorException {
         int begin = token.position();
-        Expression left = sum();
+        SelectorExpression left = sum();
         Operator operator = operator();
         if (operator != null) {
             advance();
             int position = token.position();
-            Expression right = sum();
-            if (operator.orders()) {
+            SelectorExpression right = sum();
+            if (operator.isOrdering()) {
                 ordered(left, begin);
                 ordered(right, position);
             }
-            return new Comparison(left, operator, right);
+            return new ComparisonExpression(left, operator, right);
         }
         boolean negated = takeKeyword("NOT");
         if (takeKeyword("BETWEEN")) {
@@ -138,17 +138,17 @@ final class SelectorParser {
         return null;
     }
 
-    private Expression between(Expression operand, boolean negated) throws InvalidSelector {
+    private SelectorExpression between(SelectorExpression operand, boolean negated) throws InvalidSelectorException {
         int position = token.position();
-        Expression low = ordered(sum(), position);
+        SelectorExpression low = ordered(sum(), position);
         if (!takeKeyword("AND")) {
             throw unexpected("AND");
         }
         position = token.position();
-        return new Between(operand, negated, low, ordered(sum(), position));
+        return new BetweenExpression(operand, negated, low, ordered(sum(), position));
     }
 
-    private Expression in(Identifier identifier, boolean negated) throws InvalidSelector {
+    private SelectorExpression in(IdentifierExpression identifier, boolean negated) throws InvalidSelectorException {
         advance();
         takeSymbol("(");
         Set<String> strings = new HashSet<>();
@@ -158,51 +158,51 @@ final class SelectorParser {
             strings.add(takeString());
         }
         takeSymbol(")");
-        return new In(identifier, negated, Set.copyOf(strings));
+        return new InExpression(identifier, negated, Set.copyOf(strings));
     }
 
-    private Expression like(Identifier identifier, boolean negated) throws InvalidSelector {
+    private SelectorExpression like(IdentifierExpression identifier, boolean negated) throws InvalidSelectorException {
         advance();
         int position = token.position();
         String text = takeString();
         int escape = takeKeyword("ESCAPE") ? takeEscape() : -1;
         LikePattern pattern = LikePattern.of(text, escape);
         if (pattern == null) {
-            throw new InvalidSelector("the pattern ends with its escape character", position);
+            throw new InvalidSelectorException("the pattern ends with its escape character", position);
         }
-        return new Like(identifier, negated, pattern);
+        return new LikeExpression(identifier, negated, pattern);
     }
 
-    private int takeEscape() throws InvalidSelector {
+    private int takeEscape() throws InvalidSelectorException {
         int position = token.position();
         String escape = takeString();
         if (escape.codePointCount(0, escape.length()) != 1) {
-            throw new InvalidSelector("ESCAPE takes a string of one character", position);
+            throw new InvalidSelectorException("ESCAPE takes a string of one character", position);
         }
         if (escape.equals("%") || escape.equals("_")) {
-            throw new InvalidSelector("the wildcard " + escape + " cannot be the escape character", position);
+            throw new InvalidSelectorException("the wildcard " + escape + " cannot be the escape character", position);
         }
         return escape.codePointAt(0);
     }
 
-    private Expression isNull(Identifier identifier) throws InvalidSelector {
+    private SelectorExpression isNull(IdentifierExpression identifier) throws InvalidSelectorException {
         advance();
         boolean negated = takeKeyword("NOT");
         if (!takeKeyword("NULL")) {
             throw unexpected(negated ? "NULL" : "NULL or NOT NULL");
         }
-        return new IsNull(identifier, negated);
+        return new IsNullExpression(identifier, negated);
     }
 
     // ---- values
 
-    private Expression sum() throws InvalidSelector {
+    private SelectorExpression sum() throws InvalidSelectorException {
         int begin = token.position();
-        Expression first = product();
+        SelectorExpression first = product();
         if (!isSymbol('+', '-')) {
             return first;
         }
-        List<Expression> operands = new ArrayList<>(List.of(number(first, begin)));
+        List<SelectorExpression> operands = new ArrayList<>(List.of(number(first, begin)));
         StringBuilder operators = new StringBuilder();
         while (isSymbol('+', '-')) {
             operators.append(token.text());
@@ -210,16 +210,16 @@ final class SelectorParser {
             int position = token.position();
             operands.add(number(product(), position));
         }
-        return new Computation(operands.toArray(Expression[]::new), operators.toString().toCharArray());
+        return new ArithmeticExpression(operands.toArray(SelectorExpression[]::new), operators.toString().toCharArray());
     }
 
-    private Expression product() throws InvalidSelector {
+    private SelectorExpression product() throws InvalidSelectorException {
         int begin = token.position();
-        Expression first = signed();
+        SelectorExpression first = signed();
         if (!isSymbol('*', '/')) {
             return first;
         }
-        List<Expression> operands = new ArrayList<>(List.of(number(first, begin)));
+        List<SelectorExpression> operands = new ArrayList<>(List.of(number(first, begin)));
         StringBuilder operators = new StringBuilder();
         while (isSymbol('*', '/')) {
             operators.append(token.text());
@@ -227,38 +227,38 @@ final class SelectorParser {
             int position = token.position();
             operands.add(number(signed(), position));
         }
-        return new Computation(operands.toArray(Expression[]::new), operators.toString().toCharArray());
+        return new ArithmeticExpression(operands.toArray(SelectorExpression[]::new), operators.toString().toCharArray());
     }
 
-    private Expression signed() throws InvalidSelector {
+    private SelectorExpression signed() throws InvalidSelectorException {
         if (!isSymbol('+', '-')) {
             return operand(false);
         }
         boolean minus = token.text().equals("-");
-        deeper();
+        enterNested();
         advance();
         int position = token.position();
-        Expression operand;
+        SelectorExpression operand;
         if (minus && token.kind() == Kind.NUMBER) {
             operand = operand(true);
         } else {
             operand = number(signed(), position);
-            operand = minus ? new Negation(operand) : operand;
+            operand = minus ? new UnaryMinusExpression(operand) : operand;
         }
         depth--;
         return operand;
     }
 
-    private Expression operand(boolean negated) throws InvalidSelector {
-        Token first = token;
+    private SelectorExpression operand(boolean negated) throws InvalidSelectorException {
+        SelectorToken first = token;
         switch (first.kind()) {
             case NUMBER -> {
                 advance();
-                return new Literal(NumberLiteral.of(first, negated));
+                return new LiteralExpression(NumberLiteralParser.parse(first, negated));
             }
             case STRING -> {
                 advance();
-                return new Literal(first.text());
+                return new LiteralExpression(first.text());
             }
             case IDENTIFIER -> {
                 advance();
@@ -266,13 +266,13 @@ final class SelectorParser {
             }
             case KEYWORD -> {
                 if (takeKeyword("TRUE")) {
-                    return new Literal(Boolean.TRUE);
+                    return new LiteralExpression(Boolean.TRUE);
                 }
                 if (takeKeyword("FALSE")) {
-                    return new Literal(Boolean.FALSE);
+                    return new LiteralExpression(Boolean.FALSE);
                 }
                 if (first.text().equals("NULL")) {
-                    throw new InvalidSelector("cannot compare with NULL; use IS NULL", first.position());
+                    throw new InvalidSelectorException("cannot compare with NULL; use IS NULL", first.position());
                 }
                 throw unexpected("a property or a value");
             }
@@ -280,9 +280,9 @@ final class SelectorParser {
                 if (!first.text().equals("(")) {
                     throw unexpected("a property or a value");
                 }
-                deeper();
+                enterNested();
                 advance();
-                Expression inner = or();
+                SelectorExpression inner = or();
                 takeSymbol(")");
                 depth--;
                 return inner;
@@ -293,53 +293,53 @@ final class SelectorParser {
     }
 
     /** §3.8.1.1: only six JMS header fields are selectable. The prefixes JMSX and JMS_ denote properties. */
-    private static Identifier identifier(Token token) throws InvalidSelector {
+    private static IdentifierExpression identifier(SelectorToken token) throws InvalidSelectorException {
         String name = token.text();
         if (name.startsWith("JMS") && !name.startsWith("JMSX") && !name.startsWith("JMS_")
                 && !HEADER_FIELDS.contains(name)) {
-            throw new InvalidSelector(
-                    token.words() + " is not a header field that selectors can use", token.position());
+            throw new InvalidSelectorException(
+                    token.description() + " is not a header field that selectors can use", token.position());
         }
-        return new Identifier(name);
+        return new IdentifierExpression(name);
     }
 
     // ---- types
 
-    private static Expression condition(Expression expression, int position) throws InvalidSelector {
+    private static SelectorExpression condition(SelectorExpression expression, int position) throws InvalidSelectorException {
         return expect(Type.BOOLEAN, expression, position);
     }
 
-    private static Expression number(Expression expression, int position) throws InvalidSelector {
+    private static SelectorExpression number(SelectorExpression expression, int position) throws InvalidSelectorException {
         return expect(Type.NUMBER, expression, position);
     }
 
-    private static Expression expect(Type expected, Expression expression, int position) throws InvalidSelector {
+    private static SelectorExpression expect(Type expected, SelectorExpression expression, int position) throws InvalidSelectorException {
         if (!expression.type().mayBe(expected)) {
-            throw new InvalidSelector(
-                    "expected " + expected.words + ", but found " + expression.type().words, position);
+            throw new InvalidSelectorException(
+                    "expected " + expected.description + ", but found " + expression.type().description, position);
         }
         return expression;
     }
 
-    private static Expression ordered(Expression expression, int position) throws InvalidSelector {
+    private static SelectorExpression ordered(SelectorExpression expression, int position) throws InvalidSelectorException {
         if (!expression.type().mayBe(Type.NUMBER)) {
-            throw new InvalidSelector(
-                    "ordering comparisons require a number, but found " + expression.type().words, position);
+            throw new InvalidSelectorException(
+                    "ordering comparisons require a number, but found " + expression.type().description, position);
         }
         return expression;
     }
 
-    private static Identifier identifier(Expression expression, int position) throws InvalidSelector {
-        if (expression instanceof Identifier identifier) {
+    private static IdentifierExpression identifier(SelectorExpression expression, int position) throws InvalidSelectorException {
+        if (expression instanceof IdentifierExpression identifier) {
             return identifier;
         }
-        throw new InvalidSelector("IN, LIKE and IS NULL require a property name", position);
+        throw new InvalidSelectorException("IN, LIKE and IS NULL require a property name", position);
     }
 
     // ---- tokens
 
-    private void advance() throws InvalidSelector {
-        token = tokens.next();
+    private void advance() throws InvalidSelectorException {
+        token = lexer.next();
     }
 
     private boolean isSymbol(char one, char other) {
@@ -347,7 +347,7 @@ final class SelectorParser {
                 && (token.text().charAt(0) == one || token.text().charAt(0) == other);
     }
 
-    private boolean takeKeyword(String keyword) throws InvalidSelector {
+    private boolean takeKeyword(String keyword) throws InvalidSelectorException {
         if (!token.is(Kind.KEYWORD, keyword)) {
             return false;
         }
@@ -355,14 +355,14 @@ final class SelectorParser {
         return true;
     }
 
-    private void takeSymbol(String symbol) throws InvalidSelector {
+    private void takeSymbol(String symbol) throws InvalidSelectorException {
         if (!token.is(Kind.SYMBOL, symbol)) {
             throw unexpected(symbol);
         }
         advance();
     }
 
-    private String takeString() throws InvalidSelector {
+    private String takeString() throws InvalidSelectorException {
         if (token.kind() != Kind.STRING) {
             throw unexpected("a string in quotes");
         }
@@ -371,13 +371,13 @@ final class SelectorParser {
         return text;
     }
 
-    private void deeper() throws InvalidSelector {
-        if (++depth > Selectors.MAX_DEPTH) {
-            throw new InvalidSelector("expression is nested more than " + Selectors.MAX_DEPTH + " deep", token.position());
+    private void enterNested() throws InvalidSelectorException {
+        if (++depth > SelectorCompiler.MAX_DEPTH) {
+            throw new InvalidSelectorException("expression is nested more than " + SelectorCompiler.MAX_DEPTH + " deep", token.position());
         }
     }
 
-    private InvalidSelector unexpected(String expected) {
-        return new InvalidSelector("expected " + expected + ", but found " + token.words(), token.position());
+    private InvalidSelectorException unexpected(String expected) {
+        return new InvalidSelectorException("expected " + expected + ", but found " + token.description(), token.position());
     }
 }

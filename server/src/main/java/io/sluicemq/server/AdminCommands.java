@@ -1,12 +1,12 @@
 package io.sluicemq.server;
 
-import io.sluicemq.api.users.UserRefused;
-import io.sluicemq.base.option.Problem;
+import io.sluicemq.api.users.UserChangeException;
+import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.broker.engine.BrokerEngine;
-import io.sluicemq.broker.engine.Shortage;
+import io.sluicemq.broker.engine.ResourceAlarm;
 import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.AddressState;
-import io.sluicemq.broker.flow.FullPolicy;
+import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.management.AdminSocket;
 import io.sluicemq.server.config.ConfigException;
 import io.sluicemq.server.users.UserRegistry;
@@ -24,11 +24,11 @@ import tools.jackson.databind.node.ObjectNode;
  * <pre>
  * {"command": "why", "subject": S}    full or blocking addresses, filtered by address or connection name S
  * {"command": "addresses"}            all addresses
- * {"command": "reload"}               {@link Reload}, or "problems" if the file is invalid
+ * {"command": "reload"}               {@link ReloadResult}, or "problems" if the file is invalid
  * {"command": "users"}                reloads the users file: the number of "users", or "problems"
  * </pre>
  */
-final class AdminCommands implements AdminSocket.Commands {
+final class AdminCommands implements AdminSocket.Handler {
 
     /** Maximum addresses per response; the response reports how many were omitted. */
     private static final int MAX_STATES = 10_000;
@@ -46,7 +46,7 @@ final class AdminCommands implements AdminSocket.Commands {
     private final UserRegistry users;
 
     interface Reloading {
-        Reload reload(String by) throws ConfigException;
+        ReloadResult reload(String actor) throws ConfigException;
     }
 
     AdminCommands(BrokerEngine engine, Reloading reloading, UserRegistry users) {
@@ -56,14 +56,14 @@ final class AdminCommands implements AdminSocket.Commands {
     }
 
     @Override
-    public CompletableFuture<ObjectNode> run(ObjectNode request) {
+    public CompletableFuture<ObjectNode> handle(ObjectNode request) {
         String command = request.path("command").asString("");
         return switch (command) {
             case "why" -> {
                 String subject = request.path("subject").asString(null);
                 yield engine.addressStates(null, null, false)
                         .thenApply(states -> answer(why(states, subject)))
-                        .thenCombine(engine.shortage(), AdminCommands::with);
+                        .thenCombine(engine.resourceAlarm(), AdminCommands::with);
             }
             case "addresses" -> engine.addressStates(null, null, false).thenApply(AdminCommands::answer);
             case "reload" -> reload();
@@ -75,12 +75,12 @@ final class AdminCommands implements AdminSocket.Commands {
 
     private CompletableFuture<ObjectNode> reload() {
         try {
-            Reload reload = reloading.reload(SOCKET);
-            ObjectNode answer = JSON.createObjectNode();
-            answer.put("file", reload.file().toString());
-            reload.applied().forEach(answer.putArray("applied")::add);
-            reload.needRestart().forEach(answer.putArray("needRestart")::add);
-            return CompletableFuture.completedFuture(answer);
+            ReloadResult reload = reloading.reload(SOCKET);
+            ObjectNode response = JSON.createObjectNode();
+            response.put("file", reload.file().toString());
+            reload.applied().forEach(response.putArray("applied")::add);
+            reload.needRestart().forEach(response.putArray("needRestart")::add);
+            return CompletableFuture.completedFuture(response);
         } catch (ConfigException e) {
             return CompletableFuture.completedFuture(problems(e));
         } catch (IllegalStateException e) {
@@ -91,37 +91,37 @@ final class AdminCommands implements AdminSocket.Commands {
     private CompletableFuture<ObjectNode> users() {
         try {
             return CompletableFuture.completedFuture(
-                    JSON.createObjectNode().put("users", users.readAgain("sluicemq user, " + SOCKET)));
+                    JSON.createObjectNode().put("users", users.reloadFile("sluicemq user, " + SOCKET)));
         } catch (ConfigException e) {
             return CompletableFuture.completedFuture(problems(e));
-        } catch (UserRefused e) {
+        } catch (UserChangeException e) {
             return CompletableFuture.failedFuture(e);
         }
     }
 
-    private static ObjectNode problems(ConfigException wrong) {
-        ObjectNode answer = JSON.createObjectNode();
-        ArrayNode problems = answer.putArray("problems");
-        wrong.problems().stream().map(Problem::toString).forEach(problems::add);
-        return answer;
+    private static ObjectNode problems(ConfigException error) {
+        ObjectNode response = JSON.createObjectNode();
+        ArrayNode problems = response.putArray("problems");
+        error.problems().stream().map(ConfigProblem::toString).forEach(problems::add);
+        return response;
     }
 
     private static ObjectNode answer(List<AddressState> states) {
-        ObjectNode answer = JSON.createObjectNode();
-        ArrayNode array = answer.putArray("addresses");
+        ObjectNode response = JSON.createObjectNode();
+        ArrayNode array = response.putArray("addresses");
         states.stream()
                 .sorted(Comparator.comparing(AddressState::virtualHost)
                         .thenComparing(AddressState::address)
                         .thenComparing(AddressState::kind))
                 .limit(MAX_STATES)
                 .forEach(state -> array.add(JSON.valueToTree(state)));
-        answer.put("leftOff", Math.max(0, states.size() - MAX_STATES));
-        return answer;
+        response.put("leftOff", Math.max(0, states.size() - MAX_STATES));
+        return response;
     }
 
-    private static ObjectNode with(ObjectNode answer, Optional<Shortage> shortage) {
-        shortage.ifPresent(found -> answer.set("shortage", JSON.valueToTree(found)));
-        return answer;
+    private static ObjectNode with(ObjectNode response, Optional<ResourceAlarm> shortage) {
+        shortage.ifPresent(found -> response.set("shortage", JSON.valueToTree(found)));
+        return response;
     }
 
     /** Selects the addresses and blocked producers that match {@code subject}. */
@@ -156,7 +156,7 @@ final class AdminCommands implements AdminSocket.Commands {
 
     private static boolean isFull(AddressState state) {
         AddressLimits limits = state.limits();
-        if (limits.policy() == FullPolicy.PAGE) {
+        if (limits.policy() == AddressFullPolicy.PAGE) {
             return isUsed(state.usedBytes(), limits.pageLimitBytes());
         }
         return isUsed(state.usedBytes(), limits.maxBytes()) || isUsed(state.usedMessages(), limits.maxMessages());

@@ -11,10 +11,10 @@ import java.util.Map;
  * @param data the data directory; {@code ./data} if not configured anywhere
  * @param port the port to listen on; 0 picks a free port
  * @param set assignments such as {@code limits.heartbeat=30s}
- * @param environment the process environment (see {@link Overrides})
+ * @param environment the process environment (see {@link ConfigOverrideParser})
  */
 public record ServeOptions(
-        Path config, Path data, String host, Integer port, Integer loops, List<String> set,
+        Path config, Path data, String host, Integer port, Integer ioThreads, List<String> set,
         Map<String, String> environment) {
 
     public ServeOptions {

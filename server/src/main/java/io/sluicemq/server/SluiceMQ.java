@@ -2,17 +2,17 @@ package io.sluicemq.server;
 
 import io.sluicemq.api.Authenticator;
 import io.sluicemq.api.Protocol;
-import io.sluicemq.api.operate.Operations;
-import io.sluicemq.api.operate.ServerOperations.ListenerView;
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.ServerAdmin.ListenerView;
 import io.sluicemq.api.users.UserDirectory;
-import io.sluicemq.base.Audit;
+import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
-import io.sluicemq.base.TaskFailures;
+import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.base.option.HostPort;
-import io.sluicemq.base.option.InvalidValue;
-import io.sluicemq.base.option.Place;
-import io.sluicemq.base.option.Problem;
-import io.sluicemq.base.option.Settings;
+import io.sluicemq.base.option.InvalidOptionValueException;
+import io.sluicemq.base.option.ConfigLocation;
+import io.sluicemq.base.option.ConfigProblem;
+import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.broker.engine.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerCounters;
 import io.sluicemq.broker.engine.BrokerEngine;
@@ -20,37 +20,37 @@ import io.sluicemq.broker.engine.BrokerStore;
 import io.sluicemq.broker.flow.AddressSettings;
 import io.sluicemq.broker.flow.AddressState;
 import io.sluicemq.management.AdminSocket;
-import io.sluicemq.management.console.Console;
+import io.sluicemq.management.console.ConsoleRoutes;
 import io.sluicemq.management.http.HttpApi;
 import io.sluicemq.management.http.HttpOptions;
 import io.sluicemq.management.http.HttpServer;
-import io.sluicemq.management.http.Route;
+import io.sluicemq.management.http.HttpRoute;
 import io.sluicemq.management.metrics.HealthRoutes;
 import io.sluicemq.management.metrics.MetricsRoutes;
-import io.sluicemq.server.config.AddressesSection;
-import io.sluicemq.server.config.ConfigDifference;
+import io.sluicemq.server.config.AddressConfigKeys;
+import io.sluicemq.server.config.ConfigDiff;
 import io.sluicemq.server.config.ConfigException;
 import io.sluicemq.server.config.HttpConfig;
-import io.sluicemq.server.config.HttpSection;
-import io.sluicemq.server.config.KeyPath;
+import io.sluicemq.server.config.HttpConfigKeys;
+import io.sluicemq.server.config.ConfigKeyPath;
 import io.sluicemq.server.config.LimitsConfig;
 import io.sluicemq.server.config.ListenerConfig;
-import io.sluicemq.server.config.ListenersSection;
+import io.sluicemq.server.config.ListenerConfigKeys;
 import io.sluicemq.server.config.ServerConfig;
-import io.sluicemq.server.config.ServerOptions;
+import io.sluicemq.server.config.ServerConfigKeys;
 import io.sluicemq.server.config.TlsConfig;
-import io.sluicemq.server.data.DataFolder;
-import io.sluicemq.server.data.DataFolderRefused;
-import io.sluicemq.server.data.DurableStore;
+import io.sluicemq.server.data.DataDirectory;
+import io.sluicemq.server.data.DataDirectoryException;
+import io.sluicemq.server.data.JournalLoader;
 import io.sluicemq.server.users.UserRegistry;
-import io.sluicemq.store.LogState;
+import io.sluicemq.store.JournalState;
 import io.sluicemq.transport.ListenException;
-import io.sluicemq.transport.Listener;
+import io.sluicemq.transport.TcpListener;
 import io.sluicemq.transport.ListenerCounters;
 import io.sluicemq.transport.ListenerOptions;
-import io.sluicemq.transport.NettyLoops;
-import io.sluicemq.transport.SocketKind;
-import io.sluicemq.transport.Tls;
+import io.sluicemq.transport.NettyLoopGroup;
+import io.sluicemq.transport.SocketIoBackend;
+import io.sluicemq.transport.TlsServerContext;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.URLEncoder;
@@ -90,65 +90,65 @@ public final class SluiceMQ implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SluiceMQ.class);
 
     /** Time for clients to complete the close handshake. */
-    private static final Duration GOODBYE_LIMIT = Duration.ofSeconds(4);
+    private static final Duration CONNECTION_CLOSE_TIMEOUT = Duration.ofSeconds(4);
 
     /** Additional time to force the remaining connections closed. */
-    private static final Duration CUT_LIMIT = Duration.ofSeconds(1);
+    private static final Duration FORCE_CLOSE_TIMEOUT = Duration.ofSeconds(1);
 
-    private static final Duration REST_LIMIT = Duration.ofSeconds(4);
+    private static final Duration CHECKPOINT_TIMEOUT = Duration.ofSeconds(4);
 
-    private static final Duration CLOSE_LIMIT = Duration.ofSeconds(4);
+    private static final Duration JOURNAL_CLOSE_TIMEOUT = Duration.ofSeconds(4);
 
     /** An event loop that does not respond within this time is considered stuck. */
-    private static final Duration LIVE_LIMIT = Duration.ofSeconds(5);
-    private static final Duration SOON = Duration.ofDays(14);
+    private static final Duration LIVENESS_TIMEOUT = Duration.ofSeconds(5);
+    private static final Duration EXPIRY_WARNING_PERIOD = Duration.ofDays(14);
 
-    private static final String HTTP_TLS = HttpSection.HTTP.key() + "." + HttpSection.HTTP_TLS.key();
+    private static final String HTTP_TLS = HttpConfigKeys.HTTP.key() + "." + HttpConfigKeys.HTTP_TLS.key();
     private static final String LOOPBACK = "127.0.0.1";
-    private static final Duration GATHER_LIMIT = Duration.ofSeconds(30);
+    private static final Duration QUERY_TIMEOUT = Duration.ofSeconds(30);
 
-    private final DataFolder data;
-    private final NettyLoops loops;
-    private final TaskFailures failures;
+    private final DataDirectory data;
+    private final NettyLoopGroup loops;
+    private final TaskFailureHandler failures;
     private final BrokerEngine engine;
     private final BrokerStore store;
     private final CompletableFuture<String> failure;
-    private final Map<String, Listener> listeners;
+    private final Map<String, TcpListener> listeners;
     private final UserRegistry users;
     private final Map<String, HostPort> addresses = new LinkedHashMap<>();
     private final Map<String, String> schemes = new HashMap<>();
-    private final ConfigSource.Reading started;
+    private final ConfigSource.LoadedConfig started;
     /** The most recently loaded configuration. */
-    private ConfigSource.Reading current;
+    private ConfigSource.LoadedConfig current;
     private final Object reloading = new Object();
     private AdminSocket admin;
     /** Null if HTTP is disabled, as is the next field. */
     private HttpServer http;
     private MetricsRoutes metrics;
     /** Null for plain HTTP. */
-    private Tls httpTls;
-    private AddressSettings limitsNow;
-    private final RunTimeLimits setAtRunTime = new RunTimeLimits(SluiceMQ::limitsOf);
+    private TlsServerContext httpTls;
+    private AddressSettings addressSettings;
+    private final RuntimeAddressOverrides overrides = new RuntimeAddressOverrides(SluiceMQ::parseRule);
 
-    private final VirtualHostLimits hostLimits;
+    private final VirtualHostLimitRegistry hostLimits;
     private volatile boolean stopped;
 
     private SluiceMQ(
-            DataFolder data,
-            NettyLoops loops,
-            TaskFailures failures,
+            DataDirectory data,
+            NettyLoopGroup loops,
+            TaskFailureHandler failures,
             BrokerEngine engine,
             BrokerStore store,
             CompletableFuture<String> failure,
-            Map<String, Listener> listeners,
-            ConfigSource.Reading reading,
+            Map<String, TcpListener> listeners,
+            ConfigSource.LoadedConfig loaded,
             UserRegistry users) {
         this.users = users;
-        this.started = reading;
-        this.current = reading;
-        this.limitsNow = reading.config().addressSettings();
-        this.hostLimits = new VirtualHostLimits(engine, reading.config());
-        this.httpTls = reading.config().http().enabled() ? reading.httpTls() : null;
+        this.started = loaded;
+        this.current = loaded;
+        this.addressSettings = loaded.config().addressSettings();
+        this.hostLimits = new VirtualHostLimitRegistry(engine, loaded.config());
+        this.httpTls = loaded.config().http().enabled() ? loaded.httpTls() : null;
         this.store = store;
         this.failure = failure;
         this.data = data;
@@ -156,7 +156,7 @@ public final class SluiceMQ implements AutoCloseable {
         this.failures = failures;
         this.engine = engine;
         this.listeners = listeners;
-        for (ListenerConfig listener : reading.config().listeners()) {
+        for (ListenerConfig listener : loaded.config().listeners()) {
             int port = listeners.get(listener.name()).address().getPort();
             addresses.put(listener.name(), new HostPort(listener.address().host(), port));
             schemes.put(listener.name(), listener.scheme() + "://");
@@ -168,59 +168,59 @@ public final class SluiceMQ implements AutoCloseable {
         return new SluiceMQBuilder();
     }
 
-    static SluiceMQ start(ConfigSource.Reading reading) {
-        ServerConfig config = reading.config();
-        DataFolder data = openData(config.data());
+    static SluiceMQ start(ConfigSource.LoadedConfig loaded) {
+        ServerConfig config = loaded.config();
+        DataDirectory data = openData(config.data());
         BrokerStore store = null;
-        NettyLoops loops = null;
+        NettyLoopGroup loops = null;
         UserRegistry users = null;
-        Map<String, Listener> listeners = new LinkedHashMap<>();
+        Map<String, TcpListener> listeners = new LinkedHashMap<>();
         try {
             store = openStore(data, config);
-            TaskFailures failures = new TaskFailures();
-            loops = new NettyLoops(config.loops(), SocketKind.preferred(), failures, config.longestRest());
+            TaskFailureHandler failures = new TaskFailureHandler();
+            loops = new NettyLoopGroup(config.ioThreads(), SocketIoBackend.preferred(), failures, config.maxReadDelay());
             BrokerConfig brokerConfig = new BrokerConfig(config.virtualHosts(), config.limits().messageMemory())
-                    .withFormats(Protocols.formats())
+                    .withFormats(ProtocolFactory.formats())
                     .withAddressSettings(config.addressSettings())
                     .withVirtualHostLimits(config.virtualHostLimits())
-                    .withFilters(Protocols::selector);
+                    .withFilters(ProtocolFactory::selector);
             CompletableFuture<String> failure = new CompletableFuture<>();
             BrokerEngine engine = new BrokerEngine(brokerConfig, loops.all(), store, state -> {
-                if (state.kind() == LogState.Kind.FAILED) {
+                if (state.kind() == JournalState.Kind.FAILED) {
                     failure.complete(state.reason());
                 }
             });
             engine.hostLimits(config.hostLimits());
             List<Runnable> usersChanged = new CopyOnWriteArrayList<>(List.of(engine::accessChanged));
             users = new UserRegistry(
-                    config, reading.stored(), reading.users(), () -> usersChanged.forEach(Runnable::run));
-            CountedLogins authenticator = new CountedLogins(users.authenticator());
-            List<Protocol> protocols = Protocols.of(engine, authenticator, config);
+                    config, loaded.stored(), loaded.users(), () -> usersChanged.forEach(Runnable::run));
+            CountingAuthenticator authenticator = new CountingAuthenticator(users.authenticator());
+            List<Protocol> protocols = ProtocolFactory.of(engine, authenticator, config);
             for (ListenerConfig listener : config.listeners()) {
                 listeners.put(
                         listener.name(),
                         open(
                                 listener, loops, protocols,
                                 listenerOptions(listener.address(), config.limits())
-                                        .withTls(reading.tls().get(listener.name()))));
+                                        .withTls(loaded.tls().get(listener.name()))));
             }
-            SluiceMQ broker = new SluiceMQ(data, loops, failures, engine, store, failure, listeners, reading, users);
+            SluiceMQ broker = new SluiceMQ(data, loops, failures, engine, store, failure, listeners, loaded, users);
             broker.openHttp(
                     authenticator,
-                    new Measured(
+                    new ServerMetricsCollector(
                             loops, failures, broker.listeners, authenticator, store,
                             data == null ? null : data.path()));
             if (broker.http != null) {
-                usersChanged.add(broker.http::usersChanged);
+                usersChanged.add(broker.http::onUsersChanged);
             }
             users = null;
             listeners = Map.of();
             loops = null;
             store = null;
             data = null;
-            broker.warnOfGuests();
-            warnOfReadableKeys(config);
-            reading.tls().forEach(SluiceMQ::warnOfTheEnd);
+            broker.warnIfOnlyGuest();
+            warnIfKeysReadable(config);
+            loaded.tls().forEach(SluiceMQ::warnIfExpiring);
             broker.stopOnFailure();
             broker.openAdminSocket();
             return broker;
@@ -230,36 +230,36 @@ public final class SluiceMQ implements AutoCloseable {
         }
     }
 
-    private void openHttp(Authenticator authenticator, Measured measured) {
+    private void openHttp(Authenticator authenticator, ServerMetricsCollector collector) {
         HttpConfig config = config().http();
         if (!config.enabled()) {
             return;
         }
-        Operations operations = engine.operations(Protocols::published);
-        OperatedServer server = new OperatedServer(
-                this, authenticator, engine.home(), operations, measured);
+        BrokerAdmin operations = engine.operations(ProtocolFactory::toMessage);
+        LocalServerAdmin server = new LocalServerAdmin(
+                this, authenticator, engine.homeLoop(), operations, collector);
         HttpOptions options = HttpOptions.of(config.address().host(), config.address().port());
         options = options.withLimits(config.maxConnections(), options.maxRequests(), config.maxRequestSize())
-                .withTimes(config.requestTimeLimit(), options.answerTimeLimit())
-                .withTls(started.httpTls() == null ? null : spoken(started.httpTls()));
+                .withTimeouts(config.requestTimeout(), options.responseTimeout())
+                .withTls(started.httpTls() == null ? null : toHttpTls(started.httpTls()));
         metrics = new MetricsRoutes(operations, server, config.metrics());
-        Duration limit = options.answerTimeLimit();
+        Duration timeout = options.responseTimeout();
         try {
             http = HttpServer.open(options, () -> {
-                List<Route> routes = new ArrayList<>(metrics.routes());
-                routes.addAll(new HealthRoutes(operations, server, LIVE_LIMIT).routes());
-                routes.addAll(Console.routes());
-                return new HttpApi(operations, server, routes, limit);
+                List<HttpRoute> routes = new ArrayList<>(metrics.routes());
+                routes.addAll(new HealthRoutes(operations, server, LIVENESS_TIMEOUT).routes());
+                routes.addAll(ConsoleRoutes.routes());
+                return new HttpApi(operations, server, routes, timeout);
             });
         } catch (IOException e) {
-            throw new StartFailure(
+            throw new StartupException(
                     "cannot listen on " + config.address() + " for HTTP: " + e.getMessage()
                             + " (change http.port, or set http.enabled=false)",
                     e);
         }
     }
 
-    private static HttpOptions.Tls spoken(Tls tls) {
+    private static HttpOptions.Tls toHttpTls(TlsServerContext tls) {
         return new HttpOptions.Tls(tls.context(), tls.versions());
     }
 
@@ -278,7 +278,7 @@ public final class SluiceMQ implements AutoCloseable {
         return stopped;
     }
 
-    Settings settings() {
+    ConfigValues settings() {
         synchronized (reloading) {
             return current.settings();
         }
@@ -309,34 +309,34 @@ public final class SluiceMQ implements AutoCloseable {
         }
     }
 
-    private static Listener open(
-            ListenerConfig listener, NettyLoops loops, List<Protocol> protocols, ListenerOptions options) {
+    private static TcpListener open(
+            ListenerConfig listener, NettyLoopGroup loops, List<Protocol> protocols, ListenerOptions options) {
         try {
-            return Listener.open(loops, protocols, options);
+            return TcpListener.open(loops, protocols, options);
         } catch (ListenException e) {
-            String otherwise = e.getMessage().endsWith("in use")
-                    ? " (change " + (listener.name().equals(ListenersSection.DEFAULT_LISTENER) ? "--port or " : "")
+            String hint = e.getMessage().endsWith("in use")
+                    ? " (change " + (listener.name().equals(ListenerConfigKeys.DEFAULT_LISTENER) ? "--port or " : "")
                             + "listeners." + listener.name() + ".port)"
                     : "";
-            throw new StartFailure(e.getMessage() + otherwise, e);
+            throw new StartupException(e.getMessage() + hint, e);
         }
     }
 
-    private static BrokerStore openStore(DataFolder data, ServerConfig config) {
+    private static BrokerStore openStore(DataDirectory data, ServerConfig config) {
         try {
             return data == null
                     ? null
-                    : DurableStore.open(
+                    : JournalLoader.open(
                             data, config.storage(), config.virtualHosts(), config.limits());
-        } catch (DataFolderRefused e) {
-            throw new StartFailure(e.getMessage(), e);
+        } catch (DataDirectoryException e) {
+            throw new StartupException(e.getMessage(), e);
         }
     }
 
     /** After a journal failure the broker can no longer guarantee durability, so it stops. */
     private void stopOnFailure() {
         failure.thenAccept(reason -> {
-            LogEvent.STOPS_FOR_FAILED_LOG.log(LOG, "Stopping the broker because the journal failed: {}", reason);
+            LogEvent.STOPPING_AFTER_JOURNAL_FAILURE.log(LOG, "Stopping the broker because the journal failed: {}", reason);
             Thread.ofPlatform().name("sluicemq-stop").start(this::stop);
         });
     }
@@ -346,30 +346,30 @@ public final class SluiceMQ implements AutoCloseable {
         return failure.copy();
     }
 
-    private void warnOfGuests() {
+    private void warnIfOnlyGuest() {
         boolean open = listeners.values().stream()
                 .anyMatch(listener -> !listener.address().getAddress().isLoopbackAddress());
         if (open && users.hasOnlyGuest()) {
-            LogEvent.NOBODY_CAN_LOG_IN.log(LOG,
+            LogEvent.NO_REMOTE_USERS.log(LOG,
                     "Remote clients cannot log in: no users are configured and guest is restricted to loopback");
         }
     }
 
-    private static void warnOfReadableKeys(ServerConfig config) {
+    private static void warnIfKeysReadable(ServerConfig config) {
         for (ListenerConfig listener : config.listeners()) {
-            if (listener.tls() != null && isReadByAll(listener.tls().key())) {
+            if (listener.tls() != null && isWorldReadable(listener.tls().key())) {
                 LogEvent.KEY_READABLE.log(LOG, "TLS private key {} of listener {} is world-readable",
                         listener.tls().key(), listener.name());
             }
         }
         TlsConfig http = config.http().tls();
-        if (config.http().enabled() && http != null && isReadByAll(http.key())) {
+        if (config.http().enabled() && http != null && isWorldReadable(http.key())) {
             LogEvent.KEY_READABLE.log(LOG, "TLS private key {} for HTTP is world-readable", http.key());
         }
     }
 
     /** Returns false if the permissions cannot be determined. */
-    private static boolean isReadByAll(Path file) {
+    private static boolean isWorldReadable(Path file) {
         try {
             return Files.getPosixFilePermissions(file).contains(PosixFilePermission.OTHERS_READ);
         } catch (IOException | UnsupportedOperationException e) {
@@ -378,18 +378,18 @@ public final class SluiceMQ implements AutoCloseable {
         }
     }
 
-    private static DataFolder openData(Path path) {
+    private static DataDirectory openData(Path path) {
         try {
-            return path == null ? null : DataFolder.open(path);
-        } catch (DataFolderRefused e) {
-            throw new StartFailure(e.getMessage() + (e.isInUse() ? " (choose another with --data)" : ""), e);
+            return path == null ? null : DataDirectory.open(path);
+        } catch (DataDirectoryException e) {
+            throw new StartupException(e.getMessage() + (e.isInUse() ? " (choose another with --data)" : ""), e);
         }
     }
 
     private static ListenerOptions listenerOptions(HostPort address, LimitsConfig limits) {
         ListenerOptions defaults = ListenerOptions.of(address.host(), address.port());
         return defaults.withLimits(limits.maxConnections(), limits.maxUnauthenticatedConnections())
-                .withTimes(limits.handshakeTimeLimit(), defaults.closeLimit());
+                .withTimeouts(limits.handshakeTimeout(), defaults.closeTimeout());
     }
 
     /** The port of the listener named {@code amqp}, or of the first listener if none has that name. */
@@ -426,8 +426,8 @@ public final class SluiceMQ implements AutoCloseable {
     }
 
     private String amqpListener() {
-        return listeners.containsKey(ListenersSection.DEFAULT_LISTENER)
-                ? ListenersSection.DEFAULT_LISTENER
+        return listeners.containsKey(ListenerConfigKeys.DEFAULT_LISTENER)
+                ? ListenerConfigKeys.DEFAULT_LISTENER
                 : listeners.keySet().iterator().next();
     }
 
@@ -449,7 +449,7 @@ public final class SluiceMQ implements AutoCloseable {
 
     /** The data directory; empty for an in-memory broker. */
     public Optional<Path> data() {
-        return Optional.ofNullable(data).map(DataFolder::path);
+        return Optional.ofNullable(data).map(DataDirectory::path);
     }
 
     /**
@@ -458,20 +458,20 @@ public final class SluiceMQ implements AutoCloseable {
      *
      * @throws IllegalArgumentException if the settings are invalid; nothing is changed
      */
-    public void addressSettings(List<AddressSetting> rules) {
+    public void addressSettings(List<AddressOptions> rules) {
         requireRunning();
-        Place place = Place.of("the call");
-        Settings settings = new Settings(ServerOptions.ROOT, place);
-        List<Problem> problems = new ArrayList<>();
-        rules.forEach(rule -> rule.addTo(settings, place, problems));
+        ConfigLocation location = ConfigLocation.of("the call");
+        ConfigValues settings = new ConfigValues(ServerConfigKeys.ROOT, location);
+        List<ConfigProblem> problems = new ArrayList<>();
+        rules.forEach(rule -> rule.addTo(settings, location, problems));
         try {
             AddressSettings next = ServerConfig.of(settings, problems).addressSettings();
             synchronized (reloading) {
-                apply(new AddressSettings(next.rules(), limitsNow.topics()));
-                setAtRunTime.replaced();
+                apply(new AddressSettings(next.rules(), addressSettings.topics()));
+                overrides.onReplaced();
             }
         } catch (ConfigException e) {
-            throw new IllegalArgumentException(StartFailure.of(e).getMessage(), e);
+            throw new IllegalArgumentException(StartupException.of(e).getMessage(), e);
         }
     }
 
@@ -482,59 +482,59 @@ public final class SluiceMQ implements AutoCloseable {
      */
     void limitAddresses(String match, Map<String, String> limits) {
         requireRunning();
-        AddressSettings.Rule said = limitsOf(match, limits);
+        AddressSettings.Rule parsed = parseRule(match, limits);
         synchronized (reloading) {
             List<AddressSettings.Rule> rules = new ArrayList<>();
-            for (AddressSettings.Rule rule : limitsNow.rules()) {
+            for (AddressSettings.Rule rule : addressSettings.rules()) {
                 if (rule.match().equals(match)) {
-                    said = said.over(rule);
+                    parsed = parsed.withDefaults(rule);
                 } else {
                     rules.add(rule);
                 }
             }
-            rules.add(said);
-            apply(new AddressSettings(rules, limitsNow.topics()));
-            setAtRunTime.set(match, limits);
+            rules.add(parsed);
+            apply(new AddressSettings(rules, addressSettings.topics()));
+            overrides.set(match, limits);
         }
     }
 
-    private static AddressSettings.Rule limitsOf(String match, Map<String, String> limits) {
-        Place place = Place.of("the request");
-        List<Problem> problems = new ArrayList<>();
-        Settings settings = new Settings(ServerOptions.ROOT, place);
-        Settings section = settings.add(AddressesSection.ADDRESS_SETTINGS, place);
+    private static AddressSettings.Rule parseRule(String match, Map<String, String> limits) {
+        ConfigLocation location = ConfigLocation.of("the request");
+        List<ConfigProblem> problems = new ArrayList<>();
+        ConfigValues settings = new ConfigValues(ServerConfigKeys.ROOT, location);
+        ConfigValues section = settings.add(AddressConfigKeys.ADDRESS_SETTINGS, location);
         try {
-            section.set(AddressesSection.MATCH, match, place);
-        } catch (InvalidValue e) {
+            section.set(AddressConfigKeys.MATCH, match, location);
+        } catch (InvalidOptionValueException e) {
             throw new IllegalArgumentException("'" + match + "': expected " + e.expected(), e);
         }
-        limits.forEach((name, value) -> set(section, name, value, place, problems));
+        limits.forEach((name, value) -> set(section, name, value, location, problems));
         try {
             return ServerConfig.of(settings, problems).addressSettings().rules().getFirst();
         } catch (ConfigException e) {
-            throw new IllegalArgumentException(StartFailure.of(e).getMessage(), e);
+            throw new IllegalArgumentException(StartupException.of(e).getMessage(), e);
         }
     }
 
     /** The overrides set by {@link #limitAddresses} since the last reload, by pattern. */
-    Map<String, Map<String, String>> limitsSetAtRunTime() {
-        return setAtRunTime.all();
+    Map<String, Map<String, String>> runtimeLimits() {
+        return overrides.all();
     }
 
-    VirtualHostLimits hostLimits() {
+    VirtualHostLimitRegistry hostLimits() {
         return hostLimits;
     }
 
-    private static void set(Settings section, String name, String value, Place place, List<Problem> problems) {
+    private static void set(ConfigValues section, String name, String value, ConfigLocation location, List<ConfigProblem> problems) {
         try {
-            KeyPath.of(name, place).set(section, value, problems);
-        } catch (InvalidValue e) {
-            problems.add(Problem.of(place, name, "invalid key '" + name + "': expected " + e.expected()));
+            ConfigKeyPath.of(name, location).set(section, value, problems);
+        } catch (InvalidOptionValueException e) {
+            problems.add(ConfigProblem.of(location, name, "invalid key '" + name + "': expected " + e.expected()));
         }
     }
 
     private void apply(AddressSettings settings) {
-        limitsNow = settings;
+        addressSettings = settings;
         await(engine.addressSettings(settings), "applying address settings");
     }
 
@@ -544,64 +544,64 @@ public final class SluiceMQ implements AutoCloseable {
      * @throws ConfigException if the configuration is invalid; nothing is changed
      * @throws IllegalStateException if the broker was started without a file or has been stopped
      */
-    public Reload reload() throws ConfigException {
+    public ReloadResult reload() throws ConfigException {
         return reload("the embedding application");
     }
 
-    /** @param by the actor recorded in the audit log */
-    Reload reload(String by) throws ConfigException {
+    /** @param actor the actor recorded in the audit log */
+    ReloadResult reload(String actor) throws ConfigException {
         requireRunning();
         if (started.source().file() == null) {
             throw new IllegalStateException("this broker was started without a configuration file");
         }
         synchronized (reloading) {
-            ConfigSource.Reading next = started.source().read();
-            users.replace(next.config(), next.stored(), next.users(), by);
-            AddressSettings before = limitsNow;
+            ConfigSource.LoadedConfig next = started.source().read();
+            users.replace(next.config(), next.stored(), next.users(), actor);
+            AddressSettings before = addressSettings;
             apply(next.config().addressSettings());
-            List<String> undone = setAtRunTime.undoneBy(before, limitsNow);
-            VirtualHostLimits.Replaced hosts = hostLimits.replace(next.config());
-            List<String> applied = ConfigDifference.keys(current.settings(), next.settings());
-            List<String> needRestart = ConfigDifference.keys(started.settings(), next.settings());
-            applied.retainAll(Reload.AT_ONCE);
-            needRestart.removeAll(Reload.AT_ONCE);
-            certificates(next, applied, needRestart);
-            applied.addAll(undone);
-            applied.addAll(hosts.undone());
-            hosts.later().forEach(name -> needRestart.add("virtual-host-limits of '" + name + "', which had none"));
+            List<String> reverted = overrides.revert(before, addressSettings);
+            VirtualHostLimitRegistry.ReloadOutcome hosts = hostLimits.replace(next.config());
+            List<String> applied = ConfigDiff.keys(current.settings(), next.settings());
+            List<String> needRestart = ConfigDiff.keys(started.settings(), next.settings());
+            applied.retainAll(ReloadResult.RELOADABLE);
+            needRestart.removeAll(ReloadResult.RELOADABLE);
+            reloadTls(next, applied, needRestart);
+            applied.addAll(reverted);
+            applied.addAll(hosts.reverted());
+            hosts.needRestart().forEach(name -> needRestart.add("virtual-host-limits of '" + name + "', which had none"));
             current = next;
-            Reload reload = new Reload(next.source().file(), applied, needRestart);
-            LogEvent.CONFIGURATION_READ.log(LOG, "{}", reload);
-            Audit.changed(LogEvent.CONFIGURATION_READ_BY, by, reload.toString());
+            ReloadResult reload = new ReloadResult(next.source().file(), applied, needRestart);
+            LogEvent.CONFIGURATION_RELOADED.log(LOG, "{}", reload);
+            AuditLogger.logChange(LogEvent.RELOAD_AUDIT, actor, reload.toString());
             return reload;
         }
     }
 
     /** Applies changed TLS files to new connections. No other listener setting is reloadable. */
-    private void certificates(ConfigSource.Reading next, List<String> applied, List<String> needRestart) {
+    private void reloadTls(ConfigSource.LoadedConfig next, List<String> applied, List<String> needRestart) {
         listeners.forEach((name, listener) -> {
-            Tls read = next.tls().get(name);
-            if (read != null && listener.tls() != null && !read.isLike(listener.tls())) {
+            TlsServerContext read = next.tls().get(name);
+            if (read != null && listener.tls() != null && !read.isEquivalentTo(listener.tls())) {
                 listener.tls(read);
-                applied.add(ListenersSection.LISTENERS.key() + "." + name + "." + ListenersSection.LISTENER_TLS.key());
+                applied.add(ListenerConfigKeys.LISTENERS.key() + "." + name + "." + ListenerConfigKeys.LISTENER_TLS.key());
                 LogEvent.CERTIFICATE_RENEWED.log(LOG, "Reloaded TLS files of listener {}: {}", name, read);
-                warnOfTheEnd(name, read);
+                warnIfExpiring(name, read);
             }
         });
-        Tls ofHttp = next.httpTls();
-        if (ofHttp != null && httpTls != null && !ofHttp.isLike(httpTls)) {
-            http.tls(spoken(ofHttp));
+        TlsServerContext ofHttp = next.httpTls();
+        if (ofHttp != null && httpTls != null && !ofHttp.isEquivalentTo(httpTls)) {
+            http.tls(toHttpTls(ofHttp));
             httpTls = ofHttp;
             applied.add(HTTP_TLS);
             LogEvent.CERTIFICATE_RENEWED.log(LOG, "Reloaded TLS files of HTTP: {}", ofHttp);
-            warnOfTheEnd(ConfigSource.HTTP, ofHttp);
+            warnIfExpiring(ConfigSource.HTTP, ofHttp);
         }
         if ((started.httpTls() == null) == (ofHttp == null)) {
             needRestart.removeIf(key -> key.startsWith(HTTP_TLS + "."));
         }
         if (started.config().listeners().stream().map(SluiceMQ::withoutFiles).toList()
                 .equals(next.config().listeners().stream().map(SluiceMQ::withoutFiles).toList())) {
-            needRestart.remove(ListenersSection.LISTENERS.key());
+            needRestart.remove(ListenerConfigKeys.LISTENERS.key());
         }
     }
 
@@ -610,9 +610,9 @@ public final class SluiceMQ implements AutoCloseable {
         return Map.entry(listener.name() + " " + listener.address(), listener.tls() != null);
     }
 
-    private static void warnOfTheEnd(String listener, Tls tls) {
-        if (tls.validUntil().isBefore(Instant.now().plus(SOON))) {
-            LogEvent.CERTIFICATE_ENDS_SOON.log(LOG,
+    private static void warnIfExpiring(String listener, TlsServerContext tls) {
+        if (tls.validUntil().isBefore(Instant.now().plus(EXPIRY_WARNING_PERIOD))) {
+            LogEvent.CERTIFICATE_EXPIRING.log(LOG,
             "TLS certificate of {} expires soon or has expired: {}; renew it and run 'sluicemq reload'",
                     listener.equals(ConfigSource.HTTP) ? "HTTP" : "listener " + listener, tls);
         }
@@ -635,14 +635,14 @@ public final class SluiceMQ implements AutoCloseable {
         return await(engine.counters(), "collecting counters");
     }
 
-    private static <T> T await(CompletableFuture<T> gathered, String what) {
+    private static <T> T await(CompletableFuture<T> future, String action) {
         try {
-            return gathered.get(GATHER_LIMIT.toMillis(), TimeUnit.MILLISECONDS);
+            return future.get(QUERY_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new IllegalStateException("interrupted while " + what, e);
+            throw new IllegalStateException("interrupted while " + action, e);
         } catch (ExecutionException | TimeoutException e) {
-            throw new IllegalStateException(what + " failed or timed out after " + GATHER_LIMIT, e);
+            throw new IllegalStateException(action + " failed or timed out after " + QUERY_TIMEOUT, e);
         }
     }
 
@@ -683,22 +683,22 @@ public final class SluiceMQ implements AutoCloseable {
     }
 
     private static void release(
-            AdminSocket admin, Runnable http, DataFolder data, NettyLoops loops, BrokerEngine engine,
-            BrokerStore store, Map<String, Listener> listeners, UserRegistry users) {
+            AdminSocket admin, Runnable http, DataDirectory data, NettyLoopGroup loops, BrokerEngine engine,
+            BrokerStore store, Map<String, TcpListener> listeners, UserRegistry users) {
         if (admin != null) {
             admin.close();
         }
-        sayGoodbye(listeners);
+        closeConnections(listeners);
         if (users != null) {
             users.close();
         }
         http.run(); // only now, so that health checks report the shutdown while connections close
         if (engine != null) {
-            awaitFor(REST_LIMIT, engine.rest(), LogEvent.STOP_WITHOUT_CHECKPOINT,
+            awaitOrLog(CHECKPOINT_TIMEOUT, engine.finalCheckpoint(), LogEvent.STOP_WITHOUT_CHECKPOINT,
                     "Shutdown checkpoint did not complete; the next recovery will take longer");
         }
         // Close the journal before the event loops, because its threads post tasks to them.
-        boolean stored = store == null || awaitFor(CLOSE_LIMIT, closing(store), LogEvent.LOG_NOT_CLOSED,
+        boolean stored = store == null || awaitOrLog(JOURNAL_CLOSE_TIMEOUT, closeAsync(store), LogEvent.JOURNAL_NOT_CLOSED,
                 "Journal did not close (the disk may be hung); the data directory stays locked until exit");
         if (loops != null) {
             loops.close();
@@ -707,7 +707,7 @@ public final class SluiceMQ implements AutoCloseable {
             try {
                 data.close();
             } catch (IOException e) {
-                LogEvent.DATA_FOLDER_NOT_CLOSED.log(LOG, "Cannot close data directory {}: {}", data.path(), e.toString());
+                LogEvent.DATA_DIRECTORY_NOT_CLOSED.log(LOG, "Cannot close data directory {}: {}", data.path(), e.toString());
             }
         }
     }
@@ -721,16 +721,16 @@ public final class SluiceMQ implements AutoCloseable {
         }
     }
 
-    private static void sayGoodbye(Map<String, Listener> listeners) {
-        CompletableFuture<?>[] goodbyes = listeners.values().stream()
-                .map(listener -> listener.stop("the broker is stopping", GOODBYE_LIMIT))
+    private static void closeConnections(Map<String, TcpListener> listeners) {
+        CompletableFuture<?>[] closed = listeners.values().stream()
+                .map(listener -> listener.stop("the broker is stopping", CONNECTION_CLOSE_TIMEOUT))
                 .toArray(CompletableFuture[]::new);
-        awaitFor(GOODBYE_LIMIT.plus(CUT_LIMIT), CompletableFuture.allOf(goodbyes), LogEvent.CONNECTIONS_LEFT,
+        awaitOrLog(CONNECTION_CLOSE_TIMEOUT.plus(FORCE_CLOSE_TIMEOUT), CompletableFuture.allOf(closed), LogEvent.CONNECTIONS_LEAKED,
                 "Connections still open after the shutdown timeout; closing them forcibly");
     }
 
     /** Closes the journal on a separate thread, because closing can block on the disk indefinitely. */
-    private static CompletableFuture<?> closing(BrokerStore store) {
+    private static CompletableFuture<?> closeAsync(BrokerStore store) {
         CompletableFuture<Void> closed = new CompletableFuture<>();
         Thread.ofPlatform().daemon().name("sluicemq-log-close").start(() -> {
             try {
@@ -744,14 +744,14 @@ public final class SluiceMQ implements AutoCloseable {
     }
 
     /** Returns whether the future completed normally within the timeout. */
-    private static boolean awaitFor(Duration limit, CompletableFuture<?> end, LogEvent otherwise, String words) {
+    private static boolean awaitOrLog(Duration timeout, CompletableFuture<?> end, LogEvent event, String message) {
         try {
-            end.get(limit.toMillis(), TimeUnit.MILLISECONDS);
+            end.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
             return true;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } catch (ExecutionException | TimeoutException e) {
-            otherwise.log(LOG, "{}: {}", words, e.toString());
+            event.log(LOG, "{}: {}", message, e.toString());
         }
         return false;
     }

@@ -1,22 +1,22 @@
 package io.sluicemq.server;
 
-import io.sluicemq.api.users.Role;
-import io.sluicemq.base.option.InvalidValue;
+import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.Option;
-import io.sluicemq.base.option.Place;
-import io.sluicemq.base.option.Problem;
-import io.sluicemq.base.option.Settings;
-import io.sluicemq.server.config.AddressesSection;
-import io.sluicemq.server.config.Amqp10Section;
+import io.sluicemq.base.option.ConfigLocation;
+import io.sluicemq.base.option.ConfigProblem;
+import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.server.config.AddressConfigKeys;
+import io.sluicemq.server.config.Amqp10ConfigKeys;
 import io.sluicemq.server.config.ConfigException;
-import io.sluicemq.server.config.HttpSection;
-import io.sluicemq.server.config.LimitsSection;
-import io.sluicemq.server.config.ListenersSection;
+import io.sluicemq.server.config.HttpConfigKeys;
+import io.sluicemq.server.config.LimitConfigKeys;
+import io.sluicemq.server.config.ListenerConfigKeys;
 import io.sluicemq.server.config.ServerConfig;
-import io.sluicemq.server.config.ServerOptions;
-import io.sluicemq.server.config.StorageSection;
-import io.sluicemq.server.config.UsersSection;
-import io.sluicemq.server.config.VirtualHostsSection;
+import io.sluicemq.server.config.ServerConfigKeys;
+import io.sluicemq.server.config.StorageConfigKeys;
+import io.sluicemq.server.config.UserConfigKeys;
+import io.sluicemq.server.config.VhostConfigKeys;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -30,22 +30,22 @@ import java.util.Set;
  */
 public final class SluiceMQBuilder {
 
-    private static final Target WHOLE = (settings, problems) -> settings;
+    private static final SectionLocator ROOT = (settings, problems) -> settings;
 
-    private static final Place BY_DEFAULT = Place.of("default");
+    private static final ConfigLocation DEFAULT = ConfigLocation.of("default");
 
-    private final Place place;
+    private final ConfigLocation location;
     private final String prefix;
-    private final List<ConfigSource.Change> changes = new ArrayList<>();
+    private final List<ConfigSource.ConfigOverride> overrides = new ArrayList<>();
     private Path file;
 
     SluiceMQBuilder() {
-        this(Place.of("the builder"), "");
+        this(ConfigLocation.of("the builder"), "");
     }
 
     /** Errors report {@code place} as their source and put {@code prefix} before option names. */
-    SluiceMQBuilder(Place place, String prefix) {
-        this.place = place;
+    SluiceMQBuilder(ConfigLocation location, String prefix) {
+        this.location = location;
         this.prefix = prefix;
     }
 
@@ -57,103 +57,103 @@ public final class SluiceMQBuilder {
 
     /** Sets the TCP port; 0 picks a free port, available from {@link SluiceMQ#amqpPort}. */
     public SluiceMQBuilder port(int port) {
-        return set("port", this::listener, ListenersSection.LISTENER_PORT, port);
+        return set("port", this::listener, ListenerConfigKeys.LISTENER_PORT, port);
     }
 
     /** Sets the host name or address to listen on; {@code 0.0.0.0} for all interfaces. */
     public SluiceMQBuilder host(String host) {
-        return set("host", this::listener, ListenersSection.LISTENER_HOST, host);
+        return set("host", this::listener, ListenerConfigKeys.LISTENER_HOST, host);
     }
 
     /** Enables HTTP on this loopback port; 0 picks a free port, available from {@link SluiceMQ#httpUri}. */
     public SluiceMQBuilder httpPort(int port) {
-        return http(HttpSection.HTTP_ENABLED, true).http(HttpSection.HTTP_PORT, port);
+        return http(HttpConfigKeys.HTTP_ENABLED, true).http(HttpConfigKeys.HTTP_PORT, port);
     }
 
-    /** Sets an {@code http} option, such as {@link HttpSection#HTTP_MAX_CONNECTIONS}. */
+    /** Sets an {@code http} option, such as {@link HttpConfigKeys#HTTP_MAX_CONNECTIONS}. */
     public <T> SluiceMQBuilder http(Option<T> option, T value) {
-        if (!HttpSection.HTTP.entries().contains(option)) {
+        if (!HttpConfigKeys.HTTP.entries().contains(option)) {
             throw new IllegalArgumentException(option.key() + " is not an option of section http");
         }
         return set(
-                option.key(), (settings, problems) -> settings.enter(HttpSection.HTTP, place), option, value);
+                option.key(), (settings, problems) -> settings.getOrCreate(HttpConfigKeys.HTTP, location), option, value);
     }
 
     /** Sets the data directory, which is created if missing and locked by the broker. */
-    public SluiceMQBuilder data(Path folder) {
-        return set("data", WHOLE, ServerOptions.DATA, folder);
+    public SluiceMQBuilder data(Path dir) {
+        return set("data", ROOT, ServerConfigKeys.DATA, dir);
     }
 
     /** Sets the virtual hosts, replacing the default {@code /}. */
     public SluiceMQBuilder virtualHosts(String... names) {
-        return set("virtualHosts", WHOLE, ServerOptions.VIRTUAL_HOSTS, List.of(names));
+        return set("virtualHosts", ROOT, ServerConfigKeys.VIRTUAL_HOSTS, List.of(names));
     }
 
     /** Adds a user with access to all virtual hosts. Adding a user disables {@code guest}. */
     public SluiceMQBuilder user(String name, String password) {
-        changes.add((settings, problems) -> addUser(settings, problems, name, password));
+        overrides.add((settings, problems) -> addUser(settings, problems, name, password));
         return this;
     }
 
     /** Adds a user with access to the given virtual hosts only. */
     public SluiceMQBuilder user(String name, String password, Set<String> virtualHosts) {
         List<String> allowed = List.copyOf(virtualHosts);
-        changes.add((settings, problems) -> {
-            Settings user = addUser(settings, problems, name, password);
-            put(user, problems, "user " + name, UsersSection.USER_VIRTUAL_HOSTS, allowed);
+        overrides.add((settings, problems) -> {
+            ConfigValues user = addUser(settings, problems, name, password);
+            put(user, problems, "user " + name, UserConfigKeys.USER_VIRTUAL_HOSTS, allowed);
         });
         return this;
     }
 
     /** Sets the admin role of a previously added user. Users have no role by default. */
-    public SluiceMQBuilder role(String name, Role role) {
-        changes.add((settings, problems) -> settings.list(UsersSection.USERS).stream()
-                .filter(user -> user.find(UsersSection.USER_NAME).equals(Optional.ofNullable(name)))
+    public SluiceMQBuilder role(String name, AdminRole role) {
+        overrides.add((settings, problems) -> settings.list(UserConfigKeys.USERS).stream()
+                .filter(user -> user.find(UserConfigKeys.USER_NAME).equals(Optional.ofNullable(name)))
                 .findFirst()
                 .ifPresentOrElse(
-                        user -> put(user, problems, "the role of " + name, UsersSection.USER_ROLE, role),
-                        () -> problems.add(Problem.of(
-                                place, UsersSection.USERS.key(), "cannot set the role of unknown user '" + name + "'"))));
+                        user -> put(user, problems, "the role of " + name, UserConfigKeys.USER_ROLE, role),
+                        () -> problems.add(ConfigProblem.of(
+                                location, UserConfigKeys.USERS.key(), "cannot set the role of unknown user '" + name + "'"))));
         return this;
     }
 
     /** Sets whether loopback clients may log in with SASL ANONYMOUS. */
     public SluiceMQBuilder anonymousLogin(boolean allowed) {
-        return set("anonymousLogin", WHOLE, ServerOptions.ANONYMOUS_LOGIN, allowed);
+        return set("anonymousLogin", ROOT, ServerConfigKeys.ANONYMOUS_LOGIN, allowed);
     }
 
     /** Sets the number of event loop threads. */
-    public SluiceMQBuilder loops(int count) {
-        return set("loops", WHOLE, ServerOptions.LOOPS, count);
+    public SluiceMQBuilder ioThreads(int count) {
+        return set("loops", ROOT, ServerConfigKeys.IO_THREADS, count);
     }
 
     /** Sets how long an event loop may delay socket reads to batch small writes; zero disables this. */
-    public SluiceMQBuilder longestRest(Duration limit) {
-        return set("longestRest", WHOLE, ServerOptions.LONGEST_REST, limit);
+    public SluiceMQBuilder maxReadDelay(Duration limit) {
+        return set("longestRest", ROOT, ServerConfigKeys.MAX_READ_DELAY, limit);
     }
 
-    /** Sets a {@code limits} option, such as {@link LimitsSection#MAX_MESSAGE_SIZE}. */
+    /** Sets a {@code limits} option, such as {@link LimitConfigKeys#MAX_MESSAGE_SIZE}. */
     public <T> SluiceMQBuilder limit(Option<T> limit, T value) {
-        if (!LimitsSection.LIMITS.entries().contains(limit)) {
+        if (!LimitConfigKeys.LIMITS.entries().contains(limit)) {
             throw new IllegalArgumentException(limit.key() + " is not an option of section limits");
         }
         return set(
-                limit.key(), (settings, problems) -> settings.enter(LimitsSection.LIMITS, place), limit, value);
+                limit.key(), (settings, problems) -> settings.getOrCreate(LimitConfigKeys.LIMITS, location), limit, value);
     }
 
-    /** Sets an {@code amqp10} option, such as {@link Amqp10Section#AUTO_CREATE_QUEUES}. */
+    /** Sets an {@code amqp10} option, such as {@link Amqp10ConfigKeys#AUTO_CREATE_QUEUES}. */
     public <T> SluiceMQBuilder amqp10(Option<T> option, T value) {
-        if (!Amqp10Section.AMQP10.entries().contains(option)) {
+        if (!Amqp10ConfigKeys.AMQP10.entries().contains(option)) {
             throw new IllegalArgumentException(option.key() + " is not an option of section amqp10");
         }
         return set(
-                option.key(), (settings, problems) -> settings.enter(Amqp10Section.AMQP10, place), option, value);
+                option.key(), (settings, problems) -> settings.getOrCreate(Amqp10ConfigKeys.AMQP10, location), option, value);
     }
 
     /** Adds to the file's address settings; patterns must be unique. See also {@link SluiceMQ#addressSettings}. */
-    public SluiceMQBuilder addressSettings(AddressSetting... rules) {
-        for (AddressSetting rule : List.of(rules)) {
-            changes.add((settings, problems) -> rule.addTo(settings, place, problems));
+    public SluiceMQBuilder addressSettings(AddressOptions... rules) {
+        for (AddressOptions rule : List.of(rules)) {
+            overrides.add((settings, problems) -> rule.addTo(settings, location, problems));
         }
         return this;
     }
@@ -163,78 +163,78 @@ public final class SluiceMQBuilder {
      *
      * @param key dot-separated words; {@code *} matches one word, {@code #} zero or more
      */
-    public SluiceMQBuilder topic(String key, ConsumerSetting consumer) {
-        changes.add((settings, problems) -> {
-            if (settings.list(AddressesSection.TOPICS).stream()
-                    .anyMatch(other -> other.find(AddressesSection.TOPIC_KEY).equals(Optional.ofNullable(key)))) {
-                problems.add(Problem.of(place, AddressesSection.TOPICS.key(),
-                        AddressesSection.TOPICS.key() + " contains '" + key + "' twice"));
+    public SluiceMQBuilder topic(String key, SlowConsumerOptions consumer) {
+        overrides.add((settings, problems) -> {
+            if (settings.list(AddressConfigKeys.TOPICS).stream()
+                    .anyMatch(other -> other.find(AddressConfigKeys.TOPIC_KEY).equals(Optional.ofNullable(key)))) {
+                problems.add(ConfigProblem.of(location, AddressConfigKeys.TOPICS.key(),
+                        AddressConfigKeys.TOPICS.key() + " contains '" + key + "' twice"));
             }
-            Settings topic = settings.add(AddressesSection.TOPICS, place);
+            ConfigValues topic = settings.add(AddressConfigKeys.TOPICS, location);
             try {
-                topic.set(AddressesSection.TOPIC_KEY, key, place);
-            } catch (InvalidValue e) {
-                problems.add(Problem.invalidValue(
-                        place, AddressesSection.TOPIC_KEY.key(), AddressesSection.TOPIC_KEY, String.valueOf(key),
+                topic.set(AddressConfigKeys.TOPIC_KEY, key, location);
+            } catch (InvalidOptionValueException e) {
+                problems.add(ConfigProblem.invalidValue(
+                        location, AddressConfigKeys.TOPIC_KEY.key(), AddressConfigKeys.TOPIC_KEY, String.valueOf(key),
                         e.expected()));
             }
-            consumer.addTo(topic, place, problems);
+            consumer.addTo(topic, location, problems);
         });
         return this;
     }
 
     /** Limits the total messages in a virtual host; producers are blocked at the limit. Null means unlimited. */
     public SluiceMQBuilder virtualHostLimit(String virtualHost, Long maxSizeBytes, Long maxMessages) {
-        changes.add((settings, problems) -> {
-            if (settings.list(VirtualHostsSection.VIRTUAL_HOST_LIMITS).stream().anyMatch(
-                    other -> other.find(VirtualHostsSection.LIMITED_HOST).equals(Optional.ofNullable(virtualHost)))) {
-                problems.add(Problem.of(place, VirtualHostsSection.VIRTUAL_HOST_LIMITS.key(),
+        overrides.add((settings, problems) -> {
+            if (settings.list(VhostConfigKeys.VIRTUAL_HOST_LIMITS).stream().anyMatch(
+                    other -> other.find(VhostConfigKeys.HOST_NAME).equals(Optional.ofNullable(virtualHost)))) {
+                problems.add(ConfigProblem.of(location, VhostConfigKeys.VIRTUAL_HOST_LIMITS.key(),
                         "duplicate limits for virtual host '" + virtualHost + "'"));
             }
-            Settings limit = settings.add(VirtualHostsSection.VIRTUAL_HOST_LIMITS, place);
-            put(limit, problems, "virtual host name", VirtualHostsSection.LIMITED_HOST, virtualHost);
+            ConfigValues limit = settings.add(VhostConfigKeys.VIRTUAL_HOST_LIMITS, location);
+            put(limit, problems, "virtual host name", VhostConfigKeys.HOST_NAME, virtualHost);
             if (maxSizeBytes != null) {
-                put(limit, problems, "maxSizeBytes", VirtualHostsSection.HOST_MAX_SIZE_BYTES, maxSizeBytes);
+                put(limit, problems, "maxSizeBytes", VhostConfigKeys.HOST_MAX_SIZE_BYTES, maxSizeBytes);
             }
             if (maxMessages != null) {
-                put(limit, problems, "maxMessages", VirtualHostsSection.HOST_MAX_MESSAGES, maxMessages);
+                put(limit, problems, "maxMessages", VhostConfigKeys.HOST_MAX_SIZE_MESSAGES, maxMessages);
             }
         });
         return this;
     }
 
-    /** Sets a {@code storage} option, such as {@link StorageSection#SYNC}. */
+    /** Sets a {@code storage} option, such as {@link StorageConfigKeys#SYNC}. */
     public <T> SluiceMQBuilder storage(Option<T> option, T value) {
-        if (!StorageSection.STORAGE.entries().contains(option)) {
+        if (!StorageConfigKeys.STORAGE.entries().contains(option)) {
             throw new IllegalArgumentException(option.key() + " is not an option of section storage");
         }
         return set(
-                option.key(), (settings, problems) -> settings.enter(StorageSection.STORAGE, place), option, value);
+                option.key(), (settings, problems) -> settings.getOrCreate(StorageConfigKeys.STORAGE, location), option, value);
     }
 
     /**
      * Starts a broker and returns once it accepts connections.
      *
-     * @throws StartFailure if an option is invalid, a port cannot be bound or the data directory is unusable
+     * @throws StartupException if an option is invalid, a port cannot be bound or the data directory is unusable
      */
     public SluiceMQ start() {
         try {
             return SluiceMQ.start(source().read());
         } catch (ConfigException e) {
-            throw StartFailure.of(e);
+            throw StartupException.of(e);
         }
     }
 
-    SluiceMQBuilder changed(ConfigSource.Change change) {
-        changes.add(change);
+    SluiceMQBuilder override(ConfigSource.ConfigOverride override) {
+        overrides.add(override);
         return this;
     }
 
     /** Sets the data directory unless the file or an earlier override does. */
-    SluiceMQBuilder defaultData(Path folder) {
-        changes.add((settings, problems) -> {
-            if (!settings.has(ServerOptions.DATA)) {
-                put(settings, problems, "data", ServerOptions.DATA, folder, BY_DEFAULT);
+    SluiceMQBuilder defaultData(Path dir) {
+        overrides.add((settings, problems) -> {
+            if (!settings.has(ServerConfigKeys.DATA)) {
+                put(settings, problems, "data", ServerConfigKeys.DATA, dir, DEFAULT);
             }
         });
         return this;
@@ -242,12 +242,12 @@ public final class SluiceMQBuilder {
 
     /** Sets {@code http.enabled} unless the file or an earlier override does. */
     SluiceMQBuilder defaultHttp(boolean enabled) {
-        changes.add((settings, problems) -> {
-            if (!settings.section(HttpSection.HTTP).has(HttpSection.HTTP_ENABLED)) {
+        overrides.add((settings, problems) -> {
+            if (!settings.section(HttpConfigKeys.HTTP).has(HttpConfigKeys.HTTP_ENABLED)) {
                 put(
-                        settings.enter(HttpSection.HTTP, BY_DEFAULT), problems, "http", HttpSection.HTTP_ENABLED,
+                        settings.getOrCreate(HttpConfigKeys.HTTP, DEFAULT), problems, "http", HttpConfigKeys.HTTP_ENABLED,
                         enabled,
-                        BY_DEFAULT);
+                        DEFAULT);
             }
         });
         return this;
@@ -258,61 +258,61 @@ public final class SluiceMQBuilder {
     }
 
     ConfigSource source() {
-        return new ConfigSource(file, place, changes);
+        return new ConfigSource(file, location, overrides);
     }
 
-    private <T> SluiceMQBuilder set(String word, Target target, Option<T> option, T value) {
-        changes.add((settings, problems) -> {
-            Settings section = target.in(settings, problems);
+    private <T> SluiceMQBuilder set(String label, SectionLocator target, Option<T> option, T value) {
+        overrides.add((settings, problems) -> {
+            ConfigValues section = target.find(settings, problems);
             if (section != null) {
-                put(section, problems, word, option, value);
+                put(section, problems, label, option, value);
             }
         });
         return this;
     }
 
-    private <T> void put(Settings section, List<Problem> problems, String word, Option<T> option, T value) {
-        put(section, problems, word, option, value, place);
+    private <T> void put(ConfigValues section, List<ConfigProblem> problems, String label, Option<T> option, T value) {
+        put(section, problems, label, option, value, location);
     }
 
     private <T> void put(
-            Settings section, List<Problem> problems, String word, Option<T> option, T value, Place from) {
+            ConfigValues section, List<ConfigProblem> problems, String label, Option<T> option, T value, ConfigLocation from) {
         try {
             section.set(option, value, from);
-        } catch (InvalidValue e) {
-            problems.add(Problem.invalidValue(from, prefix + word, option, String.valueOf(value), e.expected()));
+        } catch (InvalidOptionValueException e) {
+            problems.add(ConfigProblem.invalidValue(from, prefix + label, option, String.valueOf(value), e.expected()));
         }
     }
 
-    private Settings addUser(Settings settings, List<Problem> problems, String name, String password) {
-        if (settings.list(UsersSection.USERS).stream()
-                .anyMatch(other -> other.find(UsersSection.USER_NAME).equals(Optional.ofNullable(name)))) {
-            problems.add(Problem.of(place, UsersSection.USERS.key(), "duplicate user '" + name + "'"));
+    private ConfigValues addUser(ConfigValues settings, List<ConfigProblem> problems, String name, String password) {
+        if (settings.list(UserConfigKeys.USERS).stream()
+                .anyMatch(other -> other.find(UserConfigKeys.USER_NAME).equals(Optional.ofNullable(name)))) {
+            problems.add(ConfigProblem.of(location, UserConfigKeys.USERS.key(), "duplicate user '" + name + "'"));
         }
-        Settings user = settings.add(UsersSection.USERS, place);
-        put(user, problems, "user name", UsersSection.USER_NAME, name);
-        put(user, problems, "the password of " + name, UsersSection.USER_PASSWORD, password);
+        ConfigValues user = settings.add(UserConfigKeys.USERS, location);
+        put(user, problems, "user name", UserConfigKeys.USER_NAME, name);
+        put(user, problems, "the password of " + name, UserConfigKeys.USER_PASSWORD, password);
         return user;
     }
 
     /** The listener that {@link #port} and {@link #host} apply to: {@code amqp}, or the only one configured. */
-    private Settings listener(Settings settings, List<Problem> problems) {
-        Set<String> names = settings.sections(ListenersSection.LISTENERS).keySet();
-        if (names.isEmpty() || names.contains(ListenersSection.DEFAULT_LISTENER)) {
-            return settings.enter(ListenersSection.LISTENERS, ListenersSection.DEFAULT_LISTENER, place);
+    private ConfigValues listener(ConfigValues settings, List<ConfigProblem> problems) {
+        Set<String> names = settings.sections(ListenerConfigKeys.LISTENERS).keySet();
+        if (names.isEmpty() || names.contains(ListenerConfigKeys.DEFAULT_LISTENER)) {
+            return settings.getOrCreate(ListenerConfigKeys.LISTENERS, ListenerConfigKeys.DEFAULT_LISTENER, location);
         }
         if (names.size() == 1) {
-            return settings.enter(ListenersSection.LISTENERS, names.iterator().next(), place);
+            return settings.getOrCreate(ListenerConfigKeys.LISTENERS, names.iterator().next(), location);
         }
         String message = prefix + "host and " + prefix + "port are ambiguous: the file defines listeners "
-                + String.join(", ", names) + " and none is named " + ListenersSection.DEFAULT_LISTENER;
-        problems.add(Problem.of(place, ListenersSection.LISTENERS.key(), message));
+                + String.join(", ", names) + " and none is named " + ListenerConfigKeys.DEFAULT_LISTENER;
+        problems.add(ConfigProblem.of(location, ListenerConfigKeys.LISTENERS.key(), message));
         return null;
     }
 
     /** Finds the section of an option; reports a problem and returns null if it is ambiguous. */
     @FunctionalInterface
-    private interface Target {
-        Settings in(Settings settings, List<Problem> problems);
+    private interface SectionLocator {
+        ConfigValues find(ConfigValues settings, List<ConfigProblem> problems);
     }
 }

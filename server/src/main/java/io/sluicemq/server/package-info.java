@@ -1,5 +1,5 @@
 /**
- * Assembles the broker. {@link io.sluicemq.server.SluiceMQ} is the embedding API; {@link io.sluicemq.server.Serve} runs
+ * Assembles the broker. {@link io.sluicemq.server.SluiceMQ} is the embedding API; {@link io.sluicemq.server.StandaloneServer} runs
  * a broker from the command line.
  */
 package io.sluicemq.server;

@@ -14,7 +14,7 @@ import java.util.concurrent.TimeoutException;
 /** A child JVM with this JVM's class path, killed on close. Its output is read as it arrives. */
 public final class JavaProcess implements AutoCloseable {
 
-    private static final long LIMIT_SECONDS = 60;
+    private static final long TIMEOUT_SECONDS = 60;
 
     private final Process process;
     private final BufferedReader out;
@@ -29,7 +29,7 @@ public final class JavaProcess implements AutoCloseable {
                         .start(task));
     }
 
-    public static JavaProcess start(Path workingFolder, Class<?> mainClass, String... args) throws IOException {
+    public static JavaProcess start(Path workingDir, Class<?> mainClass, String... args) throws IOException {
         List<String> command = new ArrayList<>(List.of(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "-Xmx128m",
@@ -42,7 +42,7 @@ public final class JavaProcess implements AutoCloseable {
                 mainClass.getName()));
         command.addAll(List.of(args));
         return new JavaProcess(
-                new ProcessBuilder(command).directory(workingFolder.toFile()).start());
+                new ProcessBuilder(command).directory(workingDir.toFile()).start());
     }
 
     /** Waits for the next line of standard output; null at end of stream. */
@@ -66,8 +66,8 @@ public final class JavaProcess implements AutoCloseable {
 
     /** Waits for the process to exit. */
     public int exitCode() throws InterruptedException, TimeoutException {
-        if (!process.waitFor(LIMIT_SECONDS, TimeUnit.SECONDS)) {
-            throw new TimeoutException("process " + process.pid() + " is still there after " + LIMIT_SECONDS + " s");
+        if (!process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
+            throw new TimeoutException("process " + process.pid() + " is still there after " + TIMEOUT_SECONDS + " s");
         }
         return process.exitValue();
     }
@@ -84,7 +84,7 @@ public final class JavaProcess implements AutoCloseable {
 
     /** Waits until standard error contains the text. */
     public void awaitErr(String text) throws InterruptedException, TimeoutException {
-        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(LIMIT_SECONDS);
+        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS);
         synchronized (soFar) {
             while (soFar.indexOf(text) < 0) {
                 long left = TimeUnit.NANOSECONDS.toMillis(end - System.nanoTime());

@@ -11,8 +11,8 @@ import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.LongString;
 import com.rabbitmq.client.SaslMechanism;
 import com.rabbitmq.client.impl.LongStringHelper;
-import io.sluicemq.server.config.LimitsSection;
-import io.sluicemq.server.config.ServerOptions;
+import io.sluicemq.server.config.LimitConfigKeys;
+import io.sluicemq.server.config.ServerConfigKeys;
 import io.sluicemq.testkit.LogCapture;
 import io.sluicemq.transport.ListenerCounters;
 import java.io.IOException;
@@ -33,7 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
 class SluiceMQTest {
 
     @TempDir
-    Path folder;
+    Path dir;
 
     @Test
     void shouldServeAClient() throws Exception {
@@ -55,8 +55,8 @@ class SluiceMQTest {
 
     @Test
     void shouldIsolateBrokersInOneProcess() throws Exception {
-        try (SluiceMQ one = SluiceMQ.builder().port(0).data(folder.resolve("one")).loops(1).start();
-                SluiceMQ two = SluiceMQ.builder().port(0).data(folder.resolve("two")).loops(2).start();
+        try (SluiceMQ one = SluiceMQ.builder().port(0).data(dir.resolve("one")).ioThreads(1).start();
+                SluiceMQ two = SluiceMQ.builder().port(0).data(dir.resolve("two")).ioThreads(2).start();
                 Connection toTwo = connect(two.amqpUri())) {
             roundTrip(connect(one.amqpUri()), "one");
             roundTrip(toTwo, "two");
@@ -89,11 +89,11 @@ class SluiceMQTest {
     void shouldEnforceLimits() throws Exception {
         try (SluiceMQ broker = SluiceMQ.builder()
                 .port(0)
-                .limit(LimitsSection.MAX_CONNECTIONS, 1)
-                .limit(LimitsSection.CHANNEL_MAX, 3)
-                .limit(LimitsSection.FRAME_MAX, 8192L)
-                .limit(LimitsSection.HEARTBEAT, Duration.ofSeconds(7))
-                .limit(LimitsSection.MAX_MESSAGE_SIZE, 1000L)
+                .limit(LimitConfigKeys.MAX_CONNECTIONS, 1)
+                .limit(LimitConfigKeys.CHANNEL_MAX, 3)
+                .limit(LimitConfigKeys.FRAME_MAX, 8192L)
+                .limit(LimitConfigKeys.HEARTBEAT, Duration.ofSeconds(7))
+                .limit(LimitConfigKeys.MAX_MESSAGE_SIZE, 1000L)
                 .start();
                 Connection connection = connect(broker.amqpUri())) {
             assertThat(connection.getChannelMax()).isEqualTo(3);
@@ -113,7 +113,7 @@ class SluiceMQTest {
     void shouldCloseSilentPeerAfterHandshakeTimeout() throws Exception {
         try (SluiceMQ broker = SluiceMQ.builder()
                 .port(0)
-                .limit(LimitsSection.HANDSHAKE_TIME_LIMIT, Duration.ofMillis(200))
+                .limit(LimitConfigKeys.HANDSHAKE_TIMEOUT, Duration.ofMillis(200))
                 .start();
                 Socket silent = new Socket(InetAddress.getLoopbackAddress(), broker.amqpPort())) {
             silent.setSoTimeout(10_000);
@@ -124,7 +124,7 @@ class SluiceMQTest {
 
     @Test
     void shouldListenAtSeveralAddresses() throws Exception {
-        Path file = Files.writeString(folder.resolve("broker.yaml"), """
+        Path file = Files.writeString(dir.resolve("broker.yaml"), """
                 listeners:
                   first: {host: 0.0.0.0, port: 0}
                   second: {port: 0}
@@ -147,10 +147,10 @@ class SluiceMQTest {
     @Test
     void shouldReportPortInUseAndUnlockDataDirectory() throws Exception {
         try (ServerSocket other = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            SluiceMQBuilder builder = SluiceMQ.builder().port(other.getLocalPort()).data(folder);
+            SluiceMQBuilder builder = SluiceMQ.builder().port(other.getLocalPort()).data(dir);
 
             assertThatThrownBy(builder::start)
-                    .isInstanceOf(StartFailure.class)
+                    .isInstanceOf(StartupException.class)
                     .hasMessageStartingWith("cannot listen on 127.0.0.1:" + other.getLocalPort() + ": ")
                     .hasMessageEndingWith("Address already in use (change --port or listeners.amqp.port)");
 
@@ -161,33 +161,33 @@ class SluiceMQTest {
     @Test
     void shouldReportUnknownHost() {
         assertThatThrownBy(() -> SluiceMQ.builder().port(0).host("no-such-host.invalid").start())
-                .isInstanceOf(StartFailure.class)
+                .isInstanceOf(StartupException.class)
                 .hasMessage("cannot listen on no-such-host.invalid:0: unknown host name");
     }
 
     @Test
     void shouldReportDataDirectoryInUse() {
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).data(folder).start()) {
-            assertThat(broker.data()).contains(folder);
-            assertThatThrownBy(() -> SluiceMQ.builder().port(0).data(folder).start())
-                    .isInstanceOf(StartFailure.class)
-                    .hasMessage("data directory " + folder + " is already in use by this process ("
+        try (SluiceMQ broker = SluiceMQ.builder().port(0).data(dir).start()) {
+            assertThat(broker.data()).contains(dir);
+            assertThatThrownBy(() -> SluiceMQ.builder().port(0).data(dir).start())
+                    .isInstanceOf(StartupException.class)
+                    .hasMessage("data directory " + dir + " is already in use by this process ("
                             + ProcessHandle.current().pid() + ") (choose another with --data)");
         }
-        SluiceMQ.builder().port(0).data(folder).start().stop();
+        SluiceMQ.builder().port(0).data(dir).start().stop();
     }
 
     @Test
     void shouldReportInvalidOptionsInOneLine() {
         SluiceMQBuilder builder = SluiceMQ.builder()
                 .port(-1)
-                .loops(0)
+                .ioThreads(0)
                 .user("", "x")
-                .limit(LimitsSection.FRAME_MAX, 1L)
+                .limit(LimitConfigKeys.FRAME_MAX, 1L)
                 .user("ann", null);
 
         assertThatThrownBy(builder::start)
-                .isInstanceOf(StartFailure.class)
+                .isInstanceOf(StartupException.class)
                 .hasMessage("the builder: port is '-1': expected a whole number from 0 to 65535;"
                         + " the builder: loops is '0': expected a whole number from 1 to 1024;"
                         + " the builder: user name is '': expected a name of 1 to 255 bytes without control characters;"
@@ -213,10 +213,10 @@ class SluiceMQTest {
 
     @Test
     void shouldRejectDuplicateUser() throws Exception {
-        Path file = Files.writeString(folder.resolve("broker.yaml"), "users: [{name: ann, password: one}]");
+        Path file = Files.writeString(dir.resolve("broker.yaml"), "users: [{name: ann, password: one}]");
 
         assertThatThrownBy(() -> SluiceMQ.builder().config(file).user("ann", "two").start())
-                .isInstanceOf(StartFailure.class)
+                .isInstanceOf(StartupException.class)
                 .hasMessage("the builder: duplicate user 'ann'");
     }
 
@@ -249,7 +249,7 @@ class SluiceMQTest {
 
     @Test
     void shouldRejectOptionOfAnotherSection() {
-        assertThatThrownBy(() -> SluiceMQ.builder().limit(ServerOptions.LOOPS, 1))
+        assertThatThrownBy(() -> SluiceMQ.builder().limit(ServerConfigKeys.IO_THREADS, 1))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessage("loops is not an option of section limits");
     }

@@ -7,8 +7,8 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.MessageProperties;
-import io.sluicemq.server.config.LimitsSection;
-import io.sluicemq.server.config.StorageSection;
+import io.sluicemq.server.config.LimitConfigKeys;
+import io.sluicemq.server.config.StorageConfigKeys;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,16 +27,16 @@ class StorageMaxSizeTest {
     private static final long MAX_BYTES = 6 << 20;
 
     @TempDir
-    Path folder;
+    Path dir;
 
     @Test
     void shouldBlockProducersAtMaxSizeUntilSpaceIsReclaimed() throws Exception {
         try (SluiceMQ broker = SluiceMQ.builder()
                 .port(0)
-                .data(folder)
-                .storage(StorageSection.SEGMENT_SIZE, 1L << 20)
-                .storage(StorageSection.STORAGE_MAX_SIZE, MAX_BYTES)
-                .limit(LimitsSection.MAX_MESSAGE_SIZE, 100_000L)
+                .data(dir)
+                .storage(StorageConfigKeys.SEGMENT_SIZE, 1L << 20)
+                .storage(StorageConfigKeys.STORAGE_MAX_SIZE, MAX_BYTES)
+                .limit(LimitConfigKeys.MAX_MESSAGE_SIZE, 100_000L)
                 .start();
                 Connection publishing = connect(broker);
                 Connection consuming = connect(broker)) {
@@ -85,7 +85,7 @@ class StorageMaxSizeTest {
     }
 
     private long logBytes() throws IOException {
-        try (Stream<Path> files = Files.list(folder.resolve("log"))) {
+        try (Stream<Path> files = Files.list(dir.resolve("log"))) {
             return files.filter(file -> file.getFileName().toString().contains(".log"))
                     .mapToLong(file -> file.toFile().length())
                     .sum();

@@ -30,17 +30,17 @@ import org.junit.jupiter.api.io.TempDir;
 class TlsFilesTest {
 
     @TempDir
-    static Path folder;
+    static Path dir;
 
     private static TestCertificates certificates;
 
     @BeforeAll
     static void certify() {
-        certificates = TestCertificates.in(folder);
+        certificates = TestCertificates.in(dir);
     }
 
     private static Path config(Path certificate, Path key) throws IOException {
-        return Files.writeString(folder.resolve("broker.yaml"), """
+        return Files.writeString(dir.resolve("broker.yaml"), """
                 listeners:
                   amqp:
                     port: 0
@@ -53,7 +53,7 @@ class TlsFilesTest {
     @Test
     void shouldReportConfigLineOfInvalidTlsFile() throws IOException {
         Path missing = Path.of("/missing.pem");
-        Path text = Files.writeString(folder.resolve("t"), "text");
+        Path text = Files.writeString(dir.resolve("t"), "text");
         Path config = config(missing, certificates.key("server"));
         assertProblem(
                 config,
@@ -75,9 +75,9 @@ class TlsFilesTest {
 
     @Test
     void shouldServeHttpOverTls() throws Exception {
-        Path certificate = Files.copy(certificates.certificate("server"), folder.resolve("http.pem"));
-        Path key = Files.copy(certificates.key("server"), folder.resolve("http.key"));
-        Path config = Files.writeString(folder.resolve("http.yaml"), """
+        Path certificate = Files.copy(certificates.certificate("server"), dir.resolve("http.pem"));
+        Path key = Files.copy(certificates.key("server"), dir.resolve("http.key"));
+        Path config = Files.writeString(dir.resolve("http.yaml"), """
                 listeners:
                   amqp:
                     port: 0
@@ -101,12 +101,12 @@ class TlsFilesTest {
             assertThatThrownBy(broker::reload).as("they don't fit together")
                     .isInstanceOf(ConfigException.class).hasMessageContaining("http.tls.key is");
             Files.copy(certificates.key("renewed"), key, StandardCopyOption.REPLACE_EXISTING);
-            assertThat(broker.reload()).isEqualTo(new Reload(config, List.of("http.tls"), List.of()));
+            assertThat(broker.reload()).isEqualTo(new ReloadResult(config, List.of("http.tls"), List.of()));
             assertThat(peer(broker, "TLSv1.2")).isEqualTo("CN=renewed");
             assertThat(broker.reload().applied()).as("nothing is new").isEmpty();
 
             Files.writeString(config, Files.readString(config) + "    min-version: '1.3'\n");
-            assertThat(broker.reload()).isEqualTo(new Reload(config, List.of("http.tls"), List.of()));
+            assertThat(broker.reload()).isEqualTo(new ReloadResult(config, List.of("http.tls"), List.of()));
             assertThat(peer(broker, "TLSv1.3")).isEqualTo("CN=renewed");
             assertThatThrownBy(() -> peer(broker, "TLSv1.2")).isInstanceOf(SSLException.class);
 
@@ -133,10 +133,10 @@ class TlsFilesTest {
                 .createSocket(uri.getHost(), uri.getPort())) {
             byte[] request =
                     "HEAD /health/live HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n".getBytes(StandardCharsets.US_ASCII);
-            byte[] answer = new byte[8192];
+            byte[] response = new byte[8192];
             for (long begun = System.nanoTime(); System.nanoTime() - begun < 1_200_000_000L;) {
                 socket.getOutputStream().write(request);
-                assertThat(socket.getInputStream().read(answer)).isPositive();
+                assertThat(socket.getInputStream().read(response)).isPositive();
             }
         }
     }
@@ -145,7 +145,7 @@ class TlsFilesTest {
         assertThatThrownBy(() -> SluiceMQ.builder().config(config).source().read())
                 .isInstanceOf(ConfigException.class)
                 .hasMessage(problem);
-        assertThatThrownBy(() -> SluiceMQ.builder().config(config).start()).isInstanceOf(StartFailure.class);
+        assertThatThrownBy(() -> SluiceMQ.builder().config(config).start()).isInstanceOf(StartupException.class);
     }
 
     @Test

@@ -30,7 +30,7 @@ final class AppendBuffer {
     /** Index in the buffer pool; negative for a buffer dedicated to one oversized record. */
     final int slot;
     final ByteBuffer memory;
-    final Segment segment;
+    final JournalSegment segment;
     /** Position of the first byte. */
     final long base;
     final int capacity;
@@ -44,7 +44,7 @@ final class AppendBuffer {
     volatile boolean reused;
 
     /** @param firstClaim size of the record already claimed at offset 0, or 0 */
-    AppendBuffer(int slot, ByteBuffer memory, Segment segment, long base, int capacity, int firstClaim) {
+    AppendBuffer(int slot, ByteBuffer memory, JournalSegment segment, long base, int capacity, int firstClaim) {
         this.slot = slot;
         this.memory = memory;
         this.segment = segment;
@@ -55,8 +55,8 @@ final class AppendBuffer {
 
     /** Zeroed memory, aligned so that a length can be written atomically. */
     static ByteBuffer allocate(int bytes) {
-        return ByteBuffer.allocateDirect(bytes + RecordFormat.ALIGNMENT)
-                .alignedSlice(RecordFormat.ALIGNMENT)
+        return ByteBuffer.allocateDirect(bytes + JournalRecordFormat.ALIGNMENT)
+                .alignedSlice(JournalRecordFormat.ALIGNMENT)
                 .limit(bytes)
                 .slice()
                 .order(ByteOrder.LITTLE_ENDIAN);

@@ -13,21 +13,21 @@ public final class Checkpoint {
 
     /** A work item for the checkpoint thread. */
     sealed interface Task {
-        record Piece(ByteBuffer bytes) implements Task {}
+        record Chunk(ByteBuffer bytes) implements Task {}
 
         record Commit(Loop loop, Consumer<IOException> listener) implements Task {}
 
         record Abandon() implements Task {}
     }
 
-    private final Checkpointer checkpointer;
+    private final CheckpointWriter checkpointer;
     final long position;
     final long replayFrom;
     private boolean closed;
     /** The chunks may reflect records up to this position, so the journal must be synced this far first. */
-    volatile long told;
+    volatile long syncPosition;
 
-    Checkpoint(Checkpointer checkpointer, long position, long replayFrom) {
+    Checkpoint(CheckpointWriter checkpointer, long position, long replayFrom) {
         this.checkpointer = checkpointer;
         this.position = position;
         this.replayFrom = replayFrom;
@@ -38,12 +38,12 @@ public final class Checkpoint {
     }
 
     /** Appends a non-empty chunk, which must not be modified afterwards. Recovery replays chunks in order. */
-    public void append(ByteBuffer piece) {
+    public void append(ByteBuffer chunk) {
         checkOpen();
-        if (!piece.hasRemaining()) {
+        if (!chunk.hasRemaining()) {
             throw new IllegalArgumentException("checkpoint chunk is empty");
         }
-        checkpointer.add(new Task.Piece(piece.duplicate()));
+        checkpointer.add(new Task.Chunk(chunk.duplicate()));
     }
 
     /** Bytes appended but not yet written. Callers use this for backpressure. */
@@ -60,7 +60,7 @@ public final class Checkpoint {
     public void commit(Loop loop, Consumer<IOException> listener) {
         checkOpen();
         closed = true;
-        told = checkpointer.end();
+        syncPosition = checkpointer.end();
         checkpointer.add(new Task.Commit(loop, listener));
     }
 

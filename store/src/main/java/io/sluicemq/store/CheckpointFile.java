@@ -30,14 +30,14 @@ import java.util.zip.CRC32C;
  *  checksum     CRC-32C of the chunk plus its zero-based index; in the trailer, CRC-32C of the last 16 bytes
  * </pre>
  */
-record CheckpointFile(String name, long position, long replayFrom, UUID log, long pieces, long sizeBytes) {
+record CheckpointFile(String name, long position, long replayFrom, UUID journalId, long chunks, long sizeBytes) {
 
     static final int HEADER_BYTES = 64;
     static final int FORMAT = 1;
     static final String PREFIX = "checkpoint-";
-    static final String NEW_SUFFIX = ".new";
-    static final int PIECE_HEADER_BYTES = 8;
-    static final int END_BYTES = 24;
+    static final String TEMP_SUFFIX = ".new";
+    static final int CHUNK_HEADER_BYTES = 8;
+    static final int TRAILER_BYTES = 24;
     private static final byte[] MAGIC = "SLUICCKP".getBytes(StandardCharsets.US_ASCII);
     private static final int CRC_AT = 48;
     private static final int WINDOW_BYTES = 256 << 10;
@@ -50,24 +50,24 @@ record CheckpointFile(String name, long position, long replayFrom, UUID log, lon
         return fileName.matches(PREFIX + "[0-7][0-9a-f]{15}");
     }
 
-    static ByteBuffer encodeHeader(long position, long replayFrom, UUID log) {
+    static ByteBuffer encodeHeader(long position, long replayFrom, UUID journalId) {
         ByteBuffer header = ByteBuffer.allocate(HEADER_BYTES).order(ByteOrder.LITTLE_ENDIAN);
         header.put(MAGIC).putInt(FORMAT).putInt(HEADER_BYTES).putLong(position).putLong(replayFrom);
-        header.putLong(log.getMostSignificantBits()).putLong(log.getLeastSignificantBits());
+        header.putLong(journalId.getMostSignificantBits()).putLong(journalId.getLeastSignificantBits());
         header.putInt(crcOf(header.duplicate().flip()));
         return header.clear();
     }
 
-    static ByteBuffer encodePieceHeader(ByteBuffer piece, long number) {
-        return ByteBuffer.allocate(PIECE_HEADER_BYTES).order(ByteOrder.LITTLE_ENDIAN)
-                .putInt(piece.remaining())
-                .putInt(crcOf(piece) + (int) number)
+    static ByteBuffer encodeChunkHeader(ByteBuffer chunk, long number) {
+        return ByteBuffer.allocate(CHUNK_HEADER_BYTES).order(ByteOrder.LITTLE_ENDIAN)
+                .putInt(chunk.remaining())
+                .putInt(crcOf(chunk) + (int) number)
                 .flip();
     }
 
-    static ByteBuffer encodeEnd(long pieces, long bytes) {
-        ByteBuffer end = ByteBuffer.allocate(END_BYTES).order(ByteOrder.LITTLE_ENDIAN);
-        end.putLong(8, pieces).putLong(16, bytes);
+    static ByteBuffer encodeTrailer(long chunks, long bytes) {
+        ByteBuffer end = ByteBuffer.allocate(TRAILER_BYTES).order(ByteOrder.LITTLE_ENDIAN);
+        end.putLong(8, chunks).putLong(16, bytes);
         end.putInt(4, crcOf(end.duplicate().position(8)));
         return end;
     }
@@ -81,12 +81,12 @@ record CheckpointFile(String name, long position, long replayFrom, UUID log, lon
     /**
      * Reads and verifies a checkpoint, passing each chunk to the consumer. Returns null if the file is corrupt.
      *
-     * @throws ForeignLog if the format version is unsupported
+     * @throws UnsupportedJournalFormatException if the format version is unsupported
      */
-    static CheckpointFile read(Disk disk, String name, Consumer<ByteBuffer> each) throws IOException {
+    static CheckpointFile read(Disk disk, String name, Consumer<ByteBuffer> consumer) throws IOException {
         try (DiskFile file = disk.openReadOnly(name)) {
             long size = file.sizeBytes();
-            Input in = new Input(file, size);
+            BufferedInput in = new BufferedInput(file, size);
             ByteBuffer header = in.take(HEADER_BYTES);
             if (header == null) {
                 return null;
@@ -97,50 +97,50 @@ record CheckpointFile(String name, long position, long replayFrom, UUID log, lon
             header.getInt();
             long position = header.getLong();
             long replayFrom = header.getLong();
-            UUID log = new UUID(header.getLong(), header.getLong());
+            UUID journalId = new UUID(header.getLong(), header.getLong());
             if (!java.util.Arrays.equals(magic, MAGIC)
                     || header.getInt() != crcOf(header.duplicate().position(0).limit(CRC_AT))
                     || !name.equals(fileName(position))) {
                 return null;
             }
             if (format != FORMAT) {
-                throw new ForeignLog(disk.location(), name + " has format " + format
+                throw new UnsupportedJournalFormatException(disk.location(), name + " has format " + format
                         + ", but this version of SluiceMQ supports only format " + FORMAT);
             }
-            long pieces = 0;
+            long chunks = 0;
             long bytes = 0;
             while (true) {
-                ByteBuffer start = in.take(PIECE_HEADER_BYTES);
+                ByteBuffer start = in.take(CHUNK_HEADER_BYTES);
                 if (start == null) {
                     return null;
                 }
                 int length = start.getInt();
                 int checksum = start.getInt();
                 if (length == 0) {
-                    ByteBuffer end = in.take(END_BYTES - PIECE_HEADER_BYTES);
-                    boolean whole = end != null && crcOf(end) == checksum && end.getLong() == pieces
+                    ByteBuffer end = in.take(TRAILER_BYTES - CHUNK_HEADER_BYTES);
+                    boolean intact = end != null && crcOf(end) == checksum && end.getLong() == chunks
                             && end.getLong() == bytes;
-                    return whole ? new CheckpointFile(name, position, replayFrom, log, pieces, size) : null;
+                    return intact ? new CheckpointFile(name, position, replayFrom, journalId, chunks, size) : null;
                 }
-                ByteBuffer piece = length < 0 ? null : in.take(length);
-                if (piece == null || crcOf(piece) + (int) pieces != checksum) {
+                ByteBuffer chunk = length < 0 ? null : in.take(length);
+                if (chunk == null || crcOf(chunk) + (int) chunks != checksum) {
                     return null;
                 }
-                each.accept(piece);
-                pieces++;
+                consumer.accept(chunk);
+                chunks++;
                 bytes += length;
             }
         }
     }
 
-    private static final class Input {
+    private static final class BufferedInput {
 
         private final DiskFile file;
         private final long size;
         private long offset;
         private ByteBuffer window = ByteBuffer.allocate(0);
 
-        Input(DiskFile file, long size) {
+        BufferedInput(DiskFile file, long size) {
             this.file = file;
             this.size = size;
         }

@@ -9,17 +9,17 @@ import java.util.List;
  * @param end position of the next record
  * @param records number of records replayed
  * @param scannedBytes journal bytes scanned
- * @param cutFile the segment whose torn tail was truncated, or null
- * @param cutOffset file offset of the truncation
- * @param cutBytes bytes discarded
- * @param badCheckpoints names of the checkpoint files that were ignored
+ * @param truncatedFile the segment whose torn tail was truncated, or null
+ * @param truncatedOffset file offset of the truncation
+ * @param truncatedBytes bytes discarded
+ * @param corruptCheckpoints names of the checkpoint files that were ignored
  */
 public record RecoveryReport(
         long checkpoint,
         long end,
         long records,
         long scannedBytes,
-        String cutFile,
-        long cutOffset,
-        long cutBytes,
-        List<String> badCheckpoints) {}
+        String truncatedFile,
+        long truncatedOffset,
+        long truncatedBytes,
+        List<String> corruptCheckpoints) {}

@@ -23,7 +23,7 @@ import java.util.zip.CRC32C;
  *  CRC-32C  over bytes 0 to 40
  * </pre>
  */
-record SegmentHeader(long start, UUID log) {
+record SegmentHeader(long start, UUID journalId) {
 
     static final int BYTES = 4096;
     static final int FORMAT = 1;
@@ -44,14 +44,14 @@ record SegmentHeader(long start, UUID log) {
     }
 
     /** Folds the UUID into the 64-bit ID used in checksum masks. */
-    static long maskOf(UUID log) {
-        return log.getMostSignificantBits() ^ log.getLeastSignificantBits();
+    static long maskOf(UUID journalId) {
+        return journalId.getMostSignificantBits() ^ journalId.getLeastSignificantBits();
     }
 
     ByteBuffer encode() {
         ByteBuffer block = ByteBuffer.allocate(BYTES).order(ByteOrder.LITTLE_ENDIAN);
         block.put(MAGIC).putInt(FORMAT).putInt(BYTES).putLong(start);
-        block.putLong(log.getMostSignificantBits()).putLong(log.getLeastSignificantBits());
+        block.putLong(journalId.getMostSignificantBits()).putLong(journalId.getLeastSignificantBits());
         CRC32C crc = new CRC32C();
         crc.update(block.array(), 0, CRC_AT);
         block.putInt((int) crc.getValue());
@@ -61,33 +61,33 @@ record SegmentHeader(long start, UUID log) {
     /**
      * Decodes the first {@value #BYTES} bytes of a file.
      *
-     * @throws ForeignLog if the magic bytes or the format version are wrong
-     * @throws DamagedLog if the header is truncated or corrupt
+     * @throws UnsupportedJournalFormatException if the magic bytes or the format version are wrong
+     * @throws CorruptJournalException if the header is truncated or corrupt
      */
-    static SegmentHeader decode(ByteBuffer block, String folder, String file) throws ForeignLog, DamagedLog {
+    static SegmentHeader decode(ByteBuffer block, String directory, String file) throws UnsupportedJournalFormatException, CorruptJournalException {
         ByteBuffer in = block.duplicate().order(ByteOrder.LITTLE_ENDIAN);
         byte[] magic = new byte[MAGIC.length];
         if (in.remaining() < BYTES) {
-            throw new DamagedLog(folder, file, 0, "truncated segment header");
+            throw new CorruptJournalException(directory, file, 0, "truncated segment header");
         }
         in.get(magic);
         if (!java.util.Arrays.equals(magic, MAGIC)) {
-            throw new ForeignLog(folder, file + " is not a SluiceMQ journal segment");
+            throw new UnsupportedJournalFormatException(directory, file + " is not a SluiceMQ journal segment");
         }
         int format = in.getInt();
         int headerBytes = in.getInt();
         long start = in.getLong();
-        UUID log = new UUID(in.getLong(), in.getLong());
+        UUID journalId = new UUID(in.getLong(), in.getLong());
         CRC32C crc = new CRC32C();
         crc.update(block.duplicate().limit(block.position() + CRC_AT));
-        boolean whole = in.getInt() == (int) crc.getValue();
-        if (whole && format != FORMAT) {
-            throw new ForeignLog(folder, file + " has format " + format
+        boolean intact = in.getInt() == (int) crc.getValue();
+        if (intact && format != FORMAT) {
+            throw new UnsupportedJournalFormatException(directory, file + " has format " + format
                     + ", but this version of SluiceMQ supports only format " + FORMAT);
         }
-        if (!whole || headerBytes != BYTES || start != startOf(file)) {
-            throw new DamagedLog(folder, file, 0, "invalid segment header");
+        if (!intact || headerBytes != BYTES || start != startOf(file)) {
+            throw new CorruptJournalException(directory, file, 0, "invalid segment header");
         }
-        return new SegmentHeader(start, log);
+        return new SegmentHeader(start, journalId);
     }
 }

@@ -1,6 +1,6 @@
 package io.sluicemq.store;
 
-/** Determines when data is synced to disk and when it counts as {@link Log#durable durable}. */
+/** Determines when data is synced to disk and when it counts as {@link Journal#durable durable}. */
 public sealed interface SyncMode {
 
     /** Data is durable once synced, so a confirmed message survives a power loss. */

@@ -1,7 +1,7 @@
 package io.sluicemq.transport;
 
 /**
- * A snapshot of a {@link Listener}'s counters.
+ * A snapshot of a {@link TcpListener}'s counters.
  *
  * @param open currently open connections
  * @param unauthenticated open connections that have not authenticated yet

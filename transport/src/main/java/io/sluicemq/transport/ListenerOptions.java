@@ -3,15 +3,15 @@ package io.sluicemq.transport;
 import java.time.Duration;
 
 /**
- * The settings of a {@link Listener}.
+ * The settings of a {@link TcpListener}.
  *
  * @param host the host name or address to bind, such as {@code 127.0.0.1} or {@code 0.0.0.0}
  * @param port the port, or 0 for an ephemeral port
  * @param backlog the accept queue length, which the operating system may cap
  * @param maxConnections the limit on open connections; further ones are closed immediately
  * @param maxUnauthenticated the limit on open connections that have not authenticated
- * @param firstBytesLimit the time a client has to send its protocol header
- * @param closeLimit the time allowed for flushing output and for the peer to close its side
+ * @param detectionTimeout the time a client has to send its protocol header
+ * @param closeTimeout the time allowed for flushing output and for the peer to close its side
  * @param lowWaterBytes the unsent output below which a connection becomes writable again
  * @param highWaterBytes the unsent output above which a connection is unwritable
  * @param outputLimitBytes the unsent output above which reading stops until the connection is writable; bounds the
@@ -24,12 +24,12 @@ public record ListenerOptions(
         int backlog,
         int maxConnections,
         int maxUnauthenticated,
-        Duration firstBytesLimit,
-        Duration closeLimit,
+        Duration detectionTimeout,
+        Duration closeTimeout,
         int lowWaterBytes,
         int highWaterBytes,
         int outputLimitBytes,
-        Tls tls) {
+        TlsServerContext tls) {
 
     public ListenerOptions {
         if (lowWaterBytes <= 0 || highWaterBytes < lowWaterBytes || outputLimitBytes < highWaterBytes) {
@@ -62,38 +62,38 @@ public record ListenerOptions(
                 backlog,
                 newMaxConnections,
                 newMaxUnauthenticated,
-                firstBytesLimit,
-                closeLimit,
+                detectionTimeout,
+                closeTimeout,
                 lowWaterBytes,
                 highWaterBytes,
                 outputLimitBytes,
                 tls);
     }
 
-    public ListenerOptions withTimes(Duration newFirstBytesLimit, Duration newCloseLimit) {
+    public ListenerOptions withTimeouts(Duration newDetectionTimeout, Duration newCloseTimeout) {
         return new ListenerOptions(
                 host,
                 port,
                 backlog,
                 maxConnections,
                 maxUnauthenticated,
-                newFirstBytesLimit,
-                newCloseLimit,
+                newDetectionTimeout,
+                newCloseTimeout,
                 lowWaterBytes,
                 highWaterBytes,
                 outputLimitBytes,
                 tls);
     }
 
-    public ListenerOptions withTls(Tls newTls) {
+    public ListenerOptions withTls(TlsServerContext newTls) {
         return new ListenerOptions(
                 host,
                 port,
                 backlog,
                 maxConnections,
                 maxUnauthenticated,
-                firstBytesLimit,
-                closeLimit,
+                detectionTimeout,
+                closeTimeout,
                 lowWaterBytes,
                 highWaterBytes,
                 outputLimitBytes,

@@ -7,8 +7,8 @@ import io.netty.channel.SingleThreadIoEventLoop;
 import io.netty.util.concurrent.RejectedExecutionHandlers;
 import io.netty.util.concurrent.ScheduledFuture;
 import io.sluicemq.base.Loop;
-import io.sluicemq.base.TaskFailures;
-import io.sluicemq.base.Turn;
+import io.sluicemq.base.TaskFailureHandler;
+import io.sluicemq.base.LoopIteration;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -28,17 +28,17 @@ final class NettyLoop implements Loop {
     private static final Logger LOG = LoggerFactory.getLogger(NettyLoop.class);
 
     private final int index;
-    private final TurningEventLoop eventLoop;
-    private final TaskFailures failures;
-    private final Turn turn;
+    private final BatchingEventLoop eventLoop;
+    private final TaskFailureHandler failures;
+    private final LoopIteration iteration;
     private boolean ending;
     private long executed;
 
-    NettyLoop(int index, TurningEventLoop eventLoop, TaskFailures failures) {
+    NettyLoop(int index, BatchingEventLoop eventLoop, TaskFailureHandler failures) {
         this.index = index;
         this.eventLoop = eventLoop;
         this.failures = failures;
-        this.turn = new Turn(this, this::requestEnd, failures);
+        this.iteration = new LoopIteration(this, this::requestEnd, failures);
         eventLoop.end = this::end;
     }
 
@@ -61,7 +61,7 @@ final class NettyLoop implements Loop {
     public void execute(Runnable task) {
         eventLoop.execute(() -> {
             executed++;
-            failures.guard(task);
+            failures.runGuarded(task);
         });
     }
 
@@ -70,19 +70,19 @@ final class NettyLoop implements Loop {
         if (target == this) {
             item.run();
         } else {
-            turn.send(target, item);
+            iteration.send(target, item);
         }
     }
 
     @Override
-    public void atTurnEnd(Runnable hook) {
-        turn.atEnd(hook);
+    public void atIterationEnd(Runnable hook) {
+        iteration.atEnd(hook);
     }
 
     @Override
     public Timer schedule(long delayNanos, Runnable task) {
         assertCurrent();
-        ScheduledFuture<?> future = eventLoop.schedule(() -> failures.guard(task), Math.max(0, delayNanos),
+        ScheduledFuture<?> future = eventLoop.schedule(() -> failures.runGuarded(task), Math.max(0, delayNanos),
                 TimeUnit.NANOSECONDS);
         return () -> future.cancel(false);
     }
@@ -101,11 +101,11 @@ final class NettyLoop implements Loop {
         return eventLoop;
     }
 
-    Rests rests() {
-        return eventLoop.rests;
+    SocketReadCoalescer coalescer() {
+        return eventLoop.coalescer;
     }
 
-    TaskFailures failures() {
+    TaskFailureHandler failures() {
         return failures;
     }
 
@@ -116,7 +116,7 @@ final class NettyLoop implements Loop {
 
     private void requestEnd() {
         if (ending) {
-            eventLoop.endAfterSockets();
+            eventLoop.endAfterIo();
         } else {
             eventLoop.execute(eventLoop.end);
         }
@@ -125,7 +125,7 @@ final class NettyLoop implements Loop {
     private void end() {
         ending = true;
         try {
-            turn.end();
+            iteration.end();
         } catch (RejectedExecutionException e) {
             LOG.debug("Event loop {} dropped a task batch because the target loop has shut down", index);
         } finally {
@@ -134,16 +134,16 @@ final class NettyLoop implements Loop {
     }
 
     /** Adds read coalescing, and can defer end-of-iteration work until after the next I/O poll. */
-    static final class TurningEventLoop extends SingleThreadIoEventLoop {
+    static final class BatchingEventLoop extends SingleThreadIoEventLoop {
 
         /** The maximum time spent on tasks between I/O polls. */
         private static final long TASK_QUANTUM_MILLIS = 2;
 
         private Runnable end;
-        private final Rests rests;
+        private final SocketReadCoalescer coalescer;
         private boolean endPostponed;
 
-        TurningEventLoop(IoEventLoopGroup group, Executor executor, IoHandlerFactory handlers, long longestRest) {
+        BatchingEventLoop(IoEventLoopGroup group, Executor executor, IoHandlerFactory handlers, long maxReadDelay) {
             super(
                     group,
                     executor,
@@ -151,10 +151,10 @@ final class NettyLoop implements Loop {
                     Integer.MAX_VALUE,
                     RejectedExecutionHandlers.reject(),
                     TASK_QUANTUM_MILLIS);
-            rests = new Rests(longestRest, System.nanoTime());
+            coalescer = new SocketReadCoalescer(maxReadDelay, System.nanoTime());
         }
 
-        private void endAfterSockets() {
+        private void endAfterIo() {
             endPostponed = true;
         }
 
@@ -168,9 +168,9 @@ final class NettyLoop implements Loop {
         @Override
         protected int runIo() {
             if (!hasTasks()) {
-                long rest = rests.next(System.nanoTime());
-                if (rest > 0) {
-                    LockSupport.parkNanos(rest);
+                long delay = coalescer.nextDelayNanos(System.nanoTime());
+                if (delay > 0) {
+                    LockSupport.parkNanos(delay);
                 }
             }
             int handled = super.runIo();

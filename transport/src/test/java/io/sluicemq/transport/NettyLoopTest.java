@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.base.Loop;
-import io.sluicemq.base.TaskFailures;
+import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.testkit.LogCapture;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -29,23 +29,23 @@ import org.junit.jupiter.params.provider.MethodSource;
 class NettyLoopTest {
 
     @Parameter
-    private SocketKind kind;
+    private SocketIoBackend kind;
 
-    private final TaskFailures failures = new TaskFailures();
-    private NettyLoops loops;
+    private final TaskFailureHandler failures = new TaskFailureHandler();
+    private NettyLoopGroup loops;
     private NettyLoop first;
     private NettyLoop second;
 
-    static List<SocketKind> available() {
-        return IntStream.range(0, SocketKind.values().length)
-                .mapToObj(i -> SocketKind.values()[i])
-                .filter(SocketKind::isAvailable)
+    static List<SocketIoBackend> available() {
+        return IntStream.range(0, SocketIoBackend.values().length)
+                .mapToObj(i -> SocketIoBackend.values()[i])
+                .filter(SocketIoBackend::isAvailable)
                 .toList();
     }
 
     @BeforeEach
     void start() {
-        loops = new NettyLoops(2, kind, failures, Duration.ofMillis(1));
+        loops = new NettyLoopGroup(2, kind, failures, Duration.ofMillis(1));
         first = loops.loop(0);
         second = loops.loop(1);
     }
@@ -102,11 +102,11 @@ class NettyLoopTest {
         List<String> log = new ArrayList<>();
         var done = new CountDownLatch(1);
         first.execute(() -> {
-            first.atTurnEnd(() -> log.add("hook"));
+            first.atIterationEnd(() -> log.add("hook"));
             log.add("task");
             first.execute(() -> {
                 log.add("later task");
-                first.atTurnEnd(done::countDown);
+                first.atIterationEnd(done::countDown);
             });
         });
 
@@ -121,11 +121,11 @@ class NettyLoopTest {
             @Override
             public void run() {
                 if (stop.getCount() > 0) {
-                    first.atTurnEnd(this);
+                    first.atIterationEnd(this);
                 }
             }
         };
-        first.execute(() -> first.atTurnEnd(again));
+        first.execute(() -> first.atIterationEnd(again));
         assertThat(on(first, () -> "still here")).isEqualTo("still here");
         stop.countDown();
     }

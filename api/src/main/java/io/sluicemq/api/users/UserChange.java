@@ -11,14 +11,14 @@ import java.util.Optional;
  * @param limits the limits to change; {@link io.sluicemq.base.Quota#UNLIMITED} removes one
  */
 public record UserChange(
-        Optional<String> password, Optional<Role> role, Boolean loopbackOnly,
+        Optional<String> password, Optional<AdminRole> role, Boolean loopbackOnly,
         Map<UserLimit, Long> limits) {
 
     public UserChange {
         limits = Map.copyOf(limits);
     }
 
-    public UserChange(Optional<String> password, Optional<Role> role, Boolean loopbackOnly) {
+    public UserChange(Optional<String> password, Optional<AdminRole> role, Boolean loopbackOnly) {
         this(password, role, loopbackOnly, Map.of());
     }
 

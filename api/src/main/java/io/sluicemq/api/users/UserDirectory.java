@@ -22,31 +22,31 @@ public interface UserDirectory {
      * Creates or updates a user. Hashing a password takes up to a second.
      *
      * @param name non-empty, at most 255 bytes, without control characters
-     * @param by the requester, for the audit log
-     * @throws UserRefused if the change is rejected; nothing is changed
+     * @param changedBy the requester, for the audit log
+     * @throws UserChangeException if the change is rejected; nothing is changed
      */
-    void put(String name, UserChange change, String by);
+    void put(String name, UserChange change, String changedBy);
 
     /**
      * Removes a user and closes the user's connections.
      *
-     * @throws UserRefused if the user does not exist or cannot be removed
+     * @throws UserChangeException if the user does not exist or cannot be removed
      */
-    void remove(String name, String by);
+    void remove(String name, String changedBy);
 
     /**
      * Replaces a user's permissions in a virtual host.
      *
-     * @throws UserRefused if the user does not exist or a pattern is invalid
+     * @throws UserChangeException if the user does not exist or a pattern is invalid
      */
-    void grant(String name, String virtualHost, PermissionPatterns patterns, String by);
+    void grant(String name, String virtualHost, PermissionPatterns patterns, String changedBy);
 
     /**
      * Removes a user's access to a virtual host.
      *
-     * @throws UserRefused if the user does not exist
+     * @throws UserChangeException if the user does not exist
      */
-    void revoke(String name, String virtualHost, String by);
+    void revoke(String name, String virtualHost, String changedBy);
 
     /**
      * Verifies credentials like a PLAIN login: failures are throttled, and hashing runs on another thread.

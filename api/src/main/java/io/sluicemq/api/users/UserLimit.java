@@ -13,7 +13,7 @@ public enum UserLimit {
     /** The size of a published message. */
     MESSAGE_BYTES("max-message-size"),
     /** Detached AMQP 1.0 links whose deliveries are retained for resumption. */
-    KEPT_LINKS("max-kept-links");
+    SUSPENDED_LINKS("max-kept-links");
 
     private final String key;
 
@@ -26,7 +26,7 @@ public enum UserLimit {
         return key;
     }
 
-    public static Optional<UserLimit> called(String key) {
+    public static Optional<UserLimit> fromKey(String key) {
         return Arrays.stream(values()).filter(each -> each.key.equals(key)).findFirst();
     }
 }

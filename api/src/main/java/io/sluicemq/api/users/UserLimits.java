@@ -12,16 +12,16 @@ public record UserLimits(Map<UserLimit, Long> limits) {
 
     public UserLimits {
         Map<UserLimit, Long> copy = new EnumMap<>(UserLimit.class);
-        limits.forEach((limit, most) -> {
-            if (most != Quota.UNLIMITED) {
-                copy.put(limit, most);
+        limits.forEach((limit, max) -> {
+            if (max != Quota.UNLIMITED) {
+                copy.put(limit, max);
             }
         });
         limits = Collections.unmodifiableMap(copy);
     }
 
     /** Returns the limit, or {@link Quota#UNLIMITED}. */
-    public long most(UserLimit limit) {
+    public long max(UserLimit limit) {
         return limits.getOrDefault(limit, Quota.UNLIMITED);
     }
 

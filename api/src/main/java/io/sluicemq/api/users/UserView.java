@@ -11,5 +11,5 @@ import java.util.Optional;
  * @param permissions by virtual host, with no access to unlisted ones; an empty Optional grants full access
  */
 public record UserView(
-        String name, Optional<Role> role, boolean loopbackOnly, boolean hasPassword, boolean changeable,
+        String name, Optional<AdminRole> role, boolean loopbackOnly, boolean hasPassword, boolean changeable,
         Optional<Map<String, PermissionPatterns>> permissions, UserLimits limits) {}

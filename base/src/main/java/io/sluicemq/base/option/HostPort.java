@@ -11,7 +11,7 @@ public record HostPort(String host, int port) {
     private static final int MAX_PORT = 65535;
 
     /** Reads {@code 127.0.0.1:5672}, {@code broker.example:5672} or {@code [::1]:5672}. */
-    public static HostPort parse(String text) throws InvalidValue {
+    public static HostPort parse(String text) throws InvalidOptionValueException {
         int colon = text.lastIndexOf(':');
         if (colon > 0) {
             String host = text.substring(0, colon);
@@ -29,7 +29,7 @@ public record HostPort(String host, int port) {
                 }
             }
         }
-        throw new InvalidValue("a host and a port, such as 127.0.0.1:5672 or [::1]:5672");
+        throw new InvalidOptionValueException("a host and a port, such as 127.0.0.1:5672 or [::1]:5672");
     }
 
     @Override

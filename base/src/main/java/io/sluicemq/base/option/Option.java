@@ -3,10 +3,10 @@ package io.sluicemq.base.option;
 import java.util.function.Supplier;
 
 /**
- * The immutable declaration of a configuration option; the fluent methods return modified copies. {@link Settings}
+ * The immutable declaration of a configuration option; the fluent methods return modified copies. {@link ConfigValues}
  * compares options by identity.
  */
-public final class Option<T> implements Entry {
+public final class Option<T> implements ConfigEntry {
 
     private final String key;
     private final OptionType<T> type;
@@ -51,7 +51,7 @@ public final class Option<T> implements Entry {
     }
 
     /** Sets the unit of a number, such as {@code connections}. Sizes and durations have their own units. */
-    public Option<T> counting(String unit) {
+    public Option<T> withUnit(String unit) {
         return new Option<>(key, type, doc, unit, min, max, defaultValue, defaultText, required, secret, example);
     }
 
@@ -76,8 +76,8 @@ public final class Option<T> implements Entry {
     }
 
     /** Sets a computed default, which {@code text} describes in the documentation. */
-    public Option<T> defaultsTo(Supplier<T> value, String words) {
-        return new Option<>(key, type, doc, unit, min, max, value, words, required, secret, example);
+    public Option<T> defaultsTo(Supplier<T> value, String text) {
+        return new Option<>(key, type, doc, unit, min, max, value, text, required, secret, example);
     }
 
     /** Requires the option whenever its section is present. */
@@ -94,7 +94,7 @@ public final class Option<T> implements Entry {
     public Option<T> example(String text) {
         try {
             parse(text);
-        } catch (InvalidValue e) {
+        } catch (InvalidOptionValueException e) {
             throw new IllegalArgumentException(
                     "the example of " + key + " is '" + text + "': expected " + e.expected(), e);
         }
@@ -152,41 +152,41 @@ public final class Option<T> implements Entry {
 
     /** Describes the valid values, such as {@code a whole number of connections from 1 to 65535}. */
     public String expected() {
-        StringBuilder words = new StringBuilder(type.description());
+        StringBuilder text = new StringBuilder(type.description());
         if (!unit.isEmpty()) {
-            words.append(" of ").append(unit);
+            text.append(" of ").append(unit);
         }
         String bounds = bounds();
         if (!bounds.isEmpty()) {
-            boolean runsOn = bounds.startsWith("from") && words.indexOf(" or ") < 0;
-            words.append(runsOn ? " " : ", ").append(bounds);
+            boolean runsOn = bounds.startsWith("from") && text.indexOf(" or ") < 0;
+            text.append(runsOn ? " " : ", ").append(bounds);
         }
-        return words.toString();
+        return text.toString();
     }
 
     /** Parses and validates a value. The exception describes all constraints of this option. */
-    public T parse(String text) throws InvalidValue {
+    public T parse(String text) throws InvalidOptionValueException {
         try {
             return checkBounds(type.parse(text));
-        } catch (InvalidValue e) {
-            throw e.expected().equals(type.description()) ? new InvalidValue(expected()) : e;
+        } catch (InvalidOptionValueException e) {
+            throw e.expected().equals(type.description()) ? new InvalidOptionValueException(expected()) : e;
         }
     }
 
     /** Validates and returns a value that was set programmatically. */
-    public T check(T value) throws InvalidValue {
+    public T check(T value) throws InvalidOptionValueException {
         try {
             return checkBounds(type.check(value));
-        } catch (InvalidValue e) {
-            throw e.expected().equals(type.description()) ? new InvalidValue(expected()) : e;
+        } catch (InvalidOptionValueException e) {
+            throw e.expected().equals(type.description()) ? new InvalidOptionValueException(expected()) : e;
         }
     }
 
-    private T checkBounds(T value) throws InvalidValue {
+    private T checkBounds(T value) throws InvalidOptionValueException {
         boolean low = min != null && type.order().compare(value, min) < 0;
         boolean high = max != null && type.order().compare(value, max) > 0;
         if (low || high) {
-            throw new InvalidValue(expected());
+            throw new InvalidOptionValueException(expected());
         }
         return value;
     }

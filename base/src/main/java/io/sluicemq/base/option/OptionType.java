@@ -24,7 +24,7 @@ public final class OptionType<T> {
     /** The syntactic category of a value, for schemas and editors. */
     public enum Kind {
         TEXT,
-        WHOLE_NUMBER,
+        INTEGER,
         TRUE_OR_FALSE,
         SIZE,
         SIZE_OR_PERCENT,
@@ -32,7 +32,7 @@ public final class OptionType<T> {
         PERCENT,
         PATH,
         HOST_PORT,
-        /** One of {@link Form#words}. */
+        /** One of {@link Syntax#words}. */
         WORD,
         LIST
     }
@@ -43,13 +43,13 @@ public final class OptionType<T> {
      * @param words the allowed values for {@link Kind#WORD}; otherwise empty
      * @param none whether {@code none} is also allowed
      */
-    public record Form(Kind kind, List<String> words, boolean none) {
+    public record Syntax(Kind kind, List<String> words, boolean none) {
 
-        public Form {
+        public Syntax {
             words = List.copyOf(words);
         }
 
-        private Form(Kind kind) {
+        private Syntax(Kind kind) {
             this(kind, List.of(), false);
         }
     }
@@ -61,13 +61,13 @@ public final class OptionType<T> {
 
     /** Decimal, no separators. */
     public static final OptionType<Integer> INT =
-            new OptionType<>(Kind.WHOLE_NUMBER, "a whole number", OptionType::parseInt, String::valueOf, ANY,
+            new OptionType<>(Kind.INTEGER, "a whole number", OptionType::parseInt, String::valueOf, ANY,
                     Comparator.naturalOrder(),
                     null);
 
     /** Decimal, no separators. */
     public static final OptionType<Long> LONG =
-            new OptionType<>(Kind.WHOLE_NUMBER, "a whole number", OptionType::parseLong, String::valueOf, ANY,
+            new OptionType<>(Kind.INTEGER, "a whole number", OptionType::parseLong, String::valueOf, ANY,
                     Comparator.naturalOrder(),
                     null);
 
@@ -122,7 +122,7 @@ public final class OptionType<T> {
     private static final BigInteger LONG_MAX = BigInteger.valueOf(Long.MAX_VALUE);
     private static final int MAX_DURATION_DIGITS = 12;
 
-    private final Form form;
+    private final Syntax syntax;
     private final String description;
     private final Parser<T> parser;
     private final Function<T, String> formatter;
@@ -138,18 +138,18 @@ public final class OptionType<T> {
             Predicate<? super T> valid,
             Comparator<? super T> order,
             OptionType<?> element) {
-        this(new Form(kind), description, parser, formatter, valid, order, element);
+        this(new Syntax(kind), description, parser, formatter, valid, order, element);
     }
 
     private OptionType(
-            Form form,
+            Syntax syntax,
             String description,
             Parser<T> parser,
             Function<T, String> formatter,
             Predicate<? super T> valid,
             Comparator<? super T> order,
             OptionType<?> element) {
-        this.form = form;
+        this.syntax = syntax;
         this.description = description;
         this.parser = parser;
         this.formatter = formatter;
@@ -179,9 +179,9 @@ public final class OptionType<T> {
     }
 
     /** Returns a type for a {@link #SIZE} up to {@code total}, or a percentage of it such as {@code 40%}. */
-    public static OptionType<Long> sizeOrShareOf(LongSupplier whole, String wholeName) {
+    public static OptionType<Long> sizeOrPercentOf(LongSupplier total, String totalName) {
         String description =
-                "a size such as 512MiB that fits into " + wholeName + ", or a percentage of it such as 40%";
+                "a size such as 512MiB that fits into " + totalName + ", or a percentage of it such as 40%";
         return new OptionType<>(
                 Kind.SIZE_OR_PERCENT,
                 description,
@@ -191,12 +191,12 @@ public final class OptionType<T> {
                     }
                     int percent = INT.parse(text.substring(0, text.length() - 1).strip());
                     if (percent < 1 || percent > 100) {
-                        throw new InvalidValue("a percentage from 1% to 100%");
+                        throw new InvalidOptionValueException("a percentage from 1% to 100%");
                     }
-                    return shareOf(whole.getAsLong(), percent);
+                    return percentOf(total.getAsLong(), percent);
                 },
                 OptionType::formatSize,
-                bytes -> bytes >= 0 && bytes <= whole.getAsLong(),
+                bytes -> bytes >= 0 && bytes <= total.getAsLong(),
                 Comparator.naturalOrder(),
                 null);
     }
@@ -206,7 +206,7 @@ public final class OptionType<T> {
         List<E> all = List.of(constants.getEnumConstants());
         List<String> words = all.stream().map(OptionType::word).toList();
         return new OptionType<>(
-                new Form(Kind.WORD, words, false),
+                new Syntax(Kind.WORD, words, false),
                 "one of " + String.join(", ", words),
                 text -> {
                     String word = text.toLowerCase(Locale.ROOT).replace('_', '-');
@@ -221,7 +221,7 @@ public final class OptionType<T> {
 
     public static OptionType<String> oneOf(List<String> words) {
         return new OptionType<>(
-                new Form(Kind.WORD, words, false), "one of " + String.join(", ", words), text -> text, value -> value,
+                new Syntax(Kind.WORD, words, false), "one of " + String.join(", ", words), text -> text, value -> value,
                 List.copyOf(words)::contains, null, null);
     }
 
@@ -232,7 +232,7 @@ public final class OptionType<T> {
     /** Also accepts {@code none}, which maps to the given value and sorts above all others. */
     public OptionType<T> orNone(T none) {
         return new OptionType<>(
-                new Form(form.kind, form.words, true),
+                new Syntax(syntax.kind, syntax.words, true),
                 description + ", or none",
                 text -> {
                     if (text.equalsIgnoreCase(NONE_TEXT)) {
@@ -251,18 +251,18 @@ public final class OptionType<T> {
     }
 
     /** Returns {@code percent} percent of {@code total}, rounded down and without overflow. */
-    public static long shareOf(long whole, int percent) {
-        return whole / 100 * percent + whole % 100 * percent / 100;
+    public static long percentOf(long total, int percent) {
+        return total / 100 * percent + total % 100 * percent / 100;
     }
 
     /** Restricts this type to the values that pass {@code allowed}, which {@code expected} describes. */
     public OptionType<T> where(String expected, Predicate<T> allowed) {
         Predicate<T> both = value -> valid.test(value) && allowed.test(value);
-        return new OptionType<>(form, expected, parser, formatter, both, order, element);
+        return new OptionType<>(syntax, expected, parser, formatter, both, order, element);
     }
 
-    public Form form() {
-        return form;
+    public Syntax syntax() {
+        return syntax;
     }
 
     /** Returns a human-readable description, such as {@code a whole number}. */
@@ -271,20 +271,20 @@ public final class OptionType<T> {
     }
 
     /** Parses and validates a value. The exception describes the valid values. */
-    public T parse(String text) throws InvalidValue {
+    public T parse(String text) throws InvalidOptionValueException {
         T value;
         try {
             value = parser.parse(text);
-        } catch (InvalidValue e) {
-            throw e.expected().isEmpty() ? new InvalidValue(description) : e;
+        } catch (InvalidOptionValueException e) {
+            throw e.expected().isEmpty() ? new InvalidOptionValueException(description) : e;
         }
         return check(value);
     }
 
     /** Validates and returns a value that was set programmatically. */
-    public T check(T value) throws InvalidValue {
+    public T check(T value) throws InvalidOptionValueException {
         if (value == null || !valid.test(value)) {
-            throw new InvalidValue(description);
+            throw new InvalidOptionValueException(description);
         }
         return value;
     }
@@ -312,11 +312,11 @@ public final class OptionType<T> {
         return order;
     }
 
-    private static InvalidValue invalid() {
-        return new InvalidValue("");
+    private static InvalidOptionValueException invalid() {
+        return new InvalidOptionValueException("");
     }
 
-    private static Integer parseInt(String text) throws InvalidValue {
+    private static Integer parseInt(String text) throws InvalidOptionValueException {
         long value = parseLong(text);
         if (value != (int) value) {
             throw invalid();
@@ -324,7 +324,7 @@ public final class OptionType<T> {
         return (int) value;
     }
 
-    private static Long parseLong(String text) throws InvalidValue {
+    private static Long parseLong(String text) throws InvalidOptionValueException {
         try {
             return Long.valueOf(text);
         } catch (NumberFormatException e) {
@@ -332,14 +332,14 @@ public final class OptionType<T> {
         }
     }
 
-    private static Integer parsePercent(String text) throws InvalidValue {
+    private static Integer parsePercent(String text) throws InvalidOptionValueException {
         if (!text.endsWith("%")) {
             throw invalid();
         }
         return parseInt(text.substring(0, text.length() - 1).strip());
     }
 
-    private static Boolean parseBoolean(String text) throws InvalidValue {
+    private static Boolean parseBoolean(String text) throws InvalidOptionValueException {
         return switch (text) {
             case "true" -> true;
             case "false" -> false;
@@ -347,7 +347,7 @@ public final class OptionType<T> {
         };
     }
 
-    private static Path parsePath(String text) throws InvalidValue {
+    private static Path parsePath(String text) throws InvalidOptionValueException {
         if (text.isEmpty()) {
             throw invalid();
         }
@@ -358,7 +358,7 @@ public final class OptionType<T> {
         }
     }
 
-    private static Long parseSize(String text) throws InvalidValue {
+    private static Long parseSize(String text) throws InvalidOptionValueException {
         Matcher matcher = SIZE_TEXT.matcher(text.toLowerCase(Locale.ROOT));
         if (!matcher.matches()) {
             throw invalid();
@@ -386,7 +386,7 @@ public final class OptionType<T> {
         return value + unit;
     }
 
-    private static Duration parseDuration(String text) throws InvalidValue {
+    private static Duration parseDuration(String text) throws InvalidOptionValueException {
         if (text.equals("0")) {
             return Duration.ZERO;
         }
@@ -424,6 +424,6 @@ public final class OptionType<T> {
     /** Parses a value. An empty exception message is replaced by the type's description. */
     @FunctionalInterface
     private interface Parser<T> {
-        T parse(String text) throws InvalidValue;
+        T parse(String text) throws InvalidOptionValueException;
     }
 }

@@ -1,6 +1,6 @@
 /**
  * Declarative configuration options. Parsing, validation, error messages and the reference documentation derive from
- * one declaration. The package is independent of file formats: a reader fills {@link Settings} according to a
- * {@link Section}.
+ * one declaration. The package is independent of file formats: a reader fills {@link ConfigValues} according to a
+ * {@link ConfigSection}.
  */
 package io.sluicemq.base.option;

@@ -14,7 +14,7 @@ class OptionTest {
 
     @Test
     void shouldDescribeAllConstraints() {
-        Option<Integer> peers = Option.of("peers", OptionType.INT, "").counting("peers").atLeast(1);
+        Option<Integer> peers = Option.of("peers", OptionType.INT, "").withUnit("peers").atLeast(1);
         Option<Long> frame = Option.of("frame", OptionType.SIZE, "").between(4096L, 1L << 20);
 
         assertThat(PORT.expected()).isEqualTo("a whole number from 0 to 65535");
@@ -24,7 +24,7 @@ class OptionTest {
     }
 
     @Test
-    void shouldEnforceBoundsOnParsedAndSetValues() throws InvalidValue {
+    void shouldEnforceBoundsOnParsedAndSetValues() throws InvalidOptionValueException {
         assertThat(PORT.parse("65535")).isEqualTo(65535);
         assertThat(PORT.check(0)).isZero();
         assertThatThrownBy(() -> PORT.parse("65536")).hasMessage("a whole number from 0 to 65535");
@@ -54,32 +54,32 @@ class OptionTest {
     void shouldSuggestNearestKey() {
         List<String> keys = List.of("listeners", "virtual-hosts", "users", "limits", "loops");
 
-        assertThat(Nearest.of("listner", keys)).contains("listeners");
-        assertThat(Nearest.of("virtual_hosts", keys)).contains("virtual-hosts");
-        assertThat(Nearest.of("virtualHosts", keys)).contains("virtual-hosts");
-        assertThat(Nearest.of("user", keys)).contains("users");
-        assertThat(Nearest.of("lopos", keys)).contains("loops");
-        assertThat(Nearest.of("queues", keys)).isEmpty();
-        assertThat(Nearest.of("", keys)).isEmpty();
+        assertThat(SpellingSuggester.suggest("listner", keys)).contains("listeners");
+        assertThat(SpellingSuggester.suggest("virtual_hosts", keys)).contains("virtual-hosts");
+        assertThat(SpellingSuggester.suggest("virtualHosts", keys)).contains("virtual-hosts");
+        assertThat(SpellingSuggester.suggest("user", keys)).contains("users");
+        assertThat(SpellingSuggester.suggest("lopos", keys)).contains("loops");
+        assertThat(SpellingSuggester.suggest("queues", keys)).isEmpty();
+        assertThat(SpellingSuggester.suggest("", keys)).isEmpty();
     }
 
     @Test
-    void shouldReturnDefaultsForUnsetOptions() throws InvalidValue {
-        Section inner = new Section("amqp", "", PORT);
-        Section root = new Section("", "", inner);
-        Settings settings = new Settings(root, Place.of("test"));
+    void shouldReturnDefaultsForUnsetOptions() throws InvalidOptionValueException {
+        ConfigSection inner = new ConfigSection("amqp", "", PORT);
+        ConfigSection root = new ConfigSection("", "", inner);
+        ConfigValues settings = new ConfigValues(root, ConfigLocation.of("test"));
 
         assertThat(settings.section(inner).get(PORT)).isEqualTo(5672);
 
-        settings.enter(inner, new Place("file", 3, 1)).set(PORT, 1, new Place("file", 3, 7));
+        settings.getOrCreate(inner, new ConfigLocation("file", 3, 1)).set(PORT, 1, new ConfigLocation("file", 3, 7));
 
         assertThat(settings.section(inner).get(PORT)).isEqualTo(1);
-        assertThat(settings.section(inner).place(PORT)).hasToString("file:3:7");
+        assertThat(settings.section(inner).location(PORT)).hasToString("file:3:7");
         assertThatThrownBy(() -> settings.get(PORT)).isInstanceOf(IllegalArgumentException.class);
     }
 
     @Test
     void shouldRefuseASectionThatDeclaresAKeyTwice() {
-        assertThatThrownBy(() -> new Section("amqp", "", PORT, PORT)).isInstanceOf(IllegalArgumentException.class);
+        assertThatThrownBy(() -> new ConfigSection("amqp", "", PORT, PORT)).isInstanceOf(IllegalArgumentException.class);
     }
 }

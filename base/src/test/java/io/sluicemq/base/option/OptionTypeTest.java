@@ -32,7 +32,7 @@ class OptionTypeTest {
         "1t, 1099511627776",
         "9223372036854775807, 9223372036854775807"
     })
-    void shouldReadSizes(String text, long bytes) throws InvalidValue {
+    void shouldReadSizes(String text, long bytes) throws InvalidOptionValueException {
         assertThat(OptionType.SIZE.parse(text)).isEqualTo(bytes);
     }
 
@@ -41,14 +41,14 @@ class OptionTypeTest {
         "ten"})
     void shouldRejectInvalidSize(String text) {
         assertThatThrownBy(() -> OptionType.SIZE.parse(text))
-                .isInstanceOf(InvalidValue.class)
+                .isInstanceOf(InvalidOptionValueException.class)
                 .hasMessage("a size such as 64KiB, 10MiB or a plain number of bytes");
     }
 
     @ParameterizedTest
     @CsvSource({"0, PT0S", "250ms, PT0.25S", "10s, PT10S", "10 s, PT10S", "5m, PT5M", "2h, PT2H", "7d, PT168H",
         "90S, PT90S"})
-    void shouldReadDurations(String text, Duration duration) throws InvalidValue {
+    void shouldReadDurations(String text, Duration duration) throws InvalidOptionValueException {
         assertThat(OptionType.DURATION.parse(text)).isEqualTo(duration);
     }
 
@@ -56,7 +56,7 @@ class OptionTypeTest {
     @ValueSource(strings = {"", "10", "-1s", "1.5s", "1m30s", "10 seconds", "9999999999999s", "s"})
     void shouldRejectInvalidDuration(String text) {
         assertThatThrownBy(() -> OptionType.DURATION.parse(text))
-                .isInstanceOf(InvalidValue.class)
+                .isInstanceOf(InvalidOptionValueException.class)
                 .hasMessage("a duration such as 250ms, 10s or 5m");
     }
 
@@ -64,7 +64,7 @@ class OptionTypeTest {
     @ValueSource(strings = {"", "1.0", "0x10", "1_000", " 1", "2147483648", "-2147483649", "one"})
     void shouldRejectInvalidInt(String text) {
         assertThatThrownBy(() -> OptionType.INT.parse(text))
-                .isInstanceOf(InvalidValue.class)
+                .isInstanceOf(InvalidOptionValueException.class)
                 .hasMessage("a whole number");
     }
 
@@ -72,13 +72,13 @@ class OptionTypeTest {
     @ValueSource(strings = {"", "yes", "on", "True", "1"})
     void shouldAcceptOnlyTrueAndFalse(String text) {
         assertThatThrownBy(() -> OptionType.BOOLEAN.parse(text))
-                .isInstanceOf(InvalidValue.class)
+                .isInstanceOf(InvalidOptionValueException.class)
                 .hasMessage("true or false");
     }
 
     @ParameterizedTest
     @CsvSource({"127.0.0.1:5672, 127.0.0.1, 5672", "broker.example:0, broker.example, 0", "[::1]:65535, ::1, 65535"})
-    void shouldReadHostsWithPorts(String text, String host, int port) throws InvalidValue {
+    void shouldReadHostsWithPorts(String text, String host, int port) throws InvalidOptionValueException {
         HostPort value = OptionType.HOST_PORT.parse(text);
 
         assertThat(value).isEqualTo(new HostPort(host, port));
@@ -89,11 +89,11 @@ class OptionTypeTest {
     @ValueSource(strings = {"", "host", ":5672", "host:", "host:65536", "host:-1", "::1:5672", "[host]:1", "a b:1",
         "host:+1"})
     void shouldRejectInvalidHostPort(String text) {
-        assertThatThrownBy(() -> OptionType.HOST_PORT.parse(text)).isInstanceOf(InvalidValue.class);
+        assertThatThrownBy(() -> OptionType.HOST_PORT.parse(text)).isInstanceOf(InvalidOptionValueException.class);
     }
 
     @Test
-    void shouldParseListsAndReportInvalidElement() throws InvalidValue {
+    void shouldParseListsAndReportInvalidElement() throws InvalidOptionValueException {
         OptionType<List<Integer>> type = OptionType.listOf(OptionType.INT);
 
         assertThat(type.parse("1, 2,3")).containsExactly(1, 2, 3);
@@ -103,15 +103,15 @@ class OptionTypeTest {
     }
 
     @Test
-    void shouldParsePercentageOfTotal() throws InvalidValue {
-        OptionType<Long> type = OptionType.sizeOrShareOf(() -> 2000, "the heap");
+    void shouldParsePercentageOfTotal() throws InvalidOptionValueException {
+        OptionType<Long> type = OptionType.sizeOrPercentOf(() -> 2000, "the heap");
 
         assertThat(type.parse("40%")).isEqualTo(800);
         assertThat(type.parse("1k")).isEqualTo(1024);
         assertThatThrownBy(() -> type.parse("2k"))
                 .hasMessage("a size such as 512MiB that fits into the heap, or a percentage of it such as 40%");
         assertThatThrownBy(() -> type.parse("101%")).hasMessage("a percentage from 1% to 100%");
-        assertThat(OptionType.shareOf(Long.MAX_VALUE, 100)).isEqualTo(Long.MAX_VALUE);
+        assertThat(OptionType.percentOf(Long.MAX_VALUE, 100)).isEqualTo(Long.MAX_VALUE);
     }
 
     @Test
@@ -119,17 +119,17 @@ class OptionTypeTest {
         OptionType<List<String>> type = OptionType
                 .listOf(OptionType.STRING.where("a short word", word -> word.length() < 5));
 
-        assertThatThrownBy(() -> type.check(List.of("word", "wordy"))).isInstanceOf(InvalidValue.class);
+        assertThatThrownBy(() -> type.check(List.of("word", "wordy"))).isInstanceOf(InvalidOptionValueException.class);
     }
 
     @Property
-    void shouldRoundTripSizes(@ForAll @LongRange(min = 0) long bytes) throws InvalidValue {
+    void shouldRoundTripSizes(@ForAll @LongRange(min = 0) long bytes) throws InvalidOptionValueException {
         assertThat(OptionType.SIZE.parse(OptionType.SIZE.format(bytes))).isEqualTo(bytes);
     }
 
     @Property
     void shouldRoundTripDurations(@ForAll @LongRange(min = 0, max = 999_999_999_999L) long millis)
-            throws InvalidValue {
+            throws InvalidOptionValueException {
         Duration duration = Duration.ofMillis(millis);
 
         assertThat(OptionType.DURATION.parse(OptionType.DURATION.format(duration))).isEqualTo(duration);
@@ -141,7 +141,7 @@ class OptionTypeTest {
 
     @ParameterizedTest
     @CsvSource({"red, RED", "RED, RED", "dark-blue, DARK_BLUE", "DARK_BLUE, DARK_BLUE", "Dark-Blue, DARK_BLUE"})
-    void shouldReadConstantsInUpperAndLowerCase(String text, Colour colour) throws InvalidValue {
+    void shouldReadConstantsInUpperAndLowerCase(String text, Colour colour) throws InvalidOptionValueException {
         OptionType<Colour> type = OptionType.oneOf(Colour.class);
 
         assertThat(type.parse(text)).isEqualTo(colour);
@@ -151,7 +151,7 @@ class OptionTypeTest {
 
     @ParameterizedTest
     @CsvSource({"0%, 0", "80%, 80", "80 %, 80", "100%, 100"})
-    void shouldReadPercentages(String text, int percent) throws InvalidValue {
+    void shouldReadPercentages(String text, int percent) throws InvalidOptionValueException {
         assertThat(OptionType.PERCENT.parse(text)).isEqualTo(percent);
     }
 
@@ -159,12 +159,12 @@ class OptionTypeTest {
     @ValueSource(strings = {"", "%", "80", "0.8", "101%", "-1%", "8e1%"})
     void shouldRejectInvalidPercentage(String text) {
         assertThatThrownBy(() -> OptionType.PERCENT.parse(text))
-                .isInstanceOf(InvalidValue.class)
+                .isInstanceOf(InvalidOptionValueException.class)
                 .hasMessage("a percentage from 0% to 100%");
     }
 
     @Test
-    void shouldOrderNoneAboveAllValues() throws InvalidValue {
+    void shouldOrderNoneAboveAllValues() throws InvalidOptionValueException {
         Option<Long> option = Option.of("limit", OptionType.SIZE.orNone(-1L), "A limit.").atLeast(1L);
 
         assertThat(option.parse("none")).isEqualTo(-1);

@@ -18,7 +18,7 @@ import java.util.function.Supplier;
  * @param memoryBudgetBytes message memory above which producers are blocked
  * @param names generates unguessable queue and reply address names; called on any loop
  * @param formats the message formats that the journal may contain
- * @param witness delays responses in addition to the journal; may be null
+ * @param participant delays responses in addition to the journal; may be null
  * @param addressSettings the initial address settings
  * @param virtualHostLimits size limits by virtual host name; absent hosts are unlimited
  * @param filters parses selectors on any loop (see {@link io.sluicemq.broker.queue.QueueOptions#parse}); null if
@@ -29,7 +29,7 @@ public record BrokerConfig(
         long memoryBudgetBytes,
         Supplier<String> names,
         List<MessageFormat> formats,
-        Witness witness,
+        CompletionParticipant participant,
         AddressSettings addressSettings,
         Map<String, AddressLimits> virtualHostLimits,
         Function<String, MessageFilter> filters) {
@@ -46,28 +46,28 @@ public record BrokerConfig(
     }
 
     public BrokerConfig withFormats(List<MessageFormat> all) {
-        return new BrokerConfig(virtualHosts, memoryBudgetBytes, names, all, witness, addressSettings,
+        return new BrokerConfig(virtualHosts, memoryBudgetBytes, names, all, participant, addressSettings,
                 virtualHostLimits, filters);
     }
 
-    public BrokerConfig withWitness(Witness other) {
+    public BrokerConfig withParticipant(CompletionParticipant other) {
         return new BrokerConfig(virtualHosts, memoryBudgetBytes, names, formats, other, addressSettings,
                 virtualHostLimits, filters);
     }
 
     public BrokerConfig withAddressSettings(AddressSettings settings) {
-        return new BrokerConfig(virtualHosts, memoryBudgetBytes, names, formats, witness, settings, virtualHostLimits,
+        return new BrokerConfig(virtualHosts, memoryBudgetBytes, names, formats, participant, settings, virtualHostLimits,
                 filters);
     }
 
     public BrokerConfig withVirtualHostLimits(Map<String, AddressLimits> limits) {
-        return new BrokerConfig(virtualHosts, memoryBudgetBytes, names, formats, witness, addressSettings, limits,
+        return new BrokerConfig(virtualHosts, memoryBudgetBytes, names, formats, participant, addressSettings, limits,
                 filters);
     }
 
-    public BrokerConfig withFilters(Function<String, MessageFilter> reader) {
-        return new BrokerConfig(virtualHosts, memoryBudgetBytes, names, formats, witness, addressSettings,
-                virtualHostLimits, reader);
+    public BrokerConfig withFilters(Function<String, MessageFilter> parser) {
+        return new BrokerConfig(virtualHosts, memoryBudgetBytes, names, formats, participant, addressSettings,
+                virtualHostLimits, parser);
     }
 
     /** Returns the named format, or null. */

@@ -2,17 +2,17 @@ package io.sluicemq.broker.engine;
 
 import io.sluicemq.api.Broker;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Client;
-import io.sluicemq.api.Reply;
-import io.sluicemq.api.operate.Operations;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.base.Loop;
-import io.sluicemq.base.NamedCounts;
+import io.sluicemq.base.PerNameCounter;
 import io.sluicemq.base.Quota;
 import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.AddressSettings;
 import io.sluicemq.broker.flow.AddressState;
-import io.sluicemq.broker.journal.Journal;
-import io.sluicemq.store.LogState;
+import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.store.JournalState;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -30,7 +30,7 @@ public final class BrokerEngine implements Broker {
     private final MemoryBudget memory;
     private final Map<String, VirtualHost> hosts = new LinkedHashMap<>();
 
-    private Checkpoints checkpoints;
+    private CheckpointCoordinator checkpoints;
 
     /** Creates an in-memory broker. Each loop's position in the list must equal its {@link Loop#index}. */
     public BrokerEngine(BrokerConfig config, List<? extends Loop> loops) {
@@ -39,10 +39,10 @@ public final class BrokerEngine implements Broker {
 
     /**
      * @param store the recovered journal, whose virtual hosts must all be configured; null for an in-memory broker
-     * @param storeWatch called on an event loop when the journal's state changes
+     * @param stateListener called on an event loop when the journal's state changes
      */
     public BrokerEngine(
-            BrokerConfig config, List<? extends Loop> loops, BrokerStore store, Consumer<LogState> storeWatch) {
+            BrokerConfig config, List<? extends Loop> loops, BrokerStore store, Consumer<JournalState> stateListener) {
         this.config = config;
         this.memory = new MemoryBudget(config.memoryBudgetBytes(), loops.get(0));
         this.contexts = new LoopContext[loops.size()];
@@ -50,11 +50,11 @@ public final class BrokerEngine implements Broker {
             if (loops.get(i).index() != i) {
                 throw new IllegalArgumentException("event loop at position " + i + " has index " + loops.get(i).index());
             }
-            contexts[i] = new LoopContext(loops.get(i), contexts.length, memory, config.witness());
+            contexts[i] = new LoopContext(loops.get(i), contexts.length, memory, config.participant());
         }
         memory.contexts(contexts);
         long firstQueueId = 1 + (store == null ? 0 : store.recovery().highestQueueId());
-        NamedCounts queuesByUser = new NamedCounts();
+        PerNameCounter queuesByUser = new PerNameCounter();
         int home = 0;
         for (String name : config.virtualHosts()) {
             hosts.put(name, new VirtualHost(
@@ -63,46 +63,46 @@ public final class BrokerEngine implements Broker {
             home++;
         }
         if (store != null) {
-            begin(store, storeWatch);
+            recover(store, stateListener);
         }
     }
 
-    private void begin(BrokerStore store, Consumer<LogState> watch) {
+    private void recover(BrokerStore store, Consumer<JournalState> stateListener) {
         for (String name : store.virtualHosts()) {
             if (!hosts.containsKey(name)) {
                 throw new IllegalArgumentException("journal contains unconfigured virtual host '" + name + "'");
             }
         }
         for (LoopContext context : contexts) {
-            context.journal(new Journal(store.log(), context.loop, new Journal.Owner() {
+            context.journal(new BrokerJournal(store.journal(), context.loop, new BrokerJournal.Listener() {
                 @Override
-                public void room() {
-                    context.room();
+                public void onCapacity() {
+                    context.onJournalCapacity();
                 }
 
                 @Override
-                public void stateChanged(LogState state) {
+                public void onStateChanged(JournalState state) {
                     context.logState(state);
                     if (context == contexts[0]) {
                         checkpoints.segmentEmptied(); // segments may have been emptied earlier
-                        watch.accept(state);
+                        stateListener.accept(state);
                     }
                 }
 
                 @Override
-                public void segmentEmptied() {
+                public void onSegmentEmptied() {
                     context.loop.send(contexts[0].loop, checkpoints::segmentEmptied);
                 }
             }));
         }
         List<QueueProxy> queues = new ArrayList<>();
         hosts.forEach((name, host) -> queues.addAll(host.topology().restore(store.recovery().of(name))));
-        Moving moving = new Moving(contexts);
-        checkpoints = new Checkpoints(contexts, hosts.values(), store.log(), moving);
-        store.log().start(moving);
+        CompactionHandler compaction = new CompactionHandler(contexts);
+        checkpoints = new CheckpointCoordinator(contexts, hosts.values(), store.journal(), compaction);
+        store.journal().start(compaction);
         // Starting a queue dead-letters its expired messages, which needs a running journal and all other queues.
         for (QueueProxy queue : queues) {
-            queue.home().loop.execute(queue::begin);
+            queue.home().loop.execute(queue::start);
         }
         contexts[0].loop.execute(checkpoints::start);
     }
@@ -111,43 +111,43 @@ public final class BrokerEngine implements Broker {
      * Waits for parked journal writes, then writes a checkpoint to shorten the next recovery. All sessions must be
      * closed first. The loops may stop once the future completes.
      */
-    public CompletableFuture<Void> rest() {
+    public CompletableFuture<Void> finalCheckpoint() {
         CompletableFuture<Void> done = new CompletableFuture<>();
         if (checkpoints == null) {
             done.complete(null);
         } else {
-            contexts[0].loop.execute(() -> afterParked(0, () -> checkpoints.now(() -> done.complete(null))));
+            contexts[0].loop.execute(() -> afterParked(0, () -> checkpoints.checkpointNow(() -> done.complete(null))));
         }
         return done;
     }
 
     @Override
-    public Loop home() {
+    public Loop homeLoop() {
         return contexts[0].loop;
     }
 
     @Override
-    public void kept(int links, int deliveries) {
+    public void onSuspendedLinksChanged(int links, int deliveries) {
         contexts[0].loop.assertCurrent();
-        contexts[0].tally.keptLinks += links;
-        contexts[0].tally.keptDeliveries += deliveries;
+        contexts[0].counters.suspendedLinks += links;
+        contexts[0].counters.suspendedDeliveries += deliveries;
     }
 
     @Override
-    public void connect(ClientSpec spec, Loop loop, Reply<Client> reply) {
+    public void connect(SessionSpec spec, Loop loop, Callback<BrokerSession> callback) {
         loop.assertCurrent();
         VirtualHost host = hosts.get(spec.virtualHost());
         if (host == null) {
-            reply.failed(
+            callback.onFailure(
                     new BrokerError.NotFound(BrokerError.Kind.VIRTUAL_HOST, spec.virtualHost(), spec.virtualHost()));
             return;
         }
-        if (!spec.user().mayUse(spec.virtualHost())) {
+        if (!spec.user().canAccess(spec.virtualHost())) {
             LoopContext context = contexts[loop.index()];
-            context.tally.refusedAccesses++;
-            context.refusals.refused("access of user '" + spec.user().name() + "' to vhost '" + spec.virtualHost()
+            context.counters.refusedAccesses++;
+            context.accessAudit.logDenied("access of user '" + spec.user().name() + "' to vhost '" + spec.virtualHost()
                     + "' by " + spec.name(), loop.nanoTime());
-            reply.failed(new BrokerError.AccessRefused(
+            callback.onFailure(new BrokerError.AccessRefused(
                     spec.user().name(),
                     BrokerError.Kind.VIRTUAL_HOST,
                     spec.virtualHost(),
@@ -155,60 +155,60 @@ public final class BrokerEngine implements Broker {
                     "access to vhost '" + spec.virtualHost() + "' refused for user '" + spec.user().name() + "'"));
             return;
         }
-        Quota ofUser = spec.user().usage().connections();
-        Quota ofHost = host.usage().connections();
-        if (!ofHost.tryTake()) {
-            reply.failed(limitReached(contexts[loop.index()], "connections", host.name(), host.name(), ofHost.limit(),
+        Quota userQuota = spec.user().usage().connections();
+        Quota hostQuota = host.usage().connections();
+        if (!hostQuota.tryAcquire()) {
+            callback.onFailure(limitReached(contexts[loop.index()], "connections", host.name(), host.name(), hostQuota.limit(),
                     spec.name()));
             return;
         }
-        if (!ofUser.tryTake()) {
-            ofHost.give(1);
-            reply.failed(limitReached(contexts[loop.index()], "connections", spec.user().name(), host.name(),
-                    ofUser.limit(), spec.name()));
+        if (!userQuota.tryAcquire()) {
+            hostQuota.release(1);
+            callback.onFailure(limitReached(contexts[loop.index()], "connections", spec.user().name(), host.name(),
+                    userQuota.limit(), spec.name()));
             return;
         }
         if (spec.identity().isEmpty()) {
-            admit(spec, host, contexts[loop.index()], reply);
+            openSession(spec, host, contexts[loop.index()], callback);
             return;
         }
-        Reply<Void> admission = new Reply<>() {
+        Callback<Void> admission = new Callback<>() {
             @Override
-            public void done(Void result) {
-                admit(spec, host, contexts[loop.index()], reply);
+            public void onSuccess(Void result) {
+                openSession(spec, host, contexts[loop.index()], callback);
             }
 
             @Override
-            public void failed(BrokerError error) {
-                ofUser.give(1);
-                ofHost.give(1);
-                reply.failed(error);
+            public void onFailure(BrokerError error) {
+                userQuota.release(1);
+                hostQuota.release(1);
+                callback.onFailure(error);
             }
         };
-        host.takeIdentity(loop, spec.identity(), spec.sole(), new Relay<>(loop, admission));
+        host.acquireClientId(loop, spec.identity(), spec.sole(), new CrossLoopCallback<>(loop, admission));
     }
 
     BrokerError limitReached(
-            LoopContext context, String what, String whose, String virtualHost, long limit, Object client) {
-        context.tally.refusedByUserLimit++;
-        context.limits.refused(
-                "request by " + client + " over the limit of " + limit + " " + what + " for '" + whose + "'",
+            LoopContext context, String resource, String owner, String virtualHost, long limit, Object session) {
+        context.counters.refusedByUserLimit++;
+        context.limitAudit.logDenied(
+                "request by " + session + " over the limit of " + limit + " " + resource + " for '" + owner + "'",
                 context.loop.nanoTime());
-        return new BrokerError.LimitReached(what, whose, virtualHost, limit);
+        return new BrokerError.LimitReached(resource, owner, virtualHost, limit);
     }
 
-    private void admit(ClientSpec spec, VirtualHost host, LoopContext context, Reply<Client> reply) {
-        ConnectedClient client = new ConnectedClient(spec, host, context, this);
-        context.clients.add(client);
-        client.came();
-        reply.done(client);
-        client.resources(context.shortage());
-        client.accessChanged(); // permissions may have changed while the client ID was acquired
+    private void openSession(SessionSpec spec, VirtualHost host, LoopContext context, Callback<BrokerSession> callback) {
+        ServerSession session = new ServerSession(spec, host, context, this);
+        context.sessions.add(session);
+        session.onOpened();
+        callback.onSuccess(session);
+        session.onAlarmChanged(context.alarm());
+        session.accessChanged(); // permissions may have changed while the client ID was acquired
     }
 
     /** Returns the admin interface of this broker. */
-    public Operations operations(Publishable publishable) {
-        return new EngineOperations(this, hosts, contexts, publishable);
+    public BrokerAdmin operations(AdminMessageFactory messageFactory) {
+        return new EngineAdmin(this, hosts, contexts, messageFactory);
     }
 
     /**
@@ -219,25 +219,25 @@ public final class BrokerEngine implements Broker {
         List<CompletableFuture<?>> all = new ArrayList<>();
         for (LoopContext context : contexts) {
             Loop loop = context.loop;
-            all.add(Slices.ask(loop, () -> List.copyOf(context.clients))
-                    .thenCompose(clients -> Slices.ask(
-                            loop, clients, Slices.CONNECTIONS,
-                            client -> Slices.guarded(loop, client::accessChanged)))
-                    .thenCompose(ports -> Slices.ask(
-                            loop, ports.stream().flatMap(List::stream).toList(), Slices.CONSUMERS,
-                            port -> Slices.guarded(loop, port::accessChanged))));
+            all.add(BatchedLoopQuery.query(loop, () -> List.copyOf(context.sessions))
+                    .thenCompose(clients -> BatchedLoopQuery.query(
+                            loop, clients, BatchedLoopQuery.CONNECTIONS,
+                            session -> BatchedLoopQuery.guarded(loop, session::accessChanged)))
+                    .thenCompose(consumers -> BatchedLoopQuery.query(
+                            loop, consumers.stream().flatMap(List::stream).toList(), BatchedLoopQuery.CONSUMERS,
+                            consumer -> BatchedLoopQuery.guarded(loop, consumer::accessChanged))));
         }
         return CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new));
     }
 
     /** Sums the counters of all loops. The result is not an atomic snapshot. */
     public CompletableFuture<BrokerCounters> counters() {
-        CompletableFuture<Tally> sum = CompletableFuture.completedFuture(new Tally());
+        CompletableFuture<LoopCounters> sum = CompletableFuture.completedFuture(new LoopCounters());
         for (LoopContext context : contexts) {
-            CompletableFuture<Tally> part = new CompletableFuture<>();
+            CompletableFuture<LoopCounters> part = new CompletableFuture<>();
             context.loop.execute(() -> {
-                Tally copy = new Tally();
-                copy.add(context.tally);
+                LoopCounters copy = new LoopCounters();
+                copy.add(context.counters);
                 part.complete(copy);
             });
             sum = sum.thenCombine(part, (all, one) -> {
@@ -245,12 +245,12 @@ public final class BrokerEngine implements Broker {
                 return all;
             });
         }
-        return sum.thenApply(Tally::toCounters);
+        return sum.thenApply(LoopCounters::toCounters);
     }
 
     /** Returns the active resource alarm, if any. May be called from any thread. */
-    public CompletableFuture<Optional<Shortage>> shortage() {
-        CompletableFuture<Optional<Shortage>> found = new CompletableFuture<>();
+    public CompletableFuture<Optional<ResourceAlarm>> resourceAlarm() {
+        CompletableFuture<Optional<ResourceAlarm>> found = new CompletableFuture<>();
         LoopContext first = contexts[0]; // all loops see the same alarm
         first.loop.execute(() -> found.complete(Optional.ofNullable(first.shortageNow())));
         return found;
@@ -292,9 +292,9 @@ public final class BrokerEngine implements Broker {
      * Applies quotas by virtual host name; absent hosts become unlimited. Existing connections and queues are
      * unaffected. May be called from any thread.
      */
-    public void hostLimits(Map<String, HostLimits> limits) {
+    public void hostLimits(Map<String, VirtualHostQuotas> limits) {
         hosts.forEach((name, host) -> {
-            HostLimits next = limits.getOrDefault(name, HostLimits.NONE);
+            VirtualHostQuotas next = limits.getOrDefault(name, VirtualHostQuotas.NONE);
             host.usage().connections().limit(next.maxConnections());
             host.usage().queues().limit(next.maxQueues());
             host.usage().messageBytes().set(next.maxMessageBytes());
@@ -306,11 +306,11 @@ public final class BrokerEngine implements Broker {
      *
      * @param virtualHost null for all virtual hosts
      * @param name null for all addresses
-     * @param waitingOnly whether to return only addresses with blocked producers
+     * @param blockedOnly whether to return only addresses with blocked producers
      */
-    public CompletableFuture<List<AddressState>> addressStates(String virtualHost, String name, boolean waitingOnly) {
-        return AddressStates.collect(hosts.values(), contexts,
-                new AddressStates.Wanted(virtualHost, name, waitingOnly), Function.identity());
+    public CompletableFuture<List<AddressState>> addressStates(String virtualHost, String name, boolean blockedOnly) {
+        return AddressStateCollector.collect(hosts.values(), contexts,
+                new AddressStateCollector.AddressFilter(virtualHost, name, blockedOnly), Function.identity());
     }
 
     /** Runs {@code task} on the first loop once every loop has drained its parked journal writes. */

@@ -1,10 +1,10 @@
 package io.sluicemq.broker.engine;
 
-import io.sluicemq.store.DamagedLog;
-import io.sluicemq.store.Log;
-import io.sluicemq.store.LogOptions;
+import io.sluicemq.store.CorruptJournalException;
+import io.sluicemq.store.Journal;
+import io.sluicemq.store.JournalOptions;
 import io.sluicemq.store.RecoveryReport;
-import io.sluicemq.store.Workers;
+import io.sluicemq.store.WorkerScheduler;
 import io.sluicemq.store.disk.Disk;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -16,33 +16,33 @@ import java.util.Collection;
  */
 public final class BrokerStore implements AutoCloseable {
 
-    private final Log log;
-    private final Recovery recovery;
+    private final Journal journal;
+    private final JournalReplayer recovery;
 
-    private BrokerStore(Log log, Recovery recovery) {
-        this.log = log;
+    private BrokerStore(Journal journal, JournalReplayer recovery) {
+        this.journal = journal;
         this.recovery = recovery;
     }
 
     /**
      * Opens the journal and replays it from the last checkpoint. Blocks; needs exclusive use of the data directory.
      *
-     * @throws DamagedLog if durable data is missing; no file is modified
+     * @throws CorruptJournalException if durable data is missing; no file is modified
      * @throws IOException if the journal is unreadable or contains records unknown to this version
      */
-    public static BrokerStore open(Disk disk, LogOptions options, Workers workers) throws IOException {
-        Recovery recovery = new Recovery();
+    public static BrokerStore open(Disk disk, JournalOptions options, WorkerScheduler workers) throws IOException {
+        JournalReplayer recovery = new JournalReplayer();
         try {
-            Log log = Log.open(disk, options, workers, recovery);
-            recovery.finish(log);
-            return new BrokerStore(log, recovery);
+            Journal journal = Journal.open(disk, options, workers, recovery);
+            recovery.finish(journal);
+            return new BrokerStore(journal, recovery);
         } catch (UncheckedIOException e) {
             throw e.getCause();
         }
     }
 
     public RecoveryReport report() {
-        return log.recovery();
+        return journal.recovery();
     }
 
     /** Names of the virtual hosts with recovered queues or exchanges. */
@@ -59,17 +59,17 @@ public final class BrokerStore implements AutoCloseable {
         return recovery.messageCount();
     }
 
-    public Log log() {
-        return log;
+    public Journal journal() {
+        return journal;
     }
 
-    Recovery recovery() {
+    JournalReplayer recovery() {
         return recovery;
     }
 
     /** Flushes and syncs the journal, blocking until done. Later appends are rejected. */
     @Override
     public void close() {
-        log.close();
+        journal.close();
     }
 }

@@ -1,9 +1,9 @@
 package io.sluicemq.broker.engine;
 
-import io.sluicemq.broker.flow.Account;
+import io.sluicemq.broker.flow.CapacityAccount;
 import io.sluicemq.broker.flow.AddressLimits;
-import io.sluicemq.broker.flow.FullPolicy;
-import io.sluicemq.broker.flow.SharedCharge;
+import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.broker.flow.ExchangeUsageCharge;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -17,13 +17,13 @@ final class CreditPlan {
 
     private static final int[] NO_WEIGHTS = {};
 
-    private final Route route;
-    private final Account exchange;
-    private final Account heldExchange;
+    private final RoutingResult route;
+    private final CapacityAccount exchange;
+    private final CapacityAccount reservedExchange;
     private final boolean[] reserved;
-    private final QueueProxy[] held;
+    private final QueueProxy[] reservedTargets;
     /** The distinct accounts; {@code weights} gives how many times a message is charged to each. */
-    private final Account[] accounts;
+    private final CapacityAccount[] accounts;
 
     private final int[] weights;
     /** For each target, the limits of its account and its parent; then those of the exchange. */
@@ -32,7 +32,7 @@ final class CreditPlan {
     private final boolean complete;
 
     /** @param exchange the exchange's account, or null if it is unlimited */
-    CreditPlan(Route route, Account exchange) {
+    CreditPlan(RoutingResult route, CapacityAccount exchange) {
         QueueProxy[] targets = route.targets();
         this.route = route;
         this.exchange = exchange;
@@ -41,37 +41,37 @@ final class CreditPlan {
         List<QueueProxy> chosen = new ArrayList<>(targets.length);
         boolean all = true;
         for (int i = 0; i < targets.length; i++) {
-            Account account = targets[i].queue().account();
+            CapacityAccount account = targets[i].queue().account();
             if (account.isLimited()) {
-                reserved[i] = waits(account) && (account.parent() == null || waits(account.parent()));
+                reserved[i] = blocksProducers(account) && (account.parent() == null || blocksProducers(account.parent()));
                 all &= reserved[i];
                 if (reserved[i]) {
                     chosen.add(targets[i]);
                 }
             }
         }
-        this.held = chosen.toArray(QueueProxy[]::new);
-        this.heldExchange = exchange != null && targets.length > 0 && waits(exchange) ? exchange : null;
-        this.complete = all && (heldExchange == exchange || targets.length == 0);
-        List<Account> distinct = new ArrayList<>(held.length + 1);
-        int[] counts = held.length == 0 ? NO_WEIGHTS : new int[held.length * 2];
-        for (QueueProxy target : held) {
-            Account account = target.queue().account();
+        this.reservedTargets = chosen.toArray(QueueProxy[]::new);
+        this.reservedExchange = exchange != null && targets.length > 0 && blocksProducers(exchange) ? exchange : null;
+        this.complete = all && (reservedExchange == exchange || targets.length == 0);
+        List<CapacityAccount> distinct = new ArrayList<>(reservedTargets.length + 1);
+        int[] counts = reservedTargets.length == 0 ? NO_WEIGHTS : new int[reservedTargets.length * 2];
+        for (QueueProxy target : reservedTargets) {
+            CapacityAccount account = target.queue().account();
             count(account, distinct, counts);
             if (account.parent() != null) {
                 count(account.parent(), distinct, counts);
             }
         }
-        if (heldExchange != null) {
-            distinct.add(heldExchange);
+        if (reservedExchange != null) {
+            distinct.add(reservedExchange);
             counts = Arrays.copyOf(counts, Math.max(counts.length, distinct.size()));
             counts[distinct.size() - 1] = 1;
         }
-        this.accounts = distinct.toArray(Account[]::new);
+        this.accounts = distinct.toArray(CapacityAccount[]::new);
         this.weights = counts;
     }
 
-    private static void count(Account account, List<Account> distinct, int[] counts) {
+    private static void count(CapacityAccount account, List<CapacityAccount> distinct, int[] counts) {
         int index = distinct.indexOf(account);
         if (index < 0) {
             index = distinct.size();
@@ -80,15 +80,15 @@ final class CreditPlan {
         counts[index]++;
     }
 
-    static boolean waits(Account account) {
-        return account.limits().policy() != FullPolicy.RING && Arrival.policy(account) == FullPolicy.BLOCK;
+    static boolean blocksProducers(CapacityAccount account) {
+        return account.limits().policy() != AddressFullPolicy.RING && AdmissionRequest.policy(account) == AddressFullPolicy.BLOCK;
     }
 
-    private static AddressLimits[] limits(Route route, Account exchange) {
+    private static AddressLimits[] limits(RoutingResult route, CapacityAccount exchange) {
         QueueProxy[] targets = route.targets();
         AddressLimits[] found = new AddressLimits[targets.length * 2 + 1];
         for (int i = 0; i < targets.length; i++) {
-            Account account = targets[i].queue().account();
+            CapacityAccount account = targets[i].queue().account();
             found[2 * i] = account.limits();
             found[2 * i + 1] = account.parent() == null ? null : account.parent().limits();
         }
@@ -100,16 +100,16 @@ final class CreditPlan {
         return accounts.length == 0;
     }
 
-    QueueProxy[] held() {
-        return held;
+    QueueProxy[] reservedTargets() {
+        return reservedTargets;
     }
 
     /** Returns null if nothing is reserved in the exchange's account. */
-    Account heldExchange() {
-        return heldExchange;
+    CapacityAccount reservedExchange() {
+        return reservedExchange;
     }
 
-    Account[] accounts() {
+    CapacityAccount[] accounts() {
         return accounts;
     }
 
@@ -118,8 +118,8 @@ final class CreditPlan {
         return reserved;
     }
 
-    boolean holdsIn(Account account) {
-        for (Account each : accounts) {
+    boolean reservesIn(CapacityAccount account) {
+        for (CapacityAccount each : accounts) {
             if (each == account) {
                 return true;
             }
@@ -128,19 +128,19 @@ final class CreditPlan {
     }
 
     /** The bytes charged to {@code account} for messages totalling {@code bytes}. */
-    long bytesIn(Account account, long bytes, long messages) {
-        return account == heldExchange
-                ? bytes + messages * SharedCharge.bytes(0, route.size())
+    long bytesIn(CapacityAccount account, long bytes, long messages) {
+        return account == reservedExchange
+                ? bytes + messages * ExchangeUsageCharge.bytes(0, route.size())
                 : bytes * weights[List.of(accounts).indexOf(account)];
     }
 
-    long messagesIn(Account account, long messages) {
-        return account == heldExchange ? messages : messages * weights[List.of(accounts).indexOf(account)];
+    long messagesIn(CapacityAccount account, long messages) {
+        return account == reservedExchange ? messages : messages * weights[List.of(accounts).indexOf(account)];
     }
 
     /** Whether a message on that route needs capacity in exactly this plan's accounts. */
-    boolean covers(Route other, Account otherExchange) {
-        if (!complete || otherExchange != exchange || !leadsTo(other)) {
+    boolean covers(RoutingResult other, CapacityAccount otherExchange) {
+        if (!complete || otherExchange != exchange || !hasSameTargets(other)) {
             return false;
         }
         QueueProxy[] targets = other.targets();
@@ -152,19 +152,19 @@ final class CreditPlan {
         return true;
     }
 
-    private boolean leadsTo(Route other) {
+    private boolean hasSameTargets(RoutingResult other) {
         return other == route || Arrays.equals(other.targets(), route.targets());
     }
 
-    boolean isFor(Route other, Account otherExchange) {
-        return otherExchange == exchange && leadsTo(other) && isAsLimited();
+    boolean isValidFor(RoutingResult other, CapacityAccount otherExchange) {
+        return otherExchange == exchange && hasSameTargets(other) && hasSameLimits();
     }
 
-    boolean isAsLimited() {
+    boolean hasSameLimits() {
         QueueProxy[] targets = route.targets();
         for (int i = 0; i < targets.length; i++) {
-            Account account = targets[i].queue().account();
-            Account parent = account.parent();
+            CapacityAccount account = targets[i].queue().account();
+            CapacityAccount parent = account.parent();
             if (limits[2 * i] != account.limits() || limits[2 * i + 1] != (parent == null ? null : parent.limits())) {
                 return false;
             }

@@ -1,22 +1,22 @@
 package io.sluicemq.broker.engine;
 
-import io.sluicemq.api.Answers;
+import io.sluicemq.api.ConfirmMetrics;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.Message;
-import io.sluicemq.api.operate.Actor;
-import io.sluicemq.api.operate.Event;
-import io.sluicemq.api.operate.Rates;
-import io.sluicemq.base.Audit;
+import io.sluicemq.api.admin.AdminCaller;
+import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.api.admin.MessageRates;
+import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
-import io.sluicemq.base.LogLimit;
+import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.journal.Journal;
+import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.broker.queue.Traffic;
+import io.sluicemq.broker.queue.RateMeter;
 import io.sluicemq.broker.routing.HeaderSource;
 import io.sluicemq.broker.routing.RouteSet;
-import io.sluicemq.store.LogState;
+import io.sluicemq.store.JournalState;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -48,39 +48,39 @@ final class LoopContext {
 
     private static final Logger LOG = LoggerFactory.getLogger(LoopContext.class);
 
-    private final LogLimit droppedLines = new LogLimit(TimeUnit.SECONDS.toNanos(30));
+    private final LogRateLimiter droppedLines = new LogRateLimiter(TimeUnit.SECONDS.toNanos(30));
     final Loop loop;
-    final Tally tally = new Tally();
+    final LoopCounters counters = new LoopCounters();
     /** What passes through its queues, for people. */
-    private final Traffic traffic;
+    private final RateMeter traffic;
     /** What has happened of late. */
-    final EventRing events;
-    final Credits credits = new Credits();
+    final RecentEventBuffer events;
+    final CreditRegistry credits = new CreditRegistry();
     /** Of what is told of users who may not do what they want. */
-    final Audit refusals = new Audit(LogEvent.ACCESS_REFUSED, "access");
+    final AuditLogger accessAudit = new AuditLogger(LogEvent.ACCESS_REFUSED, "access");
     /** Producers that wait for room. */
-    final Holds holds = new Holds();
+    final BlockedProducerMetrics blockedProducers = new BlockedProducerMetrics();
     /** What publishers are owed. */
-    final Answers answers;
+    final ConfirmMetrics confirmMetrics;
     /** What the clients of each protocol have, by its name. */
-    final Map<String, ProtocolTally> protocols = new HashMap<>();
+    final Map<String, ProtocolCounters> protocols = new HashMap<>();
     /** Of what is told of users and virtual hosts that have as much as they may. */
-    final Audit limits = new Audit(LogEvent.USER_LIMIT_REACHED, "by a limit");
+    final AuditLogger limitAudit = new AuditLogger(LogEvent.USER_LIMIT_REACHED, "by a limit");
     /** What is to be looked at again and again. */
-    final Housekeeping housekeeping;
+    final PeriodicTaskScheduler periodicTasks;
     /** Of what is told of slow consumers. */
-    private final SlowConsumerLog slowConsumers;
-    final Set<ConnectedClient> clients = new LinkedHashSet<>();
+    private final SlowConsumerReporter slowConsumers;
+    final Set<ServerSession> sessions = new LinkedHashSet<>();
     /** Those that live on this loop, of all virtual hosts, the oldest first; a queue has its identity for equality. */
     final Set<Queue> queues = new LinkedHashSet<>();
 
-    final Map<String, ReplyTarget> replyTargets = new HashMap<>();
+    final Map<String, DirectReplyAddress> replyTargets = new HashMap<>();
     final RouteSet<QueueProxy> routes = new RouteSet<>();
     final HeadersOf headers = new HeadersOf();
     /** All of them by their number, if there is a log. */
     final Map<Long, Queue> queuesById = new HashMap<>();
     /** Those of them that have more in memory than they should. */
-    final PageOuts pageOuts;
+    final PageOutScheduler pageOuts;
     /** Whether messages take more than half of the memory that they may. */
     boolean memoryTight;
     /** Whether messages take too much memory, so that queues let go of them. */
@@ -95,7 +95,7 @@ final class LoopContext {
     /** For how long publishers had to wait, without what they do now. */
     private long shortNanos;
     /** The loop's access to the log; null if the broker keeps everything in memory. Set once, before the loop has work. */
-    private Journal journal;
+    private BrokerJournal journal;
     /** Publishes that wait for room in the log, in their order. */
     private final ArrayDeque<Parked> parked = new ArrayDeque<>();
     /** Queues in memory that those reach, too, and how many of them. */
@@ -122,22 +122,22 @@ final class LoopContext {
     private long unreportedBytes;
     private long unreportedOfLarge;
 
-    private final Witness witness;
+    private final CompletionParticipant participant;
 
     /** What waits for room in the log, and the queues it will reach. */
     private record Parked(Runnable publish, Collection<QueueProxy> targets) {}
 
-    /** @param witness what answers wait for beside the log; null for nothing */
-    LoopContext(Loop loop, int loops, MemoryBudget memory, Witness witness) {
+    /** @param participant what answers wait for beside the log; null for nothing */
+    LoopContext(Loop loop, int loops, MemoryBudget memory, CompletionParticipant participant) {
         this.loop = loop;
-        this.traffic = new Traffic(loop.nanoTime());
-        this.events = new EventRing(loop);
-        this.answers = new Answers(loop);
-        this.pageOuts = new PageOuts(loop);
-        this.housekeeping = new Housekeeping(loop, tally);
-        this.slowConsumers = new SlowConsumerLog(loop, events);
+        this.traffic = new RateMeter(loop.nanoTime());
+        this.events = new RecentEventBuffer(loop);
+        this.confirmMetrics = new ConfirmMetrics(loop);
+        this.pageOuts = new PageOutScheduler(loop);
+        this.periodicTasks = new PeriodicTaskScheduler(loop, counters);
+        this.slowConsumers = new SlowConsumerReporter(loop, events);
         this.memory = memory;
-        this.witness = witness;
+        this.participant = participant;
         this.owed = new long[loops];
         this.taken = new long[loops];
     }
@@ -145,24 +145,24 @@ final class LoopContext {
     // ---- for operators
 
     /** What was published and delivered here, and how fast. */
-    Rates rates() {
-        traffic.sums(tally.published, tally.delivered, tally.acknowledged);
-        return traffic.look(loop.nanoTime());
+    MessageRates rates() {
+        traffic.setTotals(counters.published, counters.delivered, counters.acknowledged);
+        return traffic.sample(loop.nanoTime());
     }
 
     /** What clients of a protocol have here. */
-    ProtocolTally protocol(String name) {
-        return protocols.computeIfAbsent(name, key -> new ProtocolTally());
+    ProtocolCounters protocol(String name) {
+        return protocols.computeIfAbsent(name, key -> new ProtocolCounters());
     }
 
     /** Has the client of that name close, which is told the reason; false if it is not here. */
-    boolean forceClose(String name, Actor actor, String reason) {
-        for (ConnectedClient client : clients) {
-            if (client.isOf(name)) {
+    boolean forceClose(String name, AdminCaller actor, String reason) {
+        for (ServerSession session : sessions) {
+            if (session.isConnection(name)) {
                 events.add(
-                        Event.Kind.CONNECTION_FORCED, client.virtualHost(), name,
+                        BrokerEvent.Kind.CONNECTION_FORCED, session.virtualHost(), name,
                         actor.user().name() + " (" + actor.peer() + ") closed the connection: " + reason);
-                client.requestClose(reason);
+                session.requestClose(reason);
                 return true;
             }
         }
@@ -170,29 +170,29 @@ final class LoopContext {
     }
 
     /** Tells people of slow consumers. */
-    SlowConsumerLog slowConsumers() {
+    SlowConsumerReporter slowConsumers() {
         return slowConsumers;
     }
 
-    boolean hasWitness() {
-        return witness != null;
+    boolean hasParticipant() {
+        return participant != null;
     }
 
     /** Has the witness, if there is one, look at a command. Of any loop's context, as it doesn't change. */
-    void witness(Witness.Command command, Completion completion) {
-        if (witness != null) {
-            witness.command(command, completion);
+    void participant(CompletionParticipant.Command command, Completion completion) {
+        if (participant != null) {
+            participant.onCommand(command, completion);
         }
     }
 
     // ---- the log
 
-    void journal(Journal access) {
+    void journal(BrokerJournal access) {
         journal = access;
     }
 
     /** The loop's access to the log; null if there is none. */
-    Journal journal() {
+    BrokerJournal journal() {
         return journal;
     }
 
@@ -207,11 +207,11 @@ final class LoopContext {
     }
 
     /** Whether a publish must wait behind others that do: one to a queue in the log, or to one that those reach as well. */
-    boolean isParkingFor(Route route) {
+    boolean isParkingFor(RoutingResult route) {
         if (parked.isEmpty()) {
             return false;
         }
-        if (route.isLogged()) {
+        if (route.isJournaled()) {
             return true;
         }
         if (!parkedFor.isEmpty()) {
@@ -232,7 +232,7 @@ final class LoopContext {
     void park(Runnable publish, Collection<QueueProxy> targets) {
         parked.addLast(new Parked(publish, targets));
         for (QueueProxy target : targets) {
-            if (!target.queue().isLogged()) {
+            if (!target.queue().isJournaled()) {
                 parkedFor.merge(target, 1, Integer::sum);
             }
         }
@@ -244,7 +244,7 @@ final class LoopContext {
     }
 
     /** There may be room in the log. */
-    void room() {
+    void onJournalCapacity() {
         firstInRoom.forEach(Runnable::run);
         stillNoRoom = false;
         while (!parked.isEmpty() && !stillNoRoom) {
@@ -262,7 +262,7 @@ final class LoopContext {
             afterParked.clear();
             tasks.forEach(Runnable::run);
         }
-        pageOuts.room();
+        pageOuts.onJournalCapacity();
         resumeWaiting();
     }
 
@@ -276,20 +276,20 @@ final class LoopContext {
     }
 
     /** What the log takes has changed. */
-    void logState(LogState state) {
-        logRefusal = state.kind() == LogState.Kind.OPEN ? "" : state.reason();
+    void logState(JournalState state) {
+        logRefusal = state.kind() == JournalState.Kind.OPEN ? "" : state.reason();
         tellClients();
         if (state.isFinal()) {
-            room(); // there never will be any: what can't do without is told so
+            onJournalCapacity(); // there never will be any: what can't do without is told so
         }
         // Who waits for the disk to catch up is held by that shortage from now on, which lets acknowledgements pass.
         resumeWaiting();
     }
 
     /** Messages take too much memory, or no more; and they do so without the large ones, or no more. */
-    void memory(boolean low, boolean holds) {
-        if (memoryHolds != holds) {
-            memoryHolds = holds;
+    void memory(boolean low, boolean blockedProducers) {
+        if (memoryHolds != blockedProducers) {
+            memoryHolds = blockedProducers;
             tellClients();
         }
         if (memoryLow != low) {
@@ -304,13 +304,13 @@ final class LoopContext {
             pageOuts.addLargestFirst(queues);
         } else {
             for (Queue queue : queues.toArray(Queue[]::new)) {
-                queue.memoryRecovered();
+                queue.onMemoryRecovered();
             }
         }
     }
 
     private void tellClients() {
-        String reason = shortage();
+        String reason = alarm();
         if (reason != null && !isShort) {
             shortSinceNanos = loop.nanoTime();
         } else if (reason == null && isShort) {
@@ -318,12 +318,12 @@ final class LoopContext {
         }
         if (loop.index() == 0 && isShort != (reason != null)) { // all are told the same
             events.add(
-                    Event.Kind.SHORTAGE, "", "",
+                    BrokerEvent.Kind.SHORTAGE, "", "",
                     reason == null ? "resource alarm cleared" : "all producers blocked: " + reason);
         }
         isShort = reason != null;
-        for (ConnectedClient client : clients.toArray(ConnectedClient[]::new)) {
-            client.resources(reason);
+        for (ServerSession session : sessions.toArray(ServerSession[]::new)) {
+            session.onAlarmChanged(reason);
         }
         if (reason == null) {
             credits.resourcesRecovered();
@@ -331,7 +331,7 @@ final class LoopContext {
     }
 
     /** Why publishers must wait; null if they need not. */
-    String shortage() {
+    String alarm() {
         if (!logRefusal.isEmpty()) {
             return logRefusal;
         }
@@ -339,9 +339,9 @@ final class LoopContext {
     }
 
     /** The same with since when; null if publishers need not wait. */
-    Shortage shortageNow() {
+    ResourceAlarm shortageNow() {
         return isShort
-                ? new Shortage(shortage(), TimeUnit.NANOSECONDS.toMillis(loop.nanoTime() - shortSinceNanos))
+                ? new ResourceAlarm(alarm(), TimeUnit.NANOSECONDS.toMillis(loop.nanoTime() - shortSinceNanos))
                 : null;
     }
 
@@ -388,37 +388,37 @@ final class LoopContext {
     }
 
     /** A connection was lost while messages of it waited for room; nobody was told that they were safe. */
-    void logDropped(ConnectedClient client, int messages) {
-        long times = droppedLines.take(loop.nanoTime());
-        if (times > 0) {
-            LogEvent.WAITING_MESSAGES_DROPPED.log(LOG,
-                    "Dropped {} blocked, unconfirmed messages because connection {} closed{}", messages, client,
-                    times == 1 ? "" : " (" + (times - 1) + " similar messages suppressed)");
+    void logDropped(ServerSession session, int messages) {
+        long count = droppedLines.tryAcquire(loop.nanoTime());
+        if (count > 0) {
+            LogEvent.PARKED_MESSAGES_DROPPED.log(LOG,
+                    "Dropped {} blocked, unconfirmed messages because connection {} closed{}", messages, session,
+                    count == 1 ? "" : " (" + (count - 1) + " similar messages suppressed)");
         }
     }
 
     // ---- memory, and other loops
 
     /** Message bytes were taken up, or given back if negative, none of them by a large message. */
-    void messageBytes(long difference) {
-        messageBytes(difference, 0);
+    void messageBytes(long delta) {
+        messageBytes(delta, 0);
     }
 
     /** A message of so many bytes is held once more. */
     void messageHeld(long bytes) {
-        messageBytes(bytes, MemoryBudget.ofLarge(bytes));
+        messageBytes(bytes, MemoryBudget.largePart(bytes));
     }
 
     /** What {@link #messageHeld} has counted is over. */
     void messageLeft(long bytes) {
-        messageBytes(-bytes, -MemoryBudget.ofLarge(bytes));
+        messageBytes(-bytes, -MemoryBudget.largePart(bytes));
     }
 
     /** Message bytes were taken up, or given back if negative; {@code ofLarge} of them by large messages. */
-    void messageBytes(long difference, long ofLarge) {
-        tally.messageBytes += difference;
-        unreportedBytes += difference;
-        unreportedOfLarge += ofLarge;
+    void messageBytes(long delta, long largeBytes) {
+        counters.messageBytes += delta;
+        unreportedBytes += delta;
+        unreportedOfLarge += largeBytes;
         if (Math.abs(unreportedBytes) >= REPORTED_BYTES || Math.abs(unreportedOfLarge) >= REPORTED_BYTES) {
             long report = unreportedBytes;
             long reportOfLarge = unreportedOfLarge;
@@ -430,7 +430,7 @@ final class LoopContext {
 
     /** What each client here may hold outside of queues: together an eighth of the budget for messages. */
     long fairShareBytes() {
-        return Math.max(LEAST_SHARE_BYTES, memory.budgetBytes() / 8 / owed.length / Math.max(1, clients.size()));
+        return Math.max(LEAST_SHARE_BYTES, memory.budgetBytes() / 8 / owed.length / Math.max(1, sessions.size()));
     }
 
     /** A publish of {@code bytes} is on its way to {@code target}. */
@@ -443,7 +443,7 @@ final class LoopContext {
         taken[source.loop.index()] += bytes;
         if (!reportPlanned) {
             reportPlanned = true;
-            loop.atTurnEnd(this::reportTaken);
+            loop.atIterationEnd(this::reportTaken);
         }
     }
 
@@ -481,7 +481,7 @@ final class LoopContext {
         return true;
     }
 
-    /** Whether the disk is behind. While it is full or has failed publishers are {@linkplain #shortage held} otherwise. */
+    /** Whether the disk is behind. While it is full or has failed publishers are {@linkplain #alarm held} otherwise. */
     private boolean parksForMoment() {
         return !parked.isEmpty() && logRefusal.isEmpty();
     }

@@ -1,6 +1,6 @@
 package io.sluicemq.broker.engine;
 
-import io.sluicemq.api.Client.Reservation;
+import io.sluicemq.api.BrokerSession.Reservation;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -44,17 +44,17 @@ final class MemoryBudget {
     private long largeBytes;
     /** Whether queues must page out. */
     private boolean low;
-    private boolean holding;
+    private boolean blocking;
     private boolean tight;
-    private long holdingSinceNanos;
-    private boolean logged;
-    private long nextLineNanos;
-    private boolean hasLine;
+    private long blockingSinceNanos;
+    private boolean alarmLogged;
+    private long nextLogNanos;
+    private boolean hasLogged;
     /** Alarms raised and cleared without being logged since the last log line. */
-    private int unlogged;
-    private Loop.Timer lineToCome;
-    private int unanswered;
-    private LargestQueues largest = LargestQueues.NONE;
+    private int suppressed;
+    private Loop.Timer logTimer;
+    private int pendingReports;
+    private LargestQueueReport largest = LargestQueueReport.NONE;
 
     MemoryBudget(long budgetBytes, Loop home) {
         this.budgetBytes = budgetBytes;
@@ -72,18 +72,18 @@ final class MemoryBudget {
     }
 
     /** Returns {@code bytes} if that size counts as large, otherwise 0. */
-    static long ofLarge(long bytes) {
+    static long largePart(long bytes) {
         return bytes > LARGE_BYTES ? bytes : 0;
     }
 
     /** Reports a change in usage from the caller's loop, {@code here}. */
-    void changed(Loop here, long difference, long ofLarge) {
-        here.send(home, () -> add(difference, ofLarge));
+    void changed(Loop here, long delta, long largeDelta) {
+        here.send(home, () -> add(delta, largeDelta));
     }
 
-    private void add(long difference, long ofLarge) {
-        usedBytes += difference;
-        largeBytes += ofLarge;
+    private void add(long delta, long largeDelta) {
+        usedBytes += delta;
+        largeBytes += largeDelta;
         if (tight != usedBytes > budgetBytes / 2) {
             tight = !tight;
             boolean now = tight;
@@ -92,83 +92,83 @@ final class MemoryBudget {
             }
         }
         boolean wasLow = low;
-        boolean wasHolding = holding;
+        boolean wasBlocking = blocking;
         low = usedBytes > (wasLow ? resumeBytes : budgetBytes);
-        holding = usedBytes - Math.min(largeBytes, budgetBytes / 2) > (wasHolding ? resumeBytes : budgetBytes);
-        if (low == wasLow && holding == wasHolding) {
+        blocking = usedBytes - Math.min(largeBytes, budgetBytes / 2) > (wasBlocking ? resumeBytes : budgetBytes);
+        if (low == wasLow && blocking == wasBlocking) {
             return;
         }
-        tellAll();
+        notifyLoops();
         if (!low) {
             grantNext();
         }
-        if (holding && !wasHolding) {
-            holdingSinceNanos = home.nanoTime();
-            explain();
-        } else if (wasHolding && !holding) {
-            if (logged) {
-                logEnd();
-            } else if (unanswered == 0) {
-                unlogged++;
+        if (blocking && !wasBlocking) {
+            blockingSinceNanos = home.nanoTime();
+            logAlarm();
+        } else if (wasBlocking && !blocking) {
+            if (alarmLogged) {
+                logCleared();
+            } else if (pendingReports == 0) {
+                suppressed++;
             }
         }
     }
 
     /** Collects each loop's largest queues and logs the alarm, subject to the rate limit. */
-    private void explain() {
-        if (unanswered > 0) {
+    private void logAlarm() {
+        if (pendingReports > 0) {
             return;
         }
         long now = home.nanoTime();
-        if (hasLine && now - nextLineNanos < 0) {
-            if (lineToCome == null) {
-                lineToCome = home.schedule(nextLineNanos - now, this::explainWhatLasts);
+        if (hasLogged && now - nextLogNanos < 0) {
+            if (logTimer == null) {
+                logTimer = home.schedule(nextLogNanos - now, this::logIfStillActive);
             }
             return;
         }
-        hasLine = true;
-        nextLineNanos = now + TimeUnit.SECONDS.toNanos(LOG_SECONDS);
-        int others = unlogged;
-        unlogged = 0;
-        largest = LargestQueues.NONE;
-        unanswered = contexts.length;
+        hasLogged = true;
+        nextLogNanos = now + TimeUnit.SECONDS.toNanos(LOG_SECONDS);
+        int others = suppressed;
+        suppressed = 0;
+        largest = LargestQueueReport.NONE;
+        pendingReports = contexts.length;
         for (LoopContext context : contexts) {
             home.send(context.loop, () -> {
-                LargestQueues found = LargestQueues.of(context.queues);
-                context.loop.send(home, () -> answered(found, others));
+                LargestQueueReport found = LargestQueueReport.of(context.queues);
+                context.loop.send(home, () -> onReport(found, others));
             });
         }
     }
 
-    private void explainWhatLasts() {
-        lineToCome = null;
-        if (holding && !logged) {
-            explain();
+    private void logIfStillActive() {
+        logTimer = null;
+        if (blocking && !alarmLogged) {
+            logAlarm();
         }
     }
 
-    private void answered(LargestQueues found, int others) {
-        largest = largest.or(found);
-        unanswered--;
-        if (unanswered > 0) {
+    private void onReport(LargestQueueReport found, int others) {
+        largest = largest.merge(found);
+        pendingReports--;
+        if (pendingReports > 0) {
             return;
         }
-        LogEvent.MEMORY_FULL.log(LOG,
+        LogEvent.MEMORY_ALARM.log(LOG,
                 "Memory alarm raised; producers are blocked. Message memory exceeds the budget of {} MiB{}{}",
                 budgetBytes >> 20,
-                largest.inWords(),
+                largest.describe(),
                 others == 0 ? "" : " (" + others + " similar messages suppressed)");
-        logged = true;
-        if (!holding) {
-            logEnd();
+        alarmLogged = true;
+        if (!blocking) {
+            logCleared();
         }
     }
 
-    private void logEnd() {
-        logged = false;
-        LogEvent.MEMORY_FREE.log(LOG, "Memory alarm cleared; producers resume. Usage: {} MiB, blocked for {} ms",
+    private void logCleared() {
+        alarmLogged = false;
+        LogEvent.MEMORY_ALARM_CLEARED.log(LOG, "Memory alarm cleared; producers resume. Usage: {} MiB, blocked for {} ms",
                 usedBytes >> 20,
-                TimeUnit.NANOSECONDS.toMillis(home.nanoTime() - holdingSinceNanos));
+                TimeUnit.NANOSECONDS.toMillis(home.nanoTime() - blockingSinceNanos));
     }
 
     // ---- large message reservations; "here" is the caller's loop
@@ -184,7 +184,7 @@ final class MemoryBudget {
     }
 
     /** Cancels a reservation that has not been granted. */
-    void withdraw(Loop here, MemoryReservation reservation) {
+    void cancel(Loop here, MemoryReservation reservation) {
         here.send(home, () -> {
             waiting.remove(reservation);
             grantNext();
@@ -192,7 +192,7 @@ final class MemoryBudget {
     }
 
     /** Releases granted memory, which is now free or charged to the message. */
-    void giveBack(Loop here, long bytes) {
+    void release(Loop here, long bytes) {
         here.send(home, () -> {
             reservedBytes -= bytes;
             grantNext();
@@ -212,11 +212,11 @@ final class MemoryBudget {
         }
     }
 
-    private void tellAll() {
+    private void notifyLoops() {
         boolean nowLow = low;
-        boolean nowHolding = holding;
+        boolean nowBlocking = blocking;
         for (LoopContext context : contexts) {
-            home.send(context.loop, () -> context.memory(nowLow, nowHolding));
+            home.send(context.loop, () -> context.memory(nowLow, nowBlocking));
         }
     }
 

@@ -1,6 +1,6 @@
 package io.sluicemq.broker.engine;
 
-import io.sluicemq.api.Client.Reservation;
+import io.sluicemq.api.BrokerSession.Reservation;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 
@@ -11,15 +11,15 @@ final class MemoryReservation implements Reservation {
     private final MemoryBudget budget;
     private final Loop loop;
     private final long bytes;
-    private final Runnable granted;
-    private boolean has;
+    private final Runnable onGranted;
+    private boolean acquired;
     private boolean released;
 
-    MemoryReservation(MemoryBudget budget, Loop loop, long bytes, Runnable granted) {
+    MemoryReservation(MemoryBudget budget, Loop loop, long bytes, Runnable onGranted) {
         this.budget = budget;
         this.loop = loop;
         this.bytes = bytes;
-        this.granted = granted;
+        this.onGranted = onGranted;
     }
 
     Loop loop() {
@@ -32,10 +32,10 @@ final class MemoryReservation implements Reservation {
 
     void grant() {
         if (released) {
-            budget.giveBack(loop, bytes);
+            budget.release(loop, bytes);
         } else {
-            has = true;
-            granted.run();
+            acquired = true;
+            onGranted.run();
         }
     }
 
@@ -46,10 +46,10 @@ final class MemoryReservation implements Reservation {
             throw new IllegalStateException("memory reservation is already released");
         }
         released = true;
-        if (has) {
-            budget.giveBack(loop, bytes);
+        if (acquired) {
+            budget.release(loop, bytes);
         } else {
-            budget.withdraw(loop, this);
+            budget.cancel(loop, this);
         }
     }
 }

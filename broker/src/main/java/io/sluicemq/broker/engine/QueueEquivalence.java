@@ -2,8 +2,8 @@ package io.sluicemq.broker.engine;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
-import io.sluicemq.api.Client.QueueSpec;
-import io.sluicemq.broker.routing.Arguments;
+import io.sluicemq.api.BrokerSession.QueueSpec;
+import io.sluicemq.broker.routing.RoutingArguments;
 import java.util.Map;
 import java.util.TreeSet;
 
@@ -17,50 +17,50 @@ final class QueueEquivalence {
     private QueueEquivalence() {}
 
     /** Returns the first difference, or null if the queues are equivalent. */
-    static BrokerError difference(QueueSpec current, QueueSpec received, String virtualHost) {
-        if (isMadeByUse(received)) {
+    static BrokerError mismatch(QueueSpec current, QueueSpec received, String virtualHost) {
+        if (isAutoCreated(received)) {
             return null;
         }
         if (current.durable() != received.durable()) {
-            return unlike(current, virtualHost, "durable", received.durable(), current.durable());
+            return inequivalent(current, virtualHost, "durable", received.durable(), current.durable());
         }
         if (current.autoDelete() != received.autoDelete()) {
-            return unlike(current, virtualHost, "auto_delete", received.autoDelete(), current.autoDelete());
+            return inequivalent(current, virtualHost, "auto_delete", received.autoDelete(), current.autoDelete());
         }
-        if (Arguments.of(current.arguments()).equals(Arguments.of(received.arguments()))) {
+        if (RoutingArguments.of(current.arguments()).equals(RoutingArguments.of(received.arguments()))) {
             return null;
         }
         TreeSet<String> names = new TreeSet<>(received.arguments().keySet());
-        if (!isMadeByUse(current)) {
+        if (!isAutoCreated(current)) {
             names.addAll(current.arguments().keySet());
         }
         for (String name : names) {
             Object now = current.arguments().get(name);
-            Object asked = received.arguments().get(name);
-            if (!Arguments.of(entry(name, now)).equals(Arguments.of(entry(name, asked)))) {
+            Object requested = received.arguments().get(name);
+            if (!RoutingArguments.of(entry(name, now)).equals(RoutingArguments.of(entry(name, requested)))) {
                 return new BrokerError.Inequivalent(
-                        Kind.QUEUE, current.name(), virtualHost, name, phrase(asked, now), phrase(now, asked));
+                        Kind.QUEUE, current.name(), virtualHost, name, describe(requested, now), describe(now, requested));
             }
         }
         return null;
     }
 
-    private static boolean isMadeByUse(QueueSpec queue) {
-        return Boolean.TRUE.equals(queue.arguments().get(QueueSpec.MADE_BY_USE));
+    private static boolean isAutoCreated(QueueSpec queue) {
+        return Boolean.TRUE.equals(queue.arguments().get(QueueSpec.AUTO_CREATED));
     }
 
     private static Map<String, Object> entry(String name, Object value) {
         return value == null ? Map.of() : Map.of(name, value);
     }
 
-    private static BrokerError unlike(
+    private static BrokerError inequivalent(
             QueueSpec current, String virtualHost, String property, boolean received, boolean now) {
         return new BrokerError.Inequivalent(
                 Kind.QUEUE, current.name(), virtualHost, property, "'" + received + "'", "'" + now + "'");
     }
 
     /** Formats an argument value, adding its type unless the values visibly differ. */
-    static String phrase(Object value, Object other) {
+    static String describe(Object value, Object other) {
         if (value != null && other != null && !value.toString().equals(other.toString())) {
             return "'" + value + "'";
         }

@@ -4,7 +4,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.Producer;
-import io.sluicemq.broker.journal.Journal;
+import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.RecoveredMessages;
 
@@ -18,7 +18,7 @@ record QueueProxy(Queue queue, LoopContext home, String declaredBy) {
     /**
      * Enqueues a message. The caller must already have added an obligation to {@code completion}, if there is one.
      *
-     * @param position the journal position, or {@link Journal#NONE}
+     * @param position the journal position, or {@link BrokerJournal#NONE}
      * @param share the record bytes attributed to each journaled queue
      * @param reserved whether capacity is reserved in the queue's account
      */
@@ -26,45 +26,45 @@ record QueueProxy(Queue queue, LoopContext home, String declaredBy) {
             LoopContext here, Message message, long position, int share, boolean reserved, Completion completion,
             Producer producer) {
         if (here == home) {
-            take(message, position, share, reserved, completion, producer);
+            enqueueLocally(message, position, share, reserved, completion, producer);
         } else {
             here.owes(home, message.sizeBytes());
             here.loop.send(
-                    home.loop, new Enqueue(this, here, message, position, share, reserved, completion, producer));
+                    home.loop, new EnqueueTask(this, here, message, position, share, reserved, completion, producer));
         }
     }
 
-    private void take(
+    private void enqueueLocally(
             Message message, long position, int share, boolean reserved, Completion completion, Producer producer) {
         BrokerError error =
-                queue.enqueue(message, queue.isLogged() ? position : Journal.NONE, share, reserved, producer);
+                queue.enqueue(message, queue.isJournaled() ? position : BrokerJournal.NONE, share, reserved, producer);
         if (completion != null) {
             if (error == null) {
-                completion.met(home.loop);
+                completion.succeed(home.loop);
             } else {
-                completion.refused(home.loop, error);
+                completion.fail(home.loop, error);
             }
         }
     }
 
     /** Registers and starts a new queue. Call on the queue's loop. */
     void open() {
-        enlist();
+        register();
         queue.start();
     }
 
     /** Registers a recovered queue and restores its messages. Call on the queue's loop. */
     void restore(RecoveredMessages recovered) {
-        enlist();
+        register();
         queue.restore(recovered);
     }
 
     /** Starts a recovered queue after all queues are restored. Call on the queue's loop. */
-    void begin() {
+    void start() {
         queue.start();
     }
 
-    private void enlist() {
+    private void register() {
         home.queues.add(queue);
         if (queue.id() != 0) {
             home.queuesById.put(queue.id(), queue);
@@ -72,23 +72,23 @@ record QueueProxy(Queue queue, LoopContext home, String declaredBy) {
     }
 
     /** Runs {@code task} once the queue's changes so far are durable. Call on the queue's loop. */
-    void whenDurable(Witness.Command command, Runnable task) {
-        if (!queue.isLogged() && !home.hasWitness()) {
+    void whenDurable(CompletionParticipant.Command command, Runnable task) {
+        if (!queue.isJournaled() && !home.hasParticipant()) {
             task.run();
             return;
         }
         Completion durable = new Completion(home.loop) {
             @Override
-            protected void complete(BrokerError refusal) {
+            protected void complete(BrokerError rejection) {
                 task.run();
             }
         };
-        home.witness(command, durable);
-        if (queue.isLogged()) {
-            durable.hold();
+        home.participant(command, durable);
+        if (queue.isJournaled()) {
+            durable.addPending();
             home.afterDiscarding(() -> home.journal().awaitAll(durable));
         }
-        durable.handedOut();
+        durable.seal();
     }
 
     /** Runs {@code task} on the queue's loop. */
@@ -108,7 +108,7 @@ record QueueProxy(Queue queue, LoopContext home, String declaredBy) {
         return System.identityHashCode(this);
     }
 
-    private record Enqueue(
+    private record EnqueueTask(
             QueueProxy target, LoopContext source, Message message, long position, int share, boolean reserved,
             Completion completion, Producer producer)
             implements Runnable {
@@ -116,7 +116,7 @@ record QueueProxy(Queue queue, LoopContext home, String declaredBy) {
         @Override
         public void run() {
             target.home.took(source, message.sizeBytes());
-            target.take(message, position, share, reserved, completion, producer);
+            target.enqueueLocally(message, position, share, reserved, completion, producer);
         }
     }
 }

@@ -1,6 +1,6 @@
 package io.sluicemq.broker.engine;
 
-import io.sluicemq.api.Client.QueueSpec;
+import io.sluicemq.api.BrokerSession.QueueSpec;
 import io.sluicemq.api.MessageFilter;
 import io.sluicemq.broker.queue.QueueOptions;
 import io.sluicemq.broker.queue.RecoveredMessages;
@@ -17,7 +17,7 @@ record RecoveredQueue(
     QueueOptions optionsWith(Function<String, MessageFilter> filters) {
         try {
             return QueueOptions.parse(spec, host, filters);
-        } catch (QueueOptions.Invalid e) {
+        } catch (QueueOptions.InvalidQueueArgumentException e) {
             throw new IllegalArgumentException(
                     "recovered queue '" + spec.name() + "' has unsupported arguments: " + e.error(), e);
         }

@@ -1,8 +1,8 @@
 package io.sluicemq.broker.engine;
 
-import io.sluicemq.api.Client;
+import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Message;
-import io.sluicemq.api.Permissions;
+import io.sluicemq.api.VirtualHostPermissions;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.RouteSet;
@@ -18,58 +18,58 @@ import java.util.List;
 final class RouteCache {
 
     private static final int SLOTS = 64;
-    private static final int MOST_TARGETS = 64;
+    private static final int MAX_TARGETS = 64;
 
     private static final class Entry {
         String exchange;
         String routingKey;
         RoutingTable<QueueProxy> table;
         Object stamp;
-        Route route;
+        RoutingResult route;
         /** The permissions that allowed this route, or null if unchecked. */
-        Permissions allowedBy;
+        VirtualHostPermissions allowedBy;
     }
 
     private Entry[] slots;
-    private Route route = Route.NOWHERE;
+    private RoutingResult route = RoutingResult.EMPTY;
 
     /** The result of the last {@link #find}. */
-    Route route() {
+    RoutingResult route() {
         return route;
     }
 
     /** Returns the number of queues reached or a negative error code. A null authorizer skips the permission check. */
-    int find(RoutingTable<QueueProxy> table, Message message, LoopContext context, AccessChecks access) {
+    int find(RoutingTable<QueueProxy> table, Message message, LoopContext context, Authorizer authorizer) {
         boolean plain = message.extraKeys().isEmpty() && message.hiddenKeys().isEmpty();
         Entry entry = plain ? entry(message.exchange(), message.routingKey()) : null;
-        boolean remembered = entry != null
+        boolean cached = entry != null
                 && entry.table != null
                 && entry.routingKey.equals(message.routingKey())
                 && entry.exchange.equals(message.exchange());
-        if (access != null) {
-            Permissions permissions = access.permissions();
-            if (!remembered || entry.allowedBy != permissions) {
-                if (!access.mayPublish(message)) {
-                    return Client.NO_ACCESS;
+        if (authorizer != null) {
+            VirtualHostPermissions permissions = authorizer.permissions();
+            if (!cached || entry.allowedBy != permissions) {
+                if (!authorizer.mayPublish(message)) {
+                    return BrokerSession.NO_ACCESS;
                 }
-                if (remembered) {
+                if (cached) {
                     entry.allowedBy = permissions;
                 }
             }
         }
-        if (remembered && entry.table == table) {
+        if (cached && entry.table == table) {
             route = entry.route;
             return route.size();
         }
         Exchange<QueueProxy> exchange = table.exchange(message.exchange());
         if (exchange == null) {
-            return Client.NO_EXCHANGE;
+            return BrokerSession.NO_EXCHANGE;
         }
         if (exchange.isInternal()) {
-            return Client.INTERNAL_EXCHANGE;
+            return BrokerSession.INTERNAL_EXCHANGE;
         }
         Object stamp = plain ? table.routeStamp(exchange) : null;
-        if (remembered && stamp != null && entry.stamp == stamp) {
+        if (cached && stamp != null && entry.stamp == stamp) {
             entry.table = table;
             route = entry.route;
             return route.size();
@@ -79,15 +79,15 @@ final class RouteCache {
         // Do not retain the message.
         context.headers.of(null);
         int size = routes.size();
-        route = Route.of(routes);
+        route = RoutingResult.of(routes);
         routes.clear();
-        if (stamp != null && size <= MOST_TARGETS) {
+        if (stamp != null && size <= MAX_TARGETS) {
             entry.exchange = message.exchange();
             entry.routingKey = message.routingKey();
             entry.table = table;
             entry.stamp = stamp;
             entry.route = route;
-            entry.allowedBy = access == null ? null : access.permissions();
+            entry.allowedBy = authorizer == null ? null : authorizer.permissions();
         }
         return size;
     }

@@ -4,14 +4,14 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.MessageFilter;
 import io.sluicemq.api.MessageFormat;
-import io.sluicemq.api.Undeliverable;
-import io.sluicemq.api.Usage;
-import io.sluicemq.api.operate.Event;
-import io.sluicemq.base.Count;
+import io.sluicemq.api.DeadLetterSettings;
+import io.sluicemq.api.ResourceQuotas;
+import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.Loop;
-import io.sluicemq.base.NamedCounts;
-import io.sluicemq.base.Published;
-import io.sluicemq.broker.flow.Account;
+import io.sluicemq.base.PerNameCounter;
+import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.broker.flow.CapacityAccount;
 import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.AddressSettings;
 import io.sluicemq.broker.queue.Queue;
@@ -30,32 +30,32 @@ import java.util.function.Function;
 
 /**
  * A tenant with its own exchanges, queues and bindings. Any loop may read its published {@link RoutingTable};
- * {@link Topology} is the only writer.
+ * {@link TopologyWriter} is the only writer.
  */
 final class VirtualHost {
 
     private final String name;
-    private final Published<RoutingTable<QueueProxy>> table = new Published<>(RoutingTable.withDefaults());
-    private final Topology topology;
-    private final Usage usage = new Usage();
-    private final NamedCounts queuesByUser;
-    private final Identities identities = new Identities();
+    private final SnapshotRef<RoutingTable<QueueProxy>> table = new SnapshotRef<>(RoutingTable.withDefaults());
+    private final TopologyWriter topology;
+    private final ResourceQuotas usage = new ResourceQuotas();
+    private final PerNameCounter queuesByUser;
+    private final ClientIdRegistry clientIds = new ClientIdRegistry();
     private final LoopContext home;
-    private final HostEffects[] effects;
+    private final VirtualHostQueueEffects[] effects;
     private final LoopContext[] contexts;
-    private final Count creditLines = new Count();
-    private boolean routesToldPlanned;
+    private final ConcurrentCounter creditReservations = new ConcurrentCounter();
+    private boolean routeUpdateScheduled;
     private final BrokerConfig config;
     /** Topology changes waiting for journal capacity, in order. */
     private final ArrayDeque<Runnable> postponed = new ArrayDeque<>(0);
-    private boolean stillNoRoom;
+    private boolean journalFull;
     private final int queueIdStep;
     private long nextQueueId;
-    private final Account account;
+    private final CapacityAccount account;
 
-    private final Published<AddressSettings> settings;
-    private final ConsumerRules consumerRules;
-    private final Published<Map<String, Account>> exchangeAccounts = new Published<>(Map.of());
+    private final SnapshotRef<AddressSettings> settings;
+    private final SlowConsumerSettingsResolver slowConsumerSettings;
+    private final SnapshotRef<Map<String, CapacityAccount>> exchangeAccounts = new SnapshotRef<>(Map.of());
 
     /**
      * @param queueIdStep the distance between this host's queue ids, which keeps them unique across hosts
@@ -63,7 +63,7 @@ final class VirtualHost {
      */
     VirtualHost(
             String name, LoopContext home, LoopContext[] contexts, BrokerConfig config, long firstQueueId,
-            int queueIdStep, NamedCounts queuesByUser) {
+            int queueIdStep, PerNameCounter queuesByUser) {
         this.queuesByUser = queuesByUser;
         this.name = name;
         this.home = home;
@@ -71,19 +71,19 @@ final class VirtualHost {
         this.nextQueueId = firstQueueId;
         this.queueIdStep = queueIdStep;
         this.contexts = contexts;
-        this.effects = new HostEffects[contexts.length];
+        this.effects = new VirtualHostQueueEffects[contexts.length];
         for (int i = 0; i < contexts.length; i++) {
-            effects[i] = new HostEffects(this, contexts[i]);
+            effects[i] = new VirtualHostQueueEffects(this, contexts[i]);
         }
         AddressLimits ownLimits = config.virtualHostLimits().get(name);
         this.account = ownLimits == null
                 ? null
-                : newAccount(Account.Kind.VIRTUAL_HOST, name, null, home.loop, ownLimits);
-        this.settings = new Published<>(config.addressSettings());
-        this.consumerRules = new ConsumerRules(home, config.addressSettings(), table.get());
-        home.firstInRoom(this::room);
-        this.topology = new Topology(this, home, contexts, table, config.names());
-        table.get().exchanges().forEach(exchange -> limitExchange(exchange.name()));
+                : newAccount(CapacityAccount.Kind.VIRTUAL_HOST, name, null, home.loop, ownLimits);
+        this.settings = new SnapshotRef<>(config.addressSettings());
+        this.slowConsumerSettings = new SlowConsumerSettingsResolver(home, config.addressSettings(), table.get());
+        home.firstInRoom(this::onJournalCapacity);
+        this.topology = new TopologyWriter(this, home, contexts, table, config.names());
+        table.get().exchanges().forEach(exchange -> updateExchangeAccount(exchange.name()));
     }
 
     String name() {
@@ -94,73 +94,73 @@ final class VirtualHost {
         return home;
     }
 
-    Usage usage() {
+    ResourceQuotas usage() {
         return usage;
     }
 
-    NamedCounts queuesByUser() {
+    PerNameCounter queuesByUser() {
         return queuesByUser;
     }
 
     // ---- client IDs
 
     /** May fail with {@link BrokerError.IdentityInUse}. */
-    void takeIdentity(Loop here, String identity, boolean sole, Relay<Void> relay) {
-        here.send(home.loop, () -> relay.answer(
+    void acquireClientId(Loop here, String clientId, boolean exclusive, CrossLoopCallback<Void> response) {
+        here.send(home.loop, () -> response.complete(
                 home.loop,
-                identities.take(identity, sole) ? null : new BrokerError.IdentityInUse(identity, name),
+                clientIds.acquire(clientId, exclusive) ? null : new BrokerError.IdentityInUse(clientId, name),
                 null));
     }
 
-    void releaseIdentity(Loop here, String identity, Relay<Void> relay) {
+    void releaseClientId(Loop here, String clientId, CrossLoopCallback<Void> response) {
         here.send(home.loop, () -> {
-            identities.release(identity);
-            relay.done(home.loop, null);
+            clientIds.release(clientId);
+            response.done(home.loop, null);
         });
     }
 
     // ---- accounts
 
     /** The parent of all queue accounts, or null if the host is unlimited. */
-    Account account() {
+    CapacityAccount account() {
         return account;
     }
 
-    Account newAccount(String queue, Loop loop) {
-        return newAccount(Account.Kind.QUEUE, queue, account, loop, settings.get().limitsOf(queue));
+    CapacityAccount newAccount(String queue, Loop loop) {
+        return newAccount(CapacityAccount.Kind.QUEUE, queue, account, loop, settings.get().limitsOf(queue));
     }
 
-    private Account newAccount(Account.Kind kind, String address, Account parent, Loop loop, AddressLimits limits) {
-        Account made = new Account(kind, address, name, parent, loop, limits);
-        made.gate().recallsBy(() -> {
+    private CapacityAccount newAccount(CapacityAccount.Kind kind, String address, CapacityAccount parent, Loop loop, AddressLimits limits) {
+        CapacityAccount created = new CapacityAccount(kind, address, name, parent, loop, limits);
+        created.gate().onRecall(() -> {
             for (LoopContext context : contexts) {
-                loop.send(context.loop, context.credits.recalling(made));
+                loop.send(context.loop, context.credits.recallTask(created));
             }
         });
-        made.gate().tellsBy(ticket -> contexts[loop.index()].events.add(
-                Event.Kind.LIMIT_REACHED, name, address,
-                ticket.holder().connection() + ", " + ticket.holder().producer() + " is blocked on "
-                        + kind.word() + " '" + address + "': " + made.waitsFor()));
-        return made;
+        created.gate().onBlocked(ticket -> contexts[loop.index()].events.add(
+                BrokerEvent.Kind.LIMIT_REACHED, name, address,
+                ticket.requester().connection() + ", " + ticket.requester().producer() + " is blocked on "
+                        + kind.label() + " '" + address + "': " + created.blockedBy()));
+        return created;
     }
 
-    ConsumerRules consumerRules() {
-        return consumerRules;
+    SlowConsumerSettingsResolver slowConsumerSettings() {
+        return slowConsumerSettings;
     }
 
     // ---- credit
 
     /** Counts an opened (1) or closed (-1) reservation. Call from any loop, before its first route lookup. */
-    void creditLines(int difference) {
-        creditLines.add(difference);
+    void creditReservations(int delta) {
+        creditReservations.add(delta);
     }
 
     /** Makes credit reservations follow the new routing table. Call on the topology's loop. */
     void routesChanged() {
-        if (creditLines.sum() > 0 && !routesToldPlanned) {
-            routesToldPlanned = true;
-            home.loop.atTurnEnd(() -> {
-                routesToldPlanned = false;
+        if (creditReservations.sum() > 0 && !routeUpdateScheduled) {
+            routeUpdateScheduled = true;
+            home.loop.atIterationEnd(() -> {
+                routeUpdateScheduled = false;
                 for (LoopContext context : contexts) {
                     home.loop.send(context.loop, () -> context.credits.routesChanged(this));
                 }
@@ -169,13 +169,13 @@ final class VirtualHost {
     }
 
     /** Returns the exchange's account, or null if it is unlimited. */
-    Account exchangeAccount(String exchange) {
-        Map<String, Account> accounts = exchangeAccounts.get();
-        Account found = accounts.isEmpty() ? null : accounts.get(exchange);
+    CapacityAccount exchangeAccount(String exchange) {
+        Map<String, CapacityAccount> accounts = exchangeAccounts.get();
+        CapacityAccount found = accounts.isEmpty() ? null : accounts.get(exchange);
         return found == null || !found.isLimited() ? null : found;
     }
 
-    Map<String, Account> exchangeAccounts() {
+    Map<String, CapacityAccount> exchangeAccounts() {
         return exchangeAccounts.get();
     }
 
@@ -194,39 +194,39 @@ final class VirtualHost {
     }
 
     /** Creates or updates the account from the address settings. Call on the topology's loop. */
-    void limitExchange(String exchange) {
+    void updateExchangeAccount(String exchange) {
         if (exchange.isEmpty()) {
             return; // the default exchange's addresses are the queues
         }
         AddressLimits limits = settings.get().limitsOf(exchange);
-        Account existing = exchangeAccounts.get().get(exchange);
+        CapacityAccount existing = exchangeAccounts.get().get(exchange);
         if (existing != null) {
             existing.limits(limits.limitsExchanges() ? limits : AddressLimits.UNLIMITED);
         } else if (limits.limitsExchanges()) {
-            Map<String, Account> more = new HashMap<>(exchangeAccounts.get());
-            more.put(exchange, newAccount(Account.Kind.EXCHANGE, exchange, null, home.loop, limits));
+            Map<String, CapacityAccount> more = new HashMap<>(exchangeAccounts.get());
+            more.put(exchange, newAccount(CapacityAccount.Kind.EXCHANGE, exchange, null, home.loop, limits));
             exchangeAccounts.publish(Map.copyOf(more));
         }
     }
 
     /** Drops the unused accounts of deleted exchanges; the rest wait for a later call. Call on the topology's loop. */
-    void forgetExchanges() {
-        Map<String, Account> left = new HashMap<>(exchangeAccounts.get());
-        boolean any = left.values().removeIf(account -> table.get().exchange(account.name()) == null
+    void pruneExchangeAccounts() {
+        Map<String, CapacityAccount> remaining = new HashMap<>(exchangeAccounts.get());
+        boolean any = remaining.values().removeIf(account -> table.get().exchange(account.name()) == null
                 && account.usedMessages() == 0
-                && !account.isWaited());
+                && !account.hasWaiters());
         if (any) {
-            exchangeAccounts.publish(Map.copyOf(left));
+            exchangeAccounts.publish(Map.copyOf(remaining));
         }
     }
 
-    Undeliverable undeliverable(String address) {
-        return settings.get().undeliverableOf(address);
+    DeadLetterSettings deadLetterSettings(String address) {
+        return settings.get().deadLetterSettingsOf(address);
     }
 
     /** Whether the address is configured as a dead-letter or expiry address. May be called on any loop. */
-    boolean isForUndeliverable(String address) {
-        return settings.get().isForUndeliverable(address);
+    boolean isDeadLetterAddress(String address) {
+        return settings.get().isDeadLetterOrExpiryAddress(address);
     }
 
     /**
@@ -236,9 +236,9 @@ final class VirtualHost {
      */
     void addressSettings(AddressSettings next, LoopContext[] contexts, List<CompletableFuture<Void>> applied) {
         settings.publish(next);
-        table.get().exchanges().forEach(exchange -> limitExchange(exchange.name()));
-        exchangeAccounts.get().keySet().forEach(this::limitExchange); // includes deleted exchanges
-        consumerRules.settings(next, table.get());
+        table.get().exchanges().forEach(exchange -> updateExchangeAccount(exchange.name()));
+        exchangeAccounts.get().keySet().forEach(this::updateExchangeAccount); // includes deleted exchanges
+        slowConsumerSettings.settings(next, table.get());
         for (int i = 0; i < contexts.length; i++) {
             LoopContext context = contexts[i];
             CompletableFuture<Void> done = applied.get(i);
@@ -274,15 +274,15 @@ final class VirtualHost {
         return config.filters();
     }
 
-    boolean hasWitness() {
-        return home.hasWitness();
+    boolean hasParticipant() {
+        return home.hasParticipant();
     }
 
-    void witness(Witness.Command command, Completion completion) {
-        home.witness(command, completion);
+    void participant(CompletionParticipant.Command command, Completion completion) {
+        home.participant(command, completion);
     }
 
-    Topology topology() {
+    TopologyWriter topology() {
         return topology;
     }
 
@@ -290,12 +290,12 @@ final class VirtualHost {
         return table.get();
     }
 
-    HostEffects effects(int loopIndex) {
+    VirtualHostQueueEffects effects(int loopIndex) {
         return effects[loopIndex];
     }
 
     /** Runs {@code task} on the topology's loop, after any postponed changes. */
-    void change(Loop here, Consumer<Topology> task) {
+    void change(Loop here, Consumer<TopologyWriter> task) {
         here.send(home.loop, () -> {
             if (postponed.isEmpty()) {
                 task.accept(topology);
@@ -308,12 +308,12 @@ final class VirtualHost {
     /** Postpones this and all later changes until the journal has capacity. Call on the topology's loop. */
     void postpone(Runnable task) {
         postponed.addFirst(task);
-        stillNoRoom = true;
+        journalFull = true;
     }
 
-    private void room() {
-        stillNoRoom = false;
-        while (!postponed.isEmpty() && !stillNoRoom) {
+    private void onJournalCapacity() {
+        journalFull = false;
+        while (!postponed.isEmpty() && !journalFull) {
             postponed.pollFirst().run();
         }
     }
@@ -323,8 +323,8 @@ final class VirtualHost {
     }
 
     /** Responds through the topology's loop, so that the routing table reflects earlier removals by then. */
-    <T> void answerAfterRemoval(Loop here, Relay<T> relay, T result) {
-        here.send(home.loop, () -> relay.done(home.loop, result));
+    <T> void respondAfterRemoval(Loop here, CrossLoopCallback<T> response, T result) {
+        here.send(home.loop, () -> response.done(home.loop, result));
     }
 
     BrokerError noQueue(String queue) {

@@ -3,20 +3,20 @@ package io.sluicemq.broker.flow;
 /**
  * The size limits of an address and the policy applied when it is full. Any limit may be {@link #NONE}.
  *
- * @param maxBytes includes headers and {@link io.sluicemq.api.Message#OVERHEAD_BYTES}; with {@link FullPolicy#PAGE},
+ * @param maxBytes includes headers and {@link io.sluicemq.api.Message#OVERHEAD_BYTES}; with {@link AddressFullPolicy#PAGE},
  *     this and {@code maxMessages} count only messages in memory
- * @param lowWaterPercent blocked producers resume when usage falls to this percentage of the limit
- * @param pageLimitBytes with {@link FullPolicy#PAGE}, the size in memory and on disk at which producers block
- * @param holdLimitNanos how long a publish may be blocked before it is rejected
+ * @param resumeThresholdPercent blocked producers resume when usage falls to this percentage of the limit
+ * @param pageLimitBytes with {@link AddressFullPolicy#PAGE}, the size in memory and on disk at which producers block
+ * @param blockTimeoutNanos how long a publish may be blocked before it is rejected
  * @param closesChannel whether exceeding the limit on parked publishes closes the channel instead of pausing reads
  */
 public record AddressLimits(
         long maxBytes,
         long maxMessages,
-        FullPolicy policy,
-        int lowWaterPercent,
+        AddressFullPolicy policy,
+        int resumeThresholdPercent,
         long pageLimitBytes,
-        long holdLimitNanos,
+        long blockTimeoutNanos,
         boolean closesChannel) {
 
     /** No limit. */
@@ -30,15 +30,15 @@ public record AddressLimits(
         };
     }
 
-    public static final int DEFAULT_LOW_WATER_PERCENT = 80;
+    public static final int DEFAULT_RESUME_THRESHOLD_PERCENT = 80;
 
     /** The default for addresses without settings. */
     public static final AddressLimits UNLIMITED =
-            new AddressLimits(NONE, NONE, FullPolicy.PAGE, DEFAULT_LOW_WATER_PERCENT, NONE, NONE, false);
+            new AddressLimits(NONE, NONE, AddressFullPolicy.PAGE, DEFAULT_RESUME_THRESHOLD_PERCENT, NONE, NONE, false);
 
     /** Returns blocking limits on the total of all addresses in a virtual host. */
     public static AddressLimits ofVirtualHost(long maxBytes, long maxMessages) {
         return new AddressLimits(
-                maxBytes, maxMessages, FullPolicy.BLOCK, DEFAULT_LOW_WATER_PERCENT, NONE, NONE, false);
+                maxBytes, maxMessages, AddressFullPolicy.BLOCK, DEFAULT_RESUME_THRESHOLD_PERCENT, NONE, NONE, false);
     }
 }

@@ -33,15 +33,15 @@ public final class AddressPattern implements Comparable<AddressPattern> {
 
     /** @throws IllegalArgumentException if the pattern is invalid */
     public static AddressPattern of(String text) {
-        Optional<String> mistake = mistakeIn(text);
-        if (mistake.isPresent()) {
-            throw new IllegalArgumentException("'" + text + "' " + mistake.get());
+        Optional<String> error = validate(text);
+        if (error.isPresent()) {
+            throw new IllegalArgumentException("'" + text + "' " + error.get());
         }
         return new AddressPattern(wordsOf(text));
     }
 
     /** Returns the syntax error, if any, phrased to follow the pattern: {@code has an empty word: …}. */
-    public static Optional<String> mistakeIn(String text) {
+    public static Optional<String> validate(String text) {
         String before = "";
         for (String word : wordsOf(text)) {
             if (word.isEmpty()) {

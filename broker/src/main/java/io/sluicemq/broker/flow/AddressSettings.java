@@ -1,6 +1,6 @@
 package io.sluicemq.broker.flow;
 
-import io.sluicemq.api.Undeliverable;
+import io.sluicemq.api.DeadLetterSettings;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Collection;
@@ -21,41 +21,41 @@ public final class AddressSettings {
 
     /**
      * The settings for one {@link AddressPattern}; null values are inherited from less specific rules. To clear an
-     * inherited value use {@link AddressLimits#NONE}, {@link Undeliverable#UNLIMITED} or {@link #NO_ADDRESS}.
+     * inherited value use {@link AddressLimits#NONE}, {@link DeadLetterSettings#UNLIMITED} or {@link #NO_ADDRESS}.
      * Slow-consumer settings are inherited as a unit.
      */
     public record Rule(
             String match,
             Long maxBytes,
             Long maxMessages,
-            FullPolicy policy,
-            Integer lowWaterPercent,
+            AddressFullPolicy policy,
+            Integer resumeThresholdPercent,
             Long pageLimitBytes,
-            Long holdLimitNanos,
+            Long blockTimeoutNanos,
             Boolean closesChannel,
             Integer maxDeliveryAttempts,
             String deadLetterAddress,
             String expiryAddress,
-            ConsumerRule consumer) {
+            SlowConsumerSettings consumer) {
 
         public Rule(
                 String match,
                 Long maxBytes,
                 Long maxMessages,
-                FullPolicy policy,
-                Integer lowWaterPercent,
+                AddressFullPolicy policy,
+                Integer resumeThresholdPercent,
                 Long pageLimitBytes,
-                Long holdLimitNanos,
+                Long blockTimeoutNanos,
                 Boolean closesChannel,
                 Integer maxDeliveryAttempts,
                 String deadLetterAddress,
                 String expiryAddress) {
             this(
-                    match, maxBytes, maxMessages, policy, lowWaterPercent, pageLimitBytes, holdLimitNanos,
+                    match, maxBytes, maxMessages, policy, resumeThresholdPercent, pageLimitBytes, blockTimeoutNanos,
                     closesChannel, maxDeliveryAttempts, deadLetterAddress, expiryAddress, null);
         }
 
-        public Rule(String match, ConsumerRule consumer) {
+        public Rule(String match, SlowConsumerSettings consumer) {
             this(match, null, null, null, null, null, null, null, null, null, null, consumer);
         }
 
@@ -63,36 +63,36 @@ public final class AddressSettings {
                 String match,
                 Long maxBytes,
                 Long maxMessages,
-                FullPolicy policy,
-                Integer lowWaterPercent,
+                AddressFullPolicy policy,
+                Integer resumeThresholdPercent,
                 Long pageLimitBytes,
-                Long holdLimitNanos,
+                Long blockTimeoutNanos,
                 Boolean closesChannel) {
             this(
-                    match, maxBytes, maxMessages, policy, lowWaterPercent, pageLimitBytes, holdLimitNanos,
+                    match, maxBytes, maxMessages, policy, resumeThresholdPercent, pageLimitBytes, blockTimeoutNanos,
                     closesChannel,
                     null, null, null);
         }
 
         /** Returns this rule with unset values taken from {@code defaults}. */
-        public Rule over(Rule before) {
+        public Rule withDefaults(Rule defaults) {
             return new Rule(
                     match,
-                    or(maxBytes, before.maxBytes),
-                    or(maxMessages, before.maxMessages),
-                    or(policy, before.policy),
-                    or(lowWaterPercent, before.lowWaterPercent),
-                    or(pageLimitBytes, before.pageLimitBytes),
-                    or(holdLimitNanos, before.holdLimitNanos),
-                    or(closesChannel, before.closesChannel),
-                    or(maxDeliveryAttempts, before.maxDeliveryAttempts),
-                    or(deadLetterAddress, before.deadLetterAddress),
-                    or(expiryAddress, before.expiryAddress),
-                    or(consumer, before.consumer));
+                    or(maxBytes, defaults.maxBytes),
+                    or(maxMessages, defaults.maxMessages),
+                    or(policy, defaults.policy),
+                    or(resumeThresholdPercent, defaults.resumeThresholdPercent),
+                    or(pageLimitBytes, defaults.pageLimitBytes),
+                    or(blockTimeoutNanos, defaults.blockTimeoutNanos),
+                    or(closesChannel, defaults.closesChannel),
+                    or(maxDeliveryAttempts, defaults.maxDeliveryAttempts),
+                    or(deadLetterAddress, defaults.deadLetterAddress),
+                    or(expiryAddress, defaults.expiryAddress),
+                    or(consumer, defaults.consumer));
         }
 
-        private static <T> T or(T said, T before) {
-            return said != null ? said : before;
+        private static <T> T or(T value, T defaults) {
+            return value != null ? value : defaults;
         }
     }
 
@@ -102,7 +102,7 @@ public final class AddressSettings {
     private static final int NO_RULE = -1;
 
     private final List<Rule> rules;
-    private final TopicRules topics;
+    private final SlowConsumerTopicRules topics;
     /** Most specific first. */
     private final Rule[] bySpecificity;
     private final Node root = new Node(false);
@@ -132,14 +132,14 @@ public final class AddressSettings {
     }
 
     public AddressSettings(List<Rule> rules) {
-        this(rules, TopicRules.NONE);
+        this(rules, SlowConsumerTopicRules.NONE);
     }
 
     /**
      * @param topics the fallback for queues whose name matches no slow-consumer settings
      * @throws IllegalArgumentException if a pattern is invalid or duplicated
      */
-    public AddressSettings(List<Rule> rules, TopicRules topics) {
+    public AddressSettings(List<Rule> rules, SlowConsumerTopicRules topics) {
         this.rules = List.copyOf(rules);
         this.topics = topics;
         record Entry(AddressPattern pattern, Rule rule) {}
@@ -170,9 +170,9 @@ public final class AddressSettings {
         return bySpecificity.length == 0 ? AddressLimits.UNLIMITED : merge(matching(address));
     }
 
-    public Undeliverable undeliverableOf(String address) {
+    public DeadLetterSettings deadLetterSettingsOf(String address) {
         if (bySpecificity.length == 0) {
-            return Undeliverable.DROPPED;
+            return DeadLetterSettings.NONE;
         }
         Integer maxDeliveryAttempts = null;
         String deadLetterAddress = null;
@@ -184,29 +184,29 @@ public final class AddressSettings {
             deadLetterAddress = first(deadLetterAddress, rule.deadLetterAddress());
             expiryAddress = first(expiryAddress, rule.expiryAddress());
         }
-        return new Undeliverable(
-                or(maxDeliveryAttempts, Undeliverable.UNLIMITED),
+        return new DeadLetterSettings(
+                or(maxDeliveryAttempts, DeadLetterSettings.UNLIMITED),
                 NO_ADDRESS.equals(deadLetterAddress) ? null : deadLetterAddress,
                 NO_ADDRESS.equals(expiryAddress) ? null : expiryAddress);
     }
 
-    public boolean isForUndeliverable(String address) {
+    public boolean isDeadLetterOrExpiryAddress(String address) {
         return rules.stream().anyMatch(
                 rule -> address.equals(rule.deadLetterAddress()) || address.equals(rule.expiryAddress()));
     }
 
-    public boolean haveConsumerRules() {
+    public boolean hasSlowConsumerSettings() {
         return !topics.isEmpty() || rules.stream().anyMatch(rule -> rule.consumer() != null);
     }
 
     /** Returns the settings matching the queue's name or, failing that, its topic binding keys; null if none. */
-    public ConsumerRule consumerRuleOf(String queue, Collection<String> bindingKeys) {
-        ConsumerRule byName = consumerRuleByName(queue);
+    public SlowConsumerSettings slowConsumerSettingsOf(String queue, Collection<String> bindingKeys) {
+        SlowConsumerSettings byName = slowConsumerSettingsByName(queue);
         return byName != null ? byName : topics.of(bindingKeys);
     }
 
     /** Returns the most specific slow-consumer settings matching the queue's name, or null. */
-    public ConsumerRule consumerRuleByName(String queue) {
+    public SlowConsumerSettings slowConsumerSettingsByName(String queue) {
         BitSet matching = matching(queue);
         for (int i = matching.nextSetBit(0); i >= 0; i = matching.nextSetBit(i + 1)) {
             if (bySpecificity[i].consumer() != null) {
@@ -216,7 +216,7 @@ public final class AddressSettings {
         return null;
     }
 
-    public TopicRules topics() {
+    public SlowConsumerTopicRules topics() {
         return topics;
     }
 
@@ -254,19 +254,19 @@ public final class AddressSettings {
     private AddressLimits merge(BitSet matching) {
         Long maxBytes = null;
         Long maxMessages = null;
-        FullPolicy policy = null;
-        Integer lowWaterPercent = null;
+        AddressFullPolicy policy = null;
+        Integer resumeThresholdPercent = null;
         Long pageLimitBytes = null;
-        Long holdLimitNanos = null;
+        Long blockTimeoutNanos = null;
         Boolean closesChannel = null;
         for (int i = matching.nextSetBit(0); i >= 0; i = matching.nextSetBit(i + 1)) {
             Rule rule = bySpecificity[i];
             maxBytes = first(maxBytes, rule.maxBytes());
             maxMessages = first(maxMessages, rule.maxMessages());
             policy = first(policy, rule.policy());
-            lowWaterPercent = first(lowWaterPercent, rule.lowWaterPercent());
+            resumeThresholdPercent = first(resumeThresholdPercent, rule.resumeThresholdPercent());
             pageLimitBytes = first(pageLimitBytes, rule.pageLimitBytes());
-            holdLimitNanos = first(holdLimitNanos, rule.holdLimitNanos());
+            blockTimeoutNanos = first(blockTimeoutNanos, rule.blockTimeoutNanos());
             closesChannel = first(closesChannel, rule.closesChannel());
         }
         AddressLimits unlimited = AddressLimits.UNLIMITED;
@@ -274,14 +274,14 @@ public final class AddressSettings {
                 or(maxBytes, unlimited.maxBytes()),
                 or(maxMessages, unlimited.maxMessages()),
                 or(policy, unlimited.policy()),
-                or(lowWaterPercent, unlimited.lowWaterPercent()),
+                or(resumeThresholdPercent, unlimited.resumeThresholdPercent()),
                 or(pageLimitBytes, unlimited.pageLimitBytes()),
-                or(holdLimitNanos, unlimited.holdLimitNanos()),
+                or(blockTimeoutNanos, unlimited.blockTimeoutNanos()),
                 or(closesChannel, unlimited.closesChannel()));
     }
 
-    private static <T> T first(T sooner, T later) {
-        return sooner != null ? sooner : later;
+    private static <T> T first(T preferred, T fallback) {
+        return preferred != null ? preferred : fallback;
     }
 
     private static <T> T or(T value, T otherwise) {

@@ -27,7 +27,7 @@ public record AddressState(
         long creditMessages,
         long droppedMessages,
         long refusedMessages,
-        List<Waiting> waiting,
+        List<BlockedProducer> waiting,
         List<QueueState> queues) {
 
     /**
@@ -39,7 +39,7 @@ public record AddressState(
      * @param position one-based position at the gate
      * @param parkedMessages blocked publishes; 0 if the producer is only waiting for credit
      */
-    public record Waiting(
+    public record BlockedProducer(
             String connection,
             String producer,
             String limit,
@@ -56,12 +56,12 @@ public record AddressState(
      * @param paused whether an operator has paused delivery
      */
     public record QueueState(
-            String name, long readyMessages, long delayedMessages, long unsettledMessages, ConsumerRule consumerRule,
+            String name, long readyMessages, long delayedMessages, long unsettledMessages, SlowConsumerSettings consumerRule,
             List<ConsumerState> consumers, boolean paused) {
 
         public QueueState(
                 String name, long readyMessages, long delayedMessages, long unsettledMessages,
-                ConsumerRule consumerRule, List<ConsumerState> consumers) {
+                SlowConsumerSettings consumerRule, List<ConsumerState> consumers) {
             this(name, readyMessages, delayedMessages, unsettledMessages, consumerRule, consumers, false);
         }
 
@@ -79,7 +79,7 @@ public record AddressState(
      * @param measure null if the queue has no slow-consumer settings
      */
     public record ConsumerState(
-            String connection, String tag, long unsettledMessages, double settledPerSecond, ConsumerMeasure measure) {
+            String connection, String tag, long unsettledMessages, double settledPerSecond, ConsumerLag measure) {
 
         public ConsumerState(String connection, String tag, long unsettledMessages, double settledPerSecond) {
             this(connection, tag, unsettledMessages, settledPerSecond, null);
@@ -94,6 +94,6 @@ public record AddressState(
      * @param perSecond the consumption rate since the last check; negative if unknown
      * @param slowMillis how long the consumer has been slow; negative if it is not
      */
-    public record ConsumerMeasure(
+    public record ConsumerLag(
             long messages, long bytes, long oldestMillis, double perSecond, long slowMillis) {}
 }

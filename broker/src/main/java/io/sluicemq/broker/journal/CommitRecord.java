@@ -21,7 +21,7 @@ import java.util.List;
  *  +- - - - - - - - - - - - -+
  *
  *  flags     1: notBeforeMillis is present
-  *  updates   the payload of a {@link TurnRecord}
+  *  updates   the payload of a {@link QueueUpdateRecord}
   * </pre>
  */
 public final class CommitRecord {
@@ -50,8 +50,8 @@ public final class CommitRecord {
             long[] queueIds) {}
 
     /** Returns the payload size in bytes. */
-    public static int length(List<Publish> publishes, TurnRecord turn) {
-        long length = Integer.BYTES + (long) turn.length();
+    public static int length(List<Publish> publishes, QueueUpdateRecord updates) {
+        long length = Integer.BYTES + (long) updates.length();
         for (Publish publish : publishes) {
             length += PUBLISH_BYTES + (long) Long.BYTES * publish.queueIds.length
                     + (publish.notBeforeMillis == 0 ? 0 : Long.BYTES);
@@ -64,77 +64,77 @@ public final class CommitRecord {
      *
      * @throws IllegalArgumentException if a publish exceeds {@link MessageRecord#MAX_QUEUES} or priority 255
      */
-    public static void encode(ByteBuffer target, List<Publish> publishes, TurnRecord turn) {
-        Numbers.putInt(target, publishes.size());
+    public static void encode(ByteBuffer target, List<Publish> publishes, QueueUpdateRecord updates) {
+        NumberCodec.putInt(target, publishes.size());
         for (Publish publish : publishes) {
             int queues = publish.queueIds.length;
             if (queues > MessageRecord.MAX_QUEUES || publish.priority < 0 || publish.priority > 0xFF) {
                 throw new IllegalArgumentException(
                         "cannot encode a message with " + queues + " queues and priority " + publish.priority);
             }
-            Numbers.putLong(target, publish.position);
-            Numbers.putInt(target, publish.payloadBytes);
+            NumberCodec.putLong(target, publish.position);
+            NumberCodec.putInt(target, publish.payloadBytes);
             target.put((byte) publish.priority).put((byte) (publish.notBeforeMillis == 0 ? 0 : DELAYED));
-            Numbers.putShort(target, queues);
-            Numbers.putInt(target, publish.bodyBytes);
-            Numbers.putLong(target, publish.publishedMillis);
-            Numbers.putLong(target, publish.ttlMillis);
+            NumberCodec.putShort(target, queues);
+            NumberCodec.putInt(target, publish.bodyBytes);
+            NumberCodec.putLong(target, publish.publishedMillis);
+            NumberCodec.putLong(target, publish.ttlMillis);
             for (long queueId : publish.queueIds) {
-                Numbers.putLong(target, queueId);
+                NumberCodec.putLong(target, queueId);
             }
             if (publish.notBeforeMillis != 0) {
-                Numbers.putLong(target, publish.notBeforeMillis);
+                NumberCodec.putLong(target, publish.notBeforeMillis);
             }
         }
-        turn.writeTo(target);
+        updates.writeTo(target);
     }
 
     /**
      * Decodes the remaining bytes of {@code in}.
      *
-     * @throws BadRecord if the payload is malformed; earlier entries have already been visited
+     * @throws MalformedRecordException if the payload is malformed; earlier entries have already been visited
      */
-    public static void read(ByteBuffer in, Visitor visitor) throws BadRecord {
-        int publishes = Numbers.readInt(in);
+    public static void read(ByteBuffer in, Visitor visitor) throws MalformedRecordException {
+        int publishes = NumberCodec.readInt(in);
         if (publishes < 0) {
-            throw new BadRecord("invalid publish count in commit record: " + publishes);
+            throw new MalformedRecordException("invalid publish count in commit record: " + publishes);
         }
         for (int i = 0; i < publishes; i++) {
             visitor.published(readPublish(in));
         }
-        TurnRecord.read(in, visitor);
+        QueueUpdateRecord.read(in, visitor);
     }
 
-    private static Publish readPublish(ByteBuffer in) throws BadRecord {
-        long position = Numbers.readLong(in);
-        int payloadBytes = Numbers.readInt(in);
-        int priority = Numbers.readByte(in) & 0xFF;
-        int flags = Numbers.readByte(in);
-        int queues = Numbers.readUnsignedShort(in);
-        int bodyBytes = Numbers.readInt(in);
-        long publishedMillis = Numbers.readLong(in);
-        long ttlMillis = Numbers.readLong(in);
+    private static Publish readPublish(ByteBuffer in) throws MalformedRecordException {
+        long position = NumberCodec.readLong(in);
+        int payloadBytes = NumberCodec.readInt(in);
+        int priority = NumberCodec.readByte(in) & 0xFF;
+        int flags = NumberCodec.readByte(in);
+        int queues = NumberCodec.readUnsignedShort(in);
+        int bodyBytes = NumberCodec.readInt(in);
+        long publishedMillis = NumberCodec.readLong(in);
+        long ttlMillis = NumberCodec.readLong(in);
         if (position < 0
                 || (position & 7) != 0
                 || (flags & ~DELAYED) != 0
                 || bodyBytes < 0
                 || bodyBytes > payloadBytes
                 || ttlMillis < Message.NO_TTL) {
-            throw new BadRecord("invalid publish in commit record: position " + position + ", payload "
+            throw new MalformedRecordException("invalid publish in commit record: position " + position + ", payload "
                     + payloadBytes + " bytes, body " + bodyBytes + " bytes, TTL " + ttlMillis + " ms");
         }
-        Numbers.require(in, queues * Long.BYTES);
+        NumberCodec.require(in, queues * Long.BYTES);
         long[] queueIds = new long[queues];
         for (int i = 0; i < queues; i++) {
-            queueIds[i] = Numbers.readLong(in);
+            queueIds[i] = NumberCodec.readLong(in);
         }
-        long notBeforeMillis = (flags & DELAYED) == 0 ? 0 : Numbers.readLong(in);
+        long notBeforeMillis = (flags & DELAYED) == 0 ? 0 : NumberCodec.readLong(in);
         return new Publish(
                 position, payloadBytes, priority, bodyBytes, publishedMillis, ttlMillis, notBeforeMillis, queueIds);
     }
 
     /** Receives the publishes of a transaction, then its queue updates. */
-    public interface Visitor extends TurnRecord.Visitor {
+    public interface Visitor extends QueueUpdateRecord.Visitor {
 
         void published(Publish publish);
     }

@@ -1,6 +1,6 @@
 package io.sluicemq.broker.journal;
 
-import io.sluicemq.api.Death;
+import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFormat;
 import java.nio.ByteBuffer;
@@ -64,12 +64,12 @@ public final class MessageRecord {
     /** Encodes the format, exchange and routing key. Callers may cache the result. */
     public static byte[] names(Message message) {
         String format = message.format().name();
-        ByteBuffer names = ByteBuffer.allocate(Numbers.textBytes(format)
-                + Numbers.textBytes(message.exchange())
-                + Numbers.textBytes(message.routingKey()));
-        Numbers.putText(names, format);
-        Numbers.putText(names, message.exchange());
-        Numbers.putText(names, message.routingKey());
+        ByteBuffer names = ByteBuffer.allocate(NumberCodec.textBytes(format)
+                + NumberCodec.textBytes(message.exchange())
+                + NumberCodec.textBytes(message.routingKey()));
+        NumberCodec.putText(names, format);
+        NumberCodec.putText(names, message.exchange());
+        NumberCodec.putText(names, message.routingKey());
         return names.array();
     }
 
@@ -89,24 +89,24 @@ public final class MessageRecord {
     }
 
     private static int textsBytes(List<String> texts) {
-        int bytes = Numbers.varintBytes(texts.size());
+        int bytes = NumberCodec.varintBytes(texts.size());
         for (int i = 0; i < texts.size(); i++) {
-            bytes += Numbers.textBytes(texts.get(i));
+            bytes += NumberCodec.textBytes(texts.get(i));
         }
         return bytes;
     }
 
-    private static int deathsBytes(List<Death> deaths) {
-        int bytes = Numbers.varintBytes(deaths.size());
-        for (Death death : deaths) {
+    private static int deathsBytes(List<DeadLetterEvent> deaths) {
+        int bytes = NumberCodec.varintBytes(deaths.size());
+        for (DeadLetterEvent death : deaths) {
             bytes += 2
-                    + Numbers.varintBytes(death.count())
+                    + NumberCodec.varintBytes(death.count())
                     + Long.BYTES
-                    + Numbers.textBytes(death.queue())
-                    + Numbers.textBytes(death.exchange())
+                    + NumberCodec.textBytes(death.queue())
+                    + NumberCodec.textBytes(death.exchange())
                     + textsBytes(death.routingKeys());
             if (death.originalExpiration() != null) {
-                bytes += Numbers.textBytes(death.originalExpiration());
+                bytes += NumberCodec.textBytes(death.originalExpiration());
             }
         }
         return bytes;
@@ -131,15 +131,15 @@ public final class MessageRecord {
                 | (message.group() == null ? 0 : GROUPED)
                 | (message.notBeforeMillis() == 0 ? 0 : DELAYED)));
         target.put((byte) message.priority());
-        Numbers.putShort(target, queues);
-        Numbers.putInt(target, message.body().length);
-        Numbers.putLong(target, publishedMillis);
-        Numbers.putLong(target, message.ttlMillis());
+        NumberCodec.putShort(target, queues);
+        NumberCodec.putInt(target, message.body().length);
+        NumberCodec.putLong(target, publishedMillis);
+        NumberCodec.putLong(target, message.ttlMillis());
         for (int i = 0; i < queues; i++) {
-            Numbers.putLong(target, queueIds[i]);
+            NumberCodec.putLong(target, queueIds[i]);
         }
         if (message.notBeforeMillis() != 0) {
-            Numbers.putLong(target, message.notBeforeMillis());
+            NumberCodec.putLong(target, message.notBeforeMillis());
         }
         target.put(names);
         if (extraKeys) {
@@ -148,36 +148,36 @@ public final class MessageRecord {
         if (deaths) {
             putDeaths(target, message.deaths());
         }
-        Numbers.putInt(target, message.header().length);
+        NumberCodec.putInt(target, message.header().length);
         target.put(message.header());
         target.put(message.body());
     }
 
     private static void putTexts(ByteBuffer target, List<String> texts) {
-        Numbers.putVarint(target, texts.size());
+        NumberCodec.putVarint(target, texts.size());
         for (int i = 0; i < texts.size(); i++) {
-            Numbers.putText(target, texts.get(i));
+            NumberCodec.putText(target, texts.get(i));
         }
     }
 
-    private static void putDeaths(ByteBuffer target, List<Death> deaths) {
-        Numbers.putVarint(target, deaths.size());
-        for (Death death : deaths) {
+    private static void putDeaths(ByteBuffer target, List<DeadLetterEvent> deaths) {
+        NumberCodec.putVarint(target, deaths.size());
+        for (DeadLetterEvent death : deaths) {
             String expiration = death.originalExpiration();
-            target.put((byte) ((death.claimed() ? CLAIMED : 0) | (expiration == null ? 0 : EXPIRATION)));
+            target.put((byte) ((death.senderSupplied() ? CLAIMED : 0) | (expiration == null ? 0 : EXPIRATION)));
             target.put(code(death.reason()));
-            Numbers.putVarint(target, death.count());
-            Numbers.putLong(target, death.firstTimeMillis());
-            Numbers.putText(target, death.queue());
-            Numbers.putText(target, death.exchange());
+            NumberCodec.putVarint(target, death.count());
+            NumberCodec.putLong(target, death.firstTimeMillis());
+            NumberCodec.putText(target, death.queue());
+            NumberCodec.putText(target, death.exchange());
             putTexts(target, death.routingKeys());
             if (expiration != null) {
-                Numbers.putText(target, expiration);
+                NumberCodec.putText(target, expiration);
             }
         }
     }
 
-    private static byte code(Death.Reason reason) {
+    private static byte code(DeadLetterEvent.Reason reason) {
         return switch (reason) {
             case REJECTED -> 1;
             case EXPIRED -> 2;
@@ -189,28 +189,28 @@ public final class MessageRecord {
     // ---- fixed-offset accessors; they leave the buffer's position and limit unchanged
 
     /** Validates the fixed-offset fields. Must be called before the accessors below. */
-    public static void check(ByteBuffer p) throws BadRecord {
-        Numbers.require(p, QUEUES_AT);
+    public static void check(ByteBuffer p) throws MalformedRecordException {
+        NumberCodec.require(p, QUEUES_AT);
         int bodyBytes = bodyBytes(p);
         if (bodyBytes < 0 || namesAt(p) + bodyBytes > p.remaining()) {
-            throw new BadRecord("message record of " + p.remaining() + " bytes cannot hold " + queueCount(p)
+            throw new MalformedRecordException("message record of " + p.remaining() + " bytes cannot hold " + queueCount(p)
                     + " queues and a body of " + bodyBytes + " bytes");
         }
         if (ttlMillis(p) < Message.NO_TTL) {
-            throw new BadRecord("invalid TTL in message record: " + ttlMillis(p) + " ms");
+            throw new MalformedRecordException("invalid TTL in message record: " + ttlMillis(p) + " ms");
         }
     }
 
     public static int queueCount(ByteBuffer p) {
-        return Numbers.unsignedShortAt(p, p.position() + QUEUE_COUNT_AT);
+        return NumberCodec.unsignedShortAt(p, p.position() + QUEUE_COUNT_AT);
     }
 
     public static long queueId(ByteBuffer p, int i) {
-        return Numbers.longAt(p, p.position() + QUEUES_AT + Long.BYTES * i);
+        return NumberCodec.longAt(p, p.position() + QUEUES_AT + Long.BYTES * i);
     }
 
     public static int bodyBytes(ByteBuffer p) {
-        return Numbers.intAt(p, p.position() + BODY_BYTES_AT);
+        return NumberCodec.intAt(p, p.position() + BODY_BYTES_AT);
     }
 
     public static int priority(ByteBuffer p) {
@@ -219,17 +219,17 @@ public final class MessageRecord {
 
     /** The publish time in epoch milliseconds. */
     public static long publishedMillis(ByteBuffer p) {
-        return Numbers.longAt(p, p.position() + PUBLISHED_AT);
+        return NumberCodec.longAt(p, p.position() + PUBLISHED_AT);
     }
 
     /** The time to live, or {@link Message#NO_TTL}. */
     public static long ttlMillis(ByteBuffer p) {
-        return Numbers.longAt(p, p.position() + TTL_AT);
+        return NumberCodec.longAt(p, p.position() + TTL_AT);
     }
 
     /** The earliest delivery time in epoch milliseconds, or 0. */
     public static long notBeforeMillis(ByteBuffer p) {
-        return isDelayed(p) ? Numbers.longAt(p, p.position() + QUEUES_AT + Long.BYTES * queueCount(p)) : 0;
+        return isDelayed(p) ? NumberCodec.longAt(p, p.position() + QUEUES_AT + Long.BYTES * queueCount(p)) : 0;
     }
 
     private static boolean isDelayed(ByteBuffer p) {
@@ -243,13 +243,13 @@ public final class MessageRecord {
     // ---- variable-length fields
 
     /** Returns the header size of a {@linkplain #check validated} payload. */
-    public static int headerBytes(ByteBuffer p) throws BadRecord {
+    public static int headerBytes(ByteBuffer p) throws MalformedRecordException {
         int start = p.position();
         try {
             int flags = p.get(start);
             p.position(start + (int) namesAt(p));
             for (int names = 0; names < 3; names++) {
-                Numbers.skipText(p);
+                NumberCodec.skipText(p);
             }
             if ((flags & EXTRA_KEYS) != 0) {
                 skipTexts(p);
@@ -257,9 +257,9 @@ public final class MessageRecord {
             if ((flags & DEATHS) != 0) {
                 readDeaths(p);
             }
-            int bytes = Numbers.readInt(p);
+            int bytes = NumberCodec.readInt(p);
             if (bytes < 0 || bytes > p.remaining()) {
-                throw new BadRecord("invalid message header size " + bytes + "; " + p.remaining() + " bytes remain");
+                throw new MalformedRecordException("invalid message header size " + bytes + "; " + p.remaining() + " bytes remain");
             }
             return bytes;
         } finally {
@@ -267,9 +267,9 @@ public final class MessageRecord {
         }
     }
 
-    private static void skipTexts(ByteBuffer p) throws BadRecord {
-        for (int left = Numbers.readVarint(p, p.remaining()); left > 0; left--) {
-            Numbers.skipText(p);
+    private static void skipTexts(ByteBuffer p) throws MalformedRecordException {
+        for (int left = NumberCodec.readVarint(p, p.remaining()); left > 0; left--) {
+            NumberCodec.skipText(p);
         }
     }
 
@@ -278,9 +278,9 @@ public final class MessageRecord {
      * Decodes the message, which has no publisher.
      *
      * @param formats looks up a format by name, returning null if unknown
-     * @throws BadRecord if the payload is malformed or its format is unknown
+     * @throws MalformedRecordException if the payload is malformed or its format is unknown
      */
-    public static Message decode(ByteBuffer p, Function<String, MessageFormat> formats) throws BadRecord {
+    public static Message decode(ByteBuffer p, Function<String, MessageFormat> formats) throws MalformedRecordException {
         int start = p.position();
         try {
             return read(p, formats);
@@ -289,11 +289,11 @@ public final class MessageRecord {
         }
     }
 
-    private static Message read(ByteBuffer p, Function<String, MessageFormat> formats) throws BadRecord {
+    private static Message read(ByteBuffer p, Function<String, MessageFormat> formats) throws MalformedRecordException {
         check(p);
         int flags = p.get(p.position());
         if ((flags & ~(EXTRA_KEYS | DEATHS | TRANSIENT | GROUPED | DELAYED)) != 0) {
-            throw new BadRecord("unknown message record flags " + (flags & 0xFF));
+            throw new MalformedRecordException("unknown message record flags " + (flags & 0xFF));
         }
         int bodyBytes = bodyBytes(p);
         int priority = priority(p);
@@ -301,20 +301,20 @@ public final class MessageRecord {
         long notBeforeMillis = notBeforeMillis(p);
         long publishedMillis = publishedMillis(p);
         p.position(p.position() + (int) namesAt(p));
-        String formatName = Numbers.readText(p);
+        String formatName = NumberCodec.readText(p);
         MessageFormat format = formats.apply(formatName);
         if (format == null) {
-            throw new BadRecord("unknown message format '" + formatName + "'");
+            throw new MalformedRecordException("unknown message format '" + formatName + "'");
         }
-        String exchange = Numbers.readText(p);
-        String routingKey = Numbers.readText(p);
+        String exchange = NumberCodec.readText(p);
+        String routingKey = NumberCodec.readText(p);
         List<String> extraKeys = (flags & EXTRA_KEYS) == 0 ? List.of() : readTexts(p);
-        List<Death> deaths = (flags & DEATHS) == 0 ? List.of() : readDeaths(p);
-        byte[] header = Numbers.readBytes(p, Numbers.readInt(p));
+        List<DeadLetterEvent> deaths = (flags & DEATHS) == 0 ? List.of() : readDeaths(p);
+        byte[] header = NumberCodec.readBytes(p, NumberCodec.readInt(p));
         if (p.remaining() != bodyBytes) {
-            throw new BadRecord("invalid message body size " + bodyBytes + "; " + p.remaining() + " bytes remain");
+            throw new MalformedRecordException("invalid message body size " + bodyBytes + "; " + p.remaining() + " bytes remain");
         }
-        byte[] body = Numbers.readBytes(p, bodyBytes);
+        byte[] body = NumberCodec.readBytes(p, bodyBytes);
         Message message = new Message(
                 format, exchange, routingKey, extraKeys, header, body, (flags & TRANSIENT) == 0, priority, ttlMillis,
                 null);
@@ -326,53 +326,53 @@ public final class MessageRecord {
             return message.published(publishedMillis);
         }
         if (ttlMillis != Message.NO_TTL) {
-            throw new BadRecord("dead-lettered message has an unexpected TTL of " + ttlMillis + " ms");
+            throw new MalformedRecordException("dead-lettered message has an unexpected TTL of " + ttlMillis + " ms");
         }
-        return message.afterDeath(exchange, routingKey, extraKeys, deaths).published(publishedMillis);
+        return message.deadLettered(exchange, routingKey, extraKeys, deaths).published(publishedMillis);
     }
 
-    private static List<String> readTexts(ByteBuffer p) throws BadRecord {
+    private static List<String> readTexts(ByteBuffer p) throws MalformedRecordException {
         // Each string takes at least one byte.
-        int count = Numbers.readVarint(p, p.remaining());
+        int count = NumberCodec.readVarint(p, p.remaining());
         List<String> texts = new ArrayList<>(Math.min(count, 16));
         for (int i = 0; i < count; i++) {
-            texts.add(Numbers.readText(p));
+            texts.add(NumberCodec.readText(p));
         }
         return List.copyOf(texts);
     }
 
-    private static List<Death> readDeaths(ByteBuffer p) throws BadRecord {
-        int count = Numbers.readVarint(p, p.remaining());
-        List<Death> deaths = new ArrayList<>(Math.min(count, 16));
+    private static List<DeadLetterEvent> readDeaths(ByteBuffer p) throws MalformedRecordException {
+        int count = NumberCodec.readVarint(p, p.remaining());
+        List<DeadLetterEvent> deaths = new ArrayList<>(Math.min(count, 16));
         for (int i = 0; i < count; i++) {
             deaths.add(readDeath(p));
         }
         return List.copyOf(deaths);
     }
 
-    private static Death readDeath(ByteBuffer p) throws BadRecord {
-        int flags = Numbers.readByte(p);
+    private static DeadLetterEvent readDeath(ByteBuffer p) throws MalformedRecordException {
+        int flags = NumberCodec.readByte(p);
         if ((flags & ~(CLAIMED | EXPIRATION)) != 0) {
-            throw new BadRecord("unknown dead-letter history flags " + (flags & 0xFF));
+            throw new MalformedRecordException("unknown dead-letter history flags " + (flags & 0xFF));
         }
-        Death.Reason reason = reason(Numbers.readByte(p));
-        long count = Numbers.readVarint(p);
-        long firstTimeMillis = Numbers.readLong(p);
-        String queue = Numbers.readText(p);
-        String exchange = Numbers.readText(p);
+        DeadLetterEvent.Reason reason = reason(NumberCodec.readByte(p));
+        long count = NumberCodec.readVarint(p);
+        long firstTimeMillis = NumberCodec.readLong(p);
+        String queue = NumberCodec.readText(p);
+        String exchange = NumberCodec.readText(p);
         List<String> routingKeys = readTexts(p);
-        String expiration = (flags & EXPIRATION) == 0 ? null : Numbers.readText(p);
-        return new Death(
+        String expiration = (flags & EXPIRATION) == 0 ? null : NumberCodec.readText(p);
+        return new DeadLetterEvent(
                 queue, reason, count, firstTimeMillis, exchange, routingKeys, expiration, (flags & CLAIMED) != 0);
     }
 
-    private static Death.Reason reason(int code) throws BadRecord {
+    private static DeadLetterEvent.Reason reason(int code) throws MalformedRecordException {
         return switch (code) {
-            case 1 -> Death.Reason.REJECTED;
-            case 2 -> Death.Reason.EXPIRED;
-            case 3 -> Death.Reason.MAX_LENGTH;
-            case 4 -> Death.Reason.DELIVERY_LIMIT;
-            default -> throw new BadRecord("unknown dead-letter reason " + code);
+            case 1 -> DeadLetterEvent.Reason.REJECTED;
+            case 2 -> DeadLetterEvent.Reason.EXPIRED;
+            case 3 -> DeadLetterEvent.Reason.MAX_LENGTH;
+            case 4 -> DeadLetterEvent.Reason.DELIVERY_LIMIT;
+            default -> throw new MalformedRecordException("unknown dead-letter reason " + code);
         };
     }
 }

@@ -18,7 +18,7 @@ import java.util.Map;
  *  6 Unbound           the same
  *
  *  text       bytes(varint) UTF-8
- *  arguments  the map of {@link Values}
+ *  arguments  the map of {@link ArgumentCodec}
  * </pre>
  *
  * <p>Arguments keep their order and types, and must not be modified.
@@ -77,7 +77,7 @@ public sealed interface TopologyRecord {
 
     /** @throws IllegalArgumentException if an argument has an unsupported type or is nested deeper than 64 */
     default byte[] encode() {
-        Values.Output out = new Values.Output();
+        ArgumentCodec.Output out = new ArgumentCodec.Output();
         switch (this) {
             case QueueDeclared queue -> {
                 out.octet(1).fixed(queue.id, Long.BYTES);
@@ -87,12 +87,12 @@ public sealed interface TopologyRecord {
                 if (queue.declaredBy != null) {
                     out.text(queue.declaredBy);
                 }
-                Values.write(out, queue.arguments);
+                ArgumentCodec.write(out, queue.arguments);
             }
             case QueueDeleted queue -> out.octet(2).fixed(queue.id, Long.BYTES);
             case ExchangeDeclared exchange -> {
                 out.octet(3).octet(flags(exchange.durable, exchange.autoDelete, exchange.internal));
-                Values.write(out.text(exchange.host).text(exchange.name).text(exchange.type), exchange.arguments);
+                ArgumentCodec.write(out.text(exchange.host).text(exchange.name).text(exchange.type), exchange.arguments);
             }
             case ExchangeDeleted exchange -> out.octet(4).text(exchange.host).text(exchange.name);
             case Bound(String host, String source, String destination, boolean toExchange, String key, Map<String,
@@ -106,7 +106,7 @@ public sealed interface TopologyRecord {
     }
 
     private static void writeBinding(
-            Values.Output out,
+            ArgumentCodec.Output out,
             String host,
             String source,
             String destination,
@@ -114,7 +114,7 @@ public sealed interface TopologyRecord {
             String key,
             Map<String, Object> arguments) {
         out.octet(toExchange ? 1 : 0).text(host).text(source).text(destination).text(key);
-        Values.write(out, arguments);
+        ArgumentCodec.write(out, arguments);
     }
 
     private static int flags(boolean first, boolean second, boolean third) {
@@ -122,60 +122,60 @@ public sealed interface TopologyRecord {
     }
 
     /** Decodes the remaining bytes of {@code in}. */
-    static TopologyRecord decode(ByteBuffer in) throws BadRecord {
-        int kind = Numbers.readByte(in);
+    static TopologyRecord decode(ByteBuffer in) throws MalformedRecordException {
+        int kind = NumberCodec.readByte(in);
         TopologyRecord record = switch (kind) {
             case 1 -> readQueue(in);
-            case 2 -> new QueueDeleted(Numbers.readLong(in));
+            case 2 -> new QueueDeleted(NumberCodec.readLong(in));
             case 3 -> readExchange(in);
             case 4 -> {
-                String host = Numbers.readText(in);
-                yield new ExchangeDeleted(host, Numbers.readText(in));
+                String host = NumberCodec.readText(in);
+                yield new ExchangeDeleted(host, NumberCodec.readText(in));
             }
             case 5, 6 -> readBinding(in, kind == 5);
-            default -> throw new BadRecord("unknown topology record kind " + (kind & 0xFF));
+            default -> throw new MalformedRecordException("unknown topology record kind " + (kind & 0xFF));
         };
         if (in.hasRemaining()) {
-            throw new BadRecord(in.remaining() + " trailing bytes in topology record");
+            throw new MalformedRecordException(in.remaining() + " trailing bytes in topology record");
         }
         return record;
     }
 
-    private static QueueDeclared readQueue(ByteBuffer in) throws BadRecord {
-        long id = Numbers.readLong(in);
+    private static QueueDeclared readQueue(ByteBuffer in) throws MalformedRecordException {
+        long id = NumberCodec.readLong(in);
         int flags = readFlags(in, 7 | DECLARED_BY);
-        String host = Numbers.readText(in);
-        String name = Numbers.readText(in);
-        String declaredBy = (flags & DECLARED_BY) == 0 ? null : Numbers.readText(in);
+        String host = NumberCodec.readText(in);
+        String name = NumberCodec.readText(in);
+        String declaredBy = (flags & DECLARED_BY) == 0 ? null : NumberCodec.readText(in);
         return new QueueDeclared(
-                host, id, name, (flags & 1) != 0, (flags & 2) != 0, (flags & 4) != 0, declaredBy, Values.readMap(in));
+                host, id, name, (flags & 1) != 0, (flags & 2) != 0, (flags & 4) != 0, declaredBy, ArgumentCodec.readMap(in));
     }
 
-    private static ExchangeDeclared readExchange(ByteBuffer in) throws BadRecord {
+    private static ExchangeDeclared readExchange(ByteBuffer in) throws MalformedRecordException {
         int flags = readFlags(in, 7);
-        String host = Numbers.readText(in);
-        String name = Numbers.readText(in);
-        String type = Numbers.readText(in);
+        String host = NumberCodec.readText(in);
+        String name = NumberCodec.readText(in);
+        String type = NumberCodec.readText(in);
         return new ExchangeDeclared(
-                host, name, type, (flags & 1) != 0, (flags & 2) != 0, (flags & 4) != 0, Values.readMap(in));
+                host, name, type, (flags & 1) != 0, (flags & 2) != 0, (flags & 4) != 0, ArgumentCodec.readMap(in));
     }
 
-    private static TopologyRecord readBinding(ByteBuffer in, boolean bound) throws BadRecord {
+    private static TopologyRecord readBinding(ByteBuffer in, boolean bound) throws MalformedRecordException {
         boolean toExchange = readFlags(in, 1) != 0;
-        String host = Numbers.readText(in);
-        String source = Numbers.readText(in);
-        String destination = Numbers.readText(in);
-        String key = Numbers.readText(in);
-        Map<String, Object> arguments = Values.readMap(in);
+        String host = NumberCodec.readText(in);
+        String source = NumberCodec.readText(in);
+        String destination = NumberCodec.readText(in);
+        String key = NumberCodec.readText(in);
+        Map<String, Object> arguments = ArgumentCodec.readMap(in);
         return bound
                 ? new Bound(host, source, destination, toExchange, key, arguments)
                 : new Unbound(host, source, destination, toExchange, key, arguments);
     }
 
-    private static int readFlags(ByteBuffer in, int known) throws BadRecord {
-        int flags = Numbers.readByte(in);
+    private static int readFlags(ByteBuffer in, int known) throws MalformedRecordException {
+        int flags = NumberCodec.readByte(in);
         if ((flags & ~known) != 0) {
-            throw new BadRecord("unknown topology record flags " + (flags & 0xFF));
+            throw new MalformedRecordException("unknown topology record flags " + (flags & 0xFF));
         }
         return flags;
     }

@@ -2,21 +2,21 @@ package io.sluicemq.broker.queue;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
-import io.sluicemq.api.Client.QueueSpec;
-import io.sluicemq.api.Client.QueueStatus;
+import io.sluicemq.api.BrokerSession.QueueSpec;
+import io.sluicemq.api.BrokerSession.QueueStatus;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.Consumer;
-import io.sluicemq.api.ConsumerSink;
-import io.sluicemq.api.Death;
+import io.sluicemq.api.ConsumerHandle;
+import io.sluicemq.api.ConsumerTarget;
+import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.Producer;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.flow.Account;
+import io.sluicemq.broker.flow.CapacityAccount;
 import io.sluicemq.broker.flow.AddressLimits;
-import io.sluicemq.broker.flow.ConsumerRule;
-import io.sluicemq.broker.flow.FullPolicy;
+import io.sluicemq.broker.flow.SlowConsumerSettings;
+import io.sluicemq.broker.flow.AddressFullPolicy;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongConsumer;
@@ -34,7 +34,7 @@ import java.util.function.LongUnaryOperator;
 public final class Queue {
 
     /** Dispatch stops at this many blocked dead letters, so that rejections cannot exhaust memory. */
-    static final int MOST_LETTERS = 1024;
+    static final int MAX_BLOCKED_DEAD_LETTERS = 1024;
 
     private final String name;
     private final String virtualHost;
@@ -43,40 +43,40 @@ public final class Queue {
     private final Object owner;
     private final Loop loop;
     private final QueueEffects effects;
-    private final Account account;
+    private final CapacityAccount account;
 
-    private final PriorityMessages ready;
-    private final Expirations expirations;
-    private final Consumers consumers;
-    private final Pace pace;
-    private final Traffic traffic;
-    private final Stock stock;
-    private final Departures departures;
-    private final Settlements settlements;
-    private final Deliveries deliveries;
-    private final Capacity capacity;
-    private final Arrivals arrivals;
-    private final Transits transits;
-    private final Disuse disuse;
-    private final SlowConsumers slowConsumers;
+    private final ReadyMessages ready;
+    private final ExpiryScheduler expiry;
+    private final QueueConsumers consumers;
+    private final ProducerThrottle throttle;
+    private final RateMeter rates;
+    private final PendingMessages pending;
+    private final DequeueHandler dequeue;
+    private final AckHandler acks;
+    private final Dispatcher dispatcher;
+    private final OverflowPolicyHandler overflow;
+    private final EnqueueHandler enqueue;
+    private final PagedEntryMapper mapper;
+    private final QueueExpiryTimer expiryTimer;
+    private final SlowConsumerDetector slowConsumers;
     private boolean removed;
     /** Whether an operator has paused deliveries. */
     private boolean paused;
     private boolean hadConsumers;
 
     private long id;
-    private boolean survives;
+    private boolean durable;
     /** Null if the broker has no journal. */
-    private Paging paging;
-    private final LoggedMessages logged;
-    private final Refusals refusals;
-    private final Groups groups;
-    private final Delays delays;
+    private QueuePager pager;
+    private final JournaledMessages journaled;
+    private final UndeliverableHereIndex undeliverable;
+    private final MessageGroups groups;
+    private final ScheduledDeliveryHandler scheduled;
 
     /** @param owner the connection that has exclusive use of the queue or whose close deletes it; may be null */
     public Queue(
             QueueSpec spec, QueueOptions options, String virtualHost, Object owner, Loop loop, QueueEffects effects,
-            Account account) {
+            CapacityAccount account) {
         this.name = spec.name();
         this.virtualHost = virtualHost;
         this.spec = spec;
@@ -85,36 +85,36 @@ public final class Queue {
         this.loop = loop;
         this.effects = effects;
         this.account = account;
-        this.ready = new PriorityMessages(options.maxPriority());
-        Unsettled unsettled = new Unsettled();
-        this.logged = new LoggedMessages(ready, unsettled);
-        this.expirations = new Expirations(this, ready, loop);
-        this.consumers = new Consumers(options.singleActiveConsumer());
-        this.refusals = new Refusals(consumers);
-        this.groups = new Groups(consumers);
-        this.delays = new Delays(this, effects, loop);
-        this.pace = new Pace(loop);
-        this.traffic = new Traffic(loop.nanoTime());
-        this.stock = new Stock(ready, groups, pace, effects, account);
-        this.departures = new Departures(this, ready, stock, expirations, logged, effects, loop, account);
-        this.settlements = new Settlements(
-                this, ready, stock, departures, expirations, consumers, groups, refusals, logged, traffic, effects,
+        this.ready = new ReadyMessages(options.maxPriority());
+        UnackedMessages unsettled = new UnackedMessages();
+        this.journaled = new JournaledMessages(ready, unsettled);
+        this.expiry = new ExpiryScheduler(this, ready, loop);
+        this.consumers = new QueueConsumers(options.singleActiveConsumer());
+        this.undeliverable = new UndeliverableHereIndex(consumers);
+        this.groups = new MessageGroups(consumers);
+        this.scheduled = new ScheduledDeliveryHandler(this, effects, loop);
+        this.throttle = new ProducerThrottle(loop);
+        this.rates = new RateMeter(loop.nanoTime());
+        this.pending = new PendingMessages(ready, groups, throttle, effects, account);
+        this.dequeue = new DequeueHandler(this, ready, pending, expiry, journaled, effects, loop, account);
+        this.acks = new AckHandler(
+                this, ready, pending, dequeue, expiry, consumers, groups, undeliverable, journaled, rates, effects,
                 loop);
-        this.deliveries = new Deliveries(
-                this, ready, stock, departures, settlements, expirations, consumers, groups, refusals,
-                traffic, effects, loop);
-        this.capacity = new Capacity(
-                options, new LengthLimit(name, virtualHost, options), ready, stock, delays, departures, expirations,
-                deliveries, effects, account, loop);
-        this.arrivals = new Arrivals(
-                this, ready, stock, delays, capacity, departures, deliveries, expirations, consumers, pace, traffic,
+        this.dispatcher = new Dispatcher(
+                this, ready, pending, dequeue, acks, expiry, consumers, groups, undeliverable,
+                rates, effects, loop);
+        this.overflow = new OverflowPolicyHandler(
+                options, new QueueLengthLimit(name, virtualHost, options), ready, pending, scheduled, dequeue, expiry,
+                dispatcher, effects, account, loop);
+        this.enqueue = new EnqueueHandler(
+                this, ready, pending, scheduled, overflow, dequeue, dispatcher, expiry, consumers, throttle, rates,
                 effects, loop);
-        this.transits = new Transits(this, ready, stock, logged, refusals, groups, expirations);
-        this.disuse = new Disuse(this, consumers, loop);
-        this.slowConsumers = new SlowConsumers(
-                this, ready, settlements, departures, consumers, groups, unsettled, account, effects, loop);
-        capacity.tell(slowConsumers);
-        account.gate().makesRoom(bytes -> effects.lettersLetGo(this, bytes));
+        this.mapper = new PagedEntryMapper(this, ready, pending, journaled, undeliverable, groups, expiry);
+        this.expiryTimer = new QueueExpiryTimer(this, consumers, loop);
+        this.slowConsumers = new SlowConsumerDetector(
+                this, ready, acks, dequeue, consumers, groups, unsettled, account, effects, loop);
+        overflow.tell(slowConsumers);
+        account.gate().setDeadlockBreaker(bytes -> effects.releaseDeadLetterCapacity(this, bytes));
     }
 
     // ---- callable from any loop
@@ -141,12 +141,12 @@ public final class Queue {
     }
 
     /** Returns the account in which publishers reserve capacity before they enqueue. */
-    public Account account() {
+    public CapacityAccount account() {
         return account;
     }
 
     /** Returns whether the queue is exclusive to another connection. */
-    public boolean lockedFor(Object client) {
+    public boolean isLockedFor(Object client) {
         return options.exclusive() && owner != client;
     }
 
@@ -161,94 +161,94 @@ public final class Queue {
     }
 
     /** Returns whether the queue and its persistent messages survive a restart. */
-    public boolean isLogged() {
-        return survives;
+    public boolean isJournaled() {
+        return durable;
     }
 
 
     /** Makes the queue durable and enables paging. Call before {@link #start}. */
-    public void logged(long number) {
-        numbered(number);
-        survives = true;
+    public void enableJournaling(long queueId) {
+        enablePaging(queueId);
+        durable = true;
     }
 
     /** Assigns the id under which messages are paged to the journal. Call before {@link #start}. */
-    public void numbered(long number) {
-        id = number;
-        paging = new Paging(this, ready, effects, loop);
-        expirations.include(paging);
-        settlements.include(paging);
-        deliveries.include(paging);
-        capacity.include(paging);
-        arrivals.include(paging);
+    public void enablePaging(long queueId) {
+        id = queueId;
+        pager = new QueuePager(this, ready, effects, loop);
+        expiry.enablePaging(pager);
+        acks.enablePaging(pager);
+        dispatcher.enablePaging(pager);
+        overflow.enablePaging(pager);
+        enqueue.enablePaging(pager);
     }
 
     /** Adds the recovered messages. Call before {@link #start}. */
     public void restore(RecoveredMessages messages) {
         loop.assertCurrent();
-        logged.restore(messages);
+        journaled.restore(messages);
         for (int level = 0; level < ready.levels(); level++) {
-            Backlog backlog = messages.level(level);
-            if (backlog != null) {
-                stock.restored(backlog, messages.expiring(level));
-                account.stored(backlog.sizeBytes(), backlog.size());
-                paging.restore(level, backlog);
+            PagedIndex index = messages.level(level);
+            if (index != null) {
+                pending.onRecovered(index, messages.expiring(level));
+                account.addUnreserved(index.sizeBytes(), index.size());
+                pager.restore(level, index);
             }
         }
-        for (Delayed entry : messages.delayed()) {
-            account.stored(entry.sizeBytes(), 1);
+        for (ScheduledMessage entry : messages.scheduled()) {
+            account.addUnreserved(entry.sizeBytes(), 1);
         }
-        delays.restore(messages.delayed());
-        effects.delayed(delays.size());
-        effects.changed(0, ready.size(), 0);
+        scheduled.restore(messages.scheduled());
+        effects.addScheduled(scheduled.size());
+        effects.addCounts(0, ready.size(), 0);
     }
 
     /** Applies new address limits, also to existing messages and blocked producers. */
     public void limits(AddressLimits limits) {
         loop.assertCurrent();
         if (!removed) {
-            slowConsumers.limits().own(limits);
-            capacity.makeRoom(0, 0);
+            slowConsumers.limits().configured(limits);
+            overflow.dropOldestFor(0, 0);
             limitMemory(limits);
         }
     }
 
     /** Applies new slow-consumer settings, also to existing consumers; null disables detection. */
-    public void consumerRule(ConsumerRule rule, SubscriptionKind kind) {
+    public void slowConsumerSettings(SlowConsumerSettings settings, SubscriptionKind kind) {
         loop.assertCurrent();
         if (!removed) {
-            slowConsumers.rule(rule, kind);
-            capacity.makeRoom(0, 0);
+            slowConsumers.settings(settings, kind);
+            overflow.dropOldestFor(0, 0);
         }
     }
 
     /** Detects slow consumers and applies the policy. Call once per check period. */
-    public void checkConsumers() {
+    public void checkSlowConsumers() {
         loop.assertCurrent();
         slowConsumers.check();
     }
 
     /** Returns the slow-consumer settings, or null. */
-    public ConsumerRule consumerRule() {
+    public SlowConsumerSettings slowConsumerSettings() {
         loop.assertCurrent();
-        return slowConsumers.rule();
+        return slowConsumers.settings();
     }
 
     private void limitMemory(AddressLimits limits) {
-        boolean pages = limits.policy() == FullPolicy.PAGE;
+        boolean pages = limits.policy() == AddressFullPolicy.PAGE;
         pageLimits(pages ? limits.maxBytes() : AddressLimits.NONE, pages ? limits.maxMessages() : AddressLimits.NONE);
     }
 
     /** Starts the queue's timers and enforces its limits. */
     public void start() {
         loop.assertCurrent();
-        used();
+        markUsed();
         // A recovered queue may exceed its limits: they may be lower now, unrecorded drops are back, and unsettled
         // messages are ready again. Trim before clients connect, so that the result depends only on the journal.
-        capacity.fit();
-        expirations.watchBacklog();
-        delays.arm();
-        limitMemory(slowConsumers.limits().own());
+        overflow.enforceLimits();
+        expiry.trackPaged();
+        scheduled.startTimer();
+        limitMemory(slowConsumers.limits().configured());
     }
 
     public boolean isRemoved() {
@@ -263,28 +263,28 @@ public final class Queue {
     /** Returns statistics for each consumer, in no particular order. */
     public List<ConsumerSample> consumers() {
         loop.assertCurrent();
-        slowConsumers.prepareMeasures();
+        slowConsumers.prepareSampling();
         return consumers.all().stream().map(this::sample).toList();
     }
 
     /**
      * A consumer's statistics at one point in time.
      *
-     * @param measure null without slow-consumer settings
+     * @param lag null without slow-consumer settings
      * @param slowMillis how long it has been slow; negative if it is not
      */
     public record ConsumerSample(
             Object identity, String connection, String tag, int unsettledMessages, long settledMessages,
-            SlowConsumer.Measure measure, long slowMillis) {}
+            SlowConsumerEvent.LagMeasurement lag, long slowMillis) {}
 
     private ConsumerSample sample(QueueConsumer consumer) {
         return new ConsumerSample(
                 consumer, consumer.client().toString(), consumer.spec().tag(), consumer.unsettled(),
-                consumer.settledMessages(), slowConsumers.measureNow(consumer), slowConsumers.slowMillis(consumer));
+                consumer.settledMessages(), slowConsumers.currentLag(consumer), slowConsumers.slowMillis(consumer));
     }
 
     public int unsettled() {
-        return settlements.unsettled();
+        return acks.unsettled();
     }
 
     public int ready() {
@@ -293,25 +293,25 @@ public final class Queue {
 
     /** Returns the number of scheduled messages. */
     public int delayed() {
-        return delays.size();
+        return scheduled.size();
     }
 
     /** Returns the size of the scheduled messages, counted like {@link #readyBytes}. */
     public long delayedBytes() {
-        return delays.sizeBytes();
+        return scheduled.sizeBytes();
     }
 
     long unsettledBytes() {
-        return settlements.unsettledBytes();
+        return acks.unsettledBytes();
     }
 
     /** Returns the number of ready messages in memory. */
     public int residentMessages() {
-        return paging == null ? ready.resident() : paging.resident();
+        return pager == null ? ready.resident() : pager.resident();
     }
 
     public long residentBytes() {
-        return paging == null ? ready.residentBytes() : paging.residentBytes();
+        return pager == null ? ready.residentBytes() : pager.residentBytes();
     }
 
     /** Returns the size of all ready messages: header, body and {@link Message#OVERHEAD_BYTES} each. */
@@ -320,8 +320,8 @@ public final class Queue {
     }
 
     /** Restarts the {@code x-expires} timer. */
-    public void used() {
-        disuse.begins();
+    public void markUsed() {
+        expiryTimer.restart();
     }
 
     /**
@@ -335,92 +335,92 @@ public final class Queue {
      */
     public BrokerError enqueue(Message message, long position, int share, boolean reserved, Producer producer) {
         assert loop.isCurrent();
-        return arrivals.enqueue(message, position, share, reserved, producer);
+        return enqueue.enqueue(message, position, share, reserved, producer);
     }
 
     /** Releases a dead-lettered message from the account once it has been enqueued elsewhere or dropped. */
-    public void departed(Message message) {
-        departures.left(message);
+    public void onDeadLettered(Message message) {
+        dequeue.releaseAccounts(message);
     }
 
 
-    void loadEnded() {
+    void onReadCompleted() {
         if (removed) {
             return;
         }
-        deliveries.loadEnded();
-        capacity.dropOverflow();
-        expirations.watchBacklog();
+        dispatcher.onReadCompleted();
+        overflow.dropOverflow();
+        expiry.trackPaged();
     }
 
     /** Resumes expiry and dispatch. */
-    public void deadLettersGoOn() {
+    public void onDeadLettersUnblocked() {
         loop.assertCurrent();
         if (!removed) {
-            expirations.watchBacklog();
-            deliveries.serveGets();
-            deliveries.dispatch();
+            expiry.trackPaged();
+            dispatcher.serveGets();
+            dispatcher.dispatch();
         }
     }
 
-    public void memoryRecovered() {
+    public void onMemoryRecovered() {
         loop.assertCurrent();
         if (!removed) {
-            deliveries.readAhead();
-            deliveries.dispatch();
+            dispatcher.readAhead();
+            dispatcher.dispatch();
         }
     }
 
     /** Limits resident plus unsettled messages, counted like {@link #readyBytes}; -1 means unlimited. */
     public void pageLimits(long maxResidentBytes, long maxResidentMessages) {
         loop.assertCurrent();
-        if (paging != null && !removed) {
-            paging.limits(maxResidentBytes, maxResidentMessages);
-            deliveries.readAhead();
+        if (pager != null && !removed) {
+            pager.setLimits(maxResidentBytes, maxResidentMessages);
+            dispatcher.readAhead();
         }
     }
 
-    public boolean hasTooMuch() {
-        return paging != null && !removed && paging.hasTooMuch();
+    public boolean needsPageOut() {
+        return pager != null && !removed && pager.needsPageOut();
     }
 
     /** Pages out excess messages within the budget; returns whether it finished. */
-    public boolean pageOut(PageSlice slice) {
+    public boolean pageOut(PageOutBudget budget) {
         loop.assertCurrent();
-        if (paging == null || removed) {
+        if (pager == null || removed) {
             return true;
         }
-        boolean all = paging.pageOut(slice);
-        expirations.watchBacklog();
+        boolean all = pager.pageOut(budget);
+        expiry.trackPaged();
         return all;
     }
 
     /** Paging loses the publisher's identity, which no-local consumers need. */
     boolean pagesTransient() {
-        return !consumers.needPublisher();
+        return !consumers.hasNoLocal();
     }
 
     /** Returns the position up to which messages may have been delivered; the caller must journal it. */
-    public long takeDelivered() {
-        return logged.takeDelivered();
+    public long takeDeliveredUpTo() {
+        return journaled.takeDeliveredUpTo();
     }
 
     /** Sets capacity aside for {@link #enqueuePromised} or {@link #withdraw}; returns the error, or null. */
     public BrokerError promise(List<Message> messages) {
         loop.assertCurrent();
-        return removed ? null : capacity.promise(messages);
+        return removed ? null : overflow.promise(messages);
     }
 
     /** Cancels a {@link #promise}. */
     public void withdraw(List<Message> messages) {
         loop.assertCurrent();
-        capacity.withdraw(messages);
+        overflow.withdraw(messages);
     }
 
     /** Adds a transaction's messages after a {@link #promise}; the parameters are those of {@link #enqueue}. */
     public void enqueuePromised(List<Message> messages, long[] positions, int[] shares, boolean reserved) {
         withdraw(messages);
-        arrivals.enqueuePromised(messages, positions, shares, reserved);
+        enqueue.enqueuePromised(messages, positions, shares, reserved);
     }
 
     /** Adds a consumer; returns the error, or null on success. */
@@ -429,8 +429,8 @@ public final class Queue {
         if (removed) {
             return new BrokerError.NotFound(Kind.QUEUE, name, virtualHost);
         }
-        boolean notAlone = consumers.take() || options.singleActiveConsumer();
-        if (!consumer.browses() && (consumers.hasExclusive() || consumer.spec().exclusive() && notAlone)) {
+        boolean shared = consumers.hasNonBrowsing() || options.singleActiveConsumer();
+        if (!consumer.browses() && (consumers.hasExclusive() || consumer.spec().exclusive() && shared)) {
             return new BrokerError.ExclusiveUse(name, virtualHost);
         }
         hadConsumers |= !consumer.browses();
@@ -438,16 +438,16 @@ public final class Queue {
             consumer.queuePaused(paused);
         }
         consumers.add(consumer);
-        slowConsumers.added(consumer);
-        effects.changed(1, 0, 0);
-        disuse.stop();
+        slowConsumers.onConsumerAdded(consumer);
+        effects.addCounts(1, 0, 0);
+        expiryTimer.stop();
         return null;
     }
 
     /** Starts dispatch to a new consumer. Separate from {@link #subscribe} so that the response is sent first. */
     public void startDeliveries(QueueConsumer consumer) {
         loop.assertCurrent();
-        deliveries.reoffer(consumer);
+        dispatcher.reoffer(consumer);
     }
 
     /** Removes a consumer; its deliveries stay unsettled. */
@@ -458,102 +458,102 @@ public final class Queue {
             return;
         }
         end(consumer);
-        effects.changed(-1, 0, 0);
-        boolean goes = slowConsumers.removed(consumer);
-        if (!consumers.take()) {
-            pace.release();
+        effects.addCounts(-1, 0, 0);
+        boolean delete = slowConsumers.onConsumerRemoved(consumer);
+        if (!consumers.hasNonBrowsing()) {
+            throttle.release();
         }
-        if (goes || !consumers.take() && !consumer.browses() && options.autoDelete() && hadConsumers) {
+        if (delete || !consumers.hasNonBrowsing() && !consumer.browses() && options.autoDelete() && hadConsumers) {
             remove();
             return;
         }
-        used();
-        deliveries.dispatch();
+        markUsed();
+        dispatcher.dispatch();
     }
 
     /** Cancels a consumer on the broker's initiative; returns false if it had already ended. */
     public boolean revoke(QueueConsumer consumer) {
-        boolean there = !consumer.hasEnded();
+        boolean active = !consumer.hasEnded();
         cancel(consumer);
-        return there;
+        return active;
     }
 
     private void end(QueueConsumer consumer) {
-        if (consumer.settles()) {
-            effects.underWay(consumer.unwrittenBytes(), 0);
+        if (consumer.isPresettled()) {
+            effects.updateInFlight(consumer.unwrittenBytes(), 0);
         }
         consumer.end();
-        refusals.ended(consumer, ready);
-        groups.ended(consumer);
-        consumer.returnUnused(loop);
+        undeliverable.onConsumerEnded(consumer, ready);
+        groups.onConsumerEnded(consumer);
+        consumer.returnUnusedCredit(loop);
     }
 
-    Groups groups() {
+    MessageGroups groups() {
         return groups;
     }
 
-    Refusals refusals() {
-        return refusals;
+    UndeliverableHereIndex undeliverable() {
+        return undeliverable;
     }
 
     /** Sets the total number of deliveries that a consumer may receive, counted from its start. */
-    public void limit(QueueConsumer consumer, long deliveries) {
+    public void limit(QueueConsumer consumer, long count) {
         loop.assertCurrent();
-        consumer.limit(deliveries);
-        this.deliveries.reoffer(consumer);
+        consumer.limit(count);
+        this.dispatcher.reoffer(consumer);
     }
 
     /**
      * Delivers the available messages up to the consumer's limit, then discards its remaining credit unless the limit
      * was set again meanwhile. The callback always runs afterwards, on this loop.
      */
-    public void drain(QueueConsumer consumer, Runnable answer) {
+    public void drain(QueueConsumer consumer, Runnable callback) {
         loop.assertCurrent();
-        deliveries.drain(consumer, answer);
+        dispatcher.drain(consumer, callback);
     }
 
     /** Grants shared credit to a consumer. */
     public void grant(QueueConsumer consumer, int messages) {
         loop.assertCurrent();
-        deliveries.grant(consumer, messages);
+        dispatcher.grant(consumer, messages);
     }
 
     /** Reopens a consumer's window by the bytes written to its socket. */
-    public void written(QueueConsumer consumer, long bytes) {
+    public void onWritten(QueueConsumer consumer, long bytes) {
         assert loop.isCurrent();
-        deliveries.written(consumer, bytes);
-        slowConsumers.looked(consumer);
+        dispatcher.onWritten(consumer, bytes);
+        slowConsumers.checkIdle(consumer);
     }
 
     /** Marks another consumer's unsettled message as undeliverable to this consumer. */
     public void refuse(QueueConsumer consumer, QueueEntry entry) {
         loop.assertCurrent();
         if (entry.queue == this && !removed) {
-            refusals.refused(entry, consumer);
+            undeliverable.add(entry, consumer);
         }
     }
 
     /** Pauses or resumes one consumer. */
-    public void pause(QueueConsumer consumer, Consumer.Pause pause) {
+    public void pause(QueueConsumer consumer, ConsumerHandle.PauseReason pause) {
         loop.assertCurrent();
         consumer.pause(pause);
-        deliveries.reoffer(consumer);
+        dispatcher.reoffer(consumer);
     }
 
     /** Pauses or resumes deliveries on an operator's request. Browsers are not affected. */
-    public void pauseDeliveries(boolean pauses) {
+    public void pauseDeliveries(boolean pause) {
         loop.assertCurrent();
-        if (removed || paused == pauses) {
+        if (removed || paused == pause) {
             return;
         }
-        paused = pauses;
-        if (pauses) {
-            pace.release(); // paused consumers would never end the throttling
+        paused = pause;
+        if (pause) {
+            throttle.release(); // paused consumers would never end the throttling
         }
         for (QueueConsumer consumer : List.copyOf(consumers.all())) {
             if (!consumer.browses()) {
-                consumer.queuePaused(pauses);
-                deliveries.reoffer(consumer);
+                consumer.queuePaused(pause);
+                dispatcher.reoffer(consumer);
             }
         }
     }
@@ -562,26 +562,26 @@ public final class Queue {
         return paused;
     }
 
-    public QueueFigures figures() {
+    public QueueStatistics statistics() {
         loop.assertCurrent();
-        long oldest = Ages.oldestKnownMillis(ready);
-        return new QueueFigures(
+        long oldest = OldestMessageAge.oldestKnownMillis(ready);
+        return new QueueStatistics(
                 ready.size(), ready.sizeBytes(), unsettled(), unsettledBytes(), delayed(), delayedBytes(),
                 residentMessages(), residentBytes(), consumers.size(),
                 oldest == Long.MAX_VALUE ? -1 : Math.max(0, loop.currentTimeMillis() - oldest), paused,
-                traffic.look(loop.nanoTime()));
+                rates.sample(loop.nanoTime()));
     }
 
     /** Delivers one message to a one-off consumer or runs {@code ifEmpty}; asynchronously after a page-in. */
-    public void get(QueueConsumer taker, Runnable ifEmpty) {
+    public void get(QueueConsumer receiver, Runnable ifEmpty) {
         loop.assertCurrent();
-        taker.end();
-        used();
-        if (paused && !taker.operates()) {
+        receiver.end();
+        markUsed();
+        if (paused && !receiver.isAdmin()) {
             ifEmpty.run();
             return;
         }
-        deliveries.get(taker, ifEmpty);
+        dispatcher.get(receiver, ifEmpty);
     }
 
     /** Drops the ready and scheduled messages and returns their number. */
@@ -590,25 +590,25 @@ public final class Queue {
         return purge(false);
     }
 
-    private long purge(boolean gone) {
-        long count = delays.discard(gone);
-        effects.delayed((int) -count);
-        if (paging != null) {
-            long bytes = paging.waitingBytes();
-            int waiting = paging.discard(gone);
-            account.left(loop, bytes, waiting);
-            effects.changed(0, -waiting, 0);
-            count += waiting;
+    private long purge(boolean deleted) {
+        long count = scheduled.discard(deleted);
+        effects.addScheduled((int) -count);
+        if (pager != null) {
+            long bytes = pager.pagedBytes();
+            int paged = pager.discard(deleted);
+            account.release(loop, bytes, paged);
+            effects.addCounts(0, -paged, 0);
+            count += paged;
         }
         for (QueueEntry entry = ready.first(); entry != null; entry = ready.first()) {
-            stock.remove(entry);
-            departures.ended(entry, gone, null);
+            pending.remove(entry);
+            dequeue.remove(entry, deleted, null);
             count++;
         }
-        stock.cleared();
-        logged.cleared();
-        refusals.cleared();
-        deliveries.cleared();
+        pending.onPurged();
+        journaled.onPurged();
+        undeliverable.onPurged();
+        dispatcher.onPurged();
         return count;
     }
 
@@ -621,7 +621,7 @@ public final class Queue {
         if (ifUnused && !consumers.isEmpty()) {
             return new BrokerError.InUse(Kind.QUEUE, name, virtualHost);
         }
-        if (ifEmpty && ready.size() + delays.size() > 0) {
+        if (ifEmpty && ready.size() + scheduled.size() > 0) {
             return new BrokerError.NotEmpty(name, virtualHost);
         }
         remove();
@@ -634,75 +634,75 @@ public final class Queue {
         if (removed) {
             return;
         }
-        pace.release();
-        slowConsumers.stop(SlowConsumer.End.GONE);
-        effects.removed(this);
+        throttle.release();
+        slowConsumers.stop(SlowConsumerEvent.EndReason.REMOVED);
+        effects.onRemoved(this);
         removed = true;
-        account.end();
+        account.close();
         purge(true);
-        expirations.stop();
-        disuse.stop();
+        expiry.stop();
+        expiryTimer.stop();
         for (QueueConsumer consumer : new ArrayList<>(consumers.all())) {
             consumers.remove(consumer);
             end(consumer);
-            effects.changed(-1, 0, 0);
-            ConsumerSink sink = consumer.sink();
-            loop.send(consumer.clientLoop(), () -> sink.cancelled("queue '" + name + "' was deleted"));
+            effects.addCounts(-1, 0, 0);
+            ConsumerTarget sink = consumer.sink();
+            loop.send(consumer.clientLoop(), () -> sink.onCancelled("queue '" + name + "' was deleted"));
         }
     }
 
-    void settling(Completion completion) {
-        effects.settling(completion);
+    void onSettling(Completion completion) {
+        effects.onSettling(completion);
     }
 
-    void settled(QueueEntry entry, Outcome outcome, Completion completion, boolean committed) {
+    void onSettled(QueueEntry entry, Outcome outcome, Completion completion, boolean committed) {
         assert loop.isCurrent();
         QueueConsumer consumer = entry.consumer;
-        boolean stays = settlements.settled(entry, outcome, completion, committed);
+        boolean requeued = acks.settle(entry, outcome, completion, committed);
         if (removed) {
             return;
         }
-        deliveries.dispatch();
-        slowConsumers.looked(consumer);
-        capacity.dropOverflow();
-        if (stays && paging != null) {
-            paging.trim();
+        dispatcher.dispatch();
+        slowConsumers.checkIdle(consumer);
+        overflow.dropOverflow();
+        if (requeued && pager != null) {
+            pager.trim();
         }
     }
 
 
-    Arrivals arrivals() {
-        return arrivals;
+    EnqueueHandler arrivals() {
+        return enqueue;
     }
 
-    Deliveries deliveries() {
-        return deliveries;
+    Dispatcher dispatcher() {
+        return dispatcher;
     }
 
-    Transits transits() {
-        return transits;
+    PagedEntryMapper mapper() {
+        return mapper;
     }
 
-    Departures departures() {
-        return departures;
+    DequeueHandler dequeue() {
+        return dequeue;
     }
 
-    LoggedMessages logged() {
-        return logged;
+    JournaledMessages journaled() {
+        return journaled;
     }
 
-    /** See {@link LoggedMessages#buried}. */
-    public long buried(long position) {
-        return logged.buried(position);
+    /** See {@link JournaledMessages#completeDeadLetter}. */
+    public long completeDeadLetter(long position) {
+        return journaled.completeDeadLetter(position);
     }
 
 
     void expired(QueueEntry entry) {
-        departures.leave(entry, Death.Reason.EXPIRED);
+        dequeue.evict(entry, DeadLetterEvent.Reason.EXPIRED);
     }
 
     boolean hasExpiring() {
-        return stock.expires();
+        return pending.hasExpiring();
     }
 
     // ---- checkpoints and compaction
@@ -710,26 +710,26 @@ public final class Queue {
     /** Returns the state to checkpoint; null if the queue is not journaled or was deleted. */
     public QueueSnapshot snapshot() {
         loop.assertCurrent();
-        return survives && !removed ? QueueSnapshot.of(id, logged, delays.logged()) : null;
+        return durable && !removed ? QueueSnapshot.of(id, journaled, scheduled.journaled()) : null;
     }
 
     /** Reports the positions of its messages in {@code [lowest, highest]} that {@code candidate} accepts. */
     public void findPositions(long lowest, long highest, LongPredicate candidate, LongConsumer found) {
         loop.assertCurrent();
-        logged.findPositions(lowest, highest, candidate, found);
-        delays.findPositions(lowest, highest, candidate, found);
+        journaled.findPositions(lowest, highest, candidate, found);
+        scheduled.findPositions(lowest, highest, candidate, found);
     }
 
     /** Updates positions after compaction; {@code relocation} returns a negative value for an unmoved record. */
-    public void move(long lowest, long highest, LongUnaryOperator where, Backlog.Moved moved) {
+    public void move(long lowest, long highest, LongUnaryOperator relocation, PagedIndex.RelocationListener moved) {
         loop.assertCurrent();
-        logged.move(lowest, highest, where, (from, to, share) -> {
-            if (paging != null) {
-                paging.moved(from, to);
+        journaled.move(lowest, highest, relocation, (from, to, share) -> {
+            if (pager != null) {
+                pager.onMoved(from, to);
             }
-            refusals.moved(from, to);
-            moved.moved(from, to, share);
+            undeliverable.onMoved(from, to);
+            moved.onMoved(from, to, share);
         });
-        delays.move(lowest, highest, where, moved);
+        scheduled.move(lowest, highest, relocation, moved);
     }
 }

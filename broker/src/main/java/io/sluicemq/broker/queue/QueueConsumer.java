@@ -1,7 +1,7 @@
 package io.sluicemq.broker.queue;
 
-import io.sluicemq.api.Consumer;
-import io.sluicemq.api.ConsumerSink;
+import io.sluicemq.api.ConsumerHandle;
+import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.ConsumerSpec;
 import io.sluicemq.api.Message;
 import io.sluicemq.base.Loop;
@@ -16,24 +16,24 @@ public final class QueueConsumer {
     public static final int WINDOW_BYTES = 256 * 1024;
 
     /** The consumer argument that marks an admin operation; no protocol passes this name through. */
-    public static final String OPERATES = "";
+    public static final String ADMIN_ARGUMENT = "";
 
     private static final int UNLIMITED = Integer.MAX_VALUE;
 
     private final ConsumerSpec spec;
-    private final ConsumerSink sink;
+    private final ConsumerTarget sink;
     private final Loop clientLoop;
     private final Object client;
     private int credit;
     private int granted;
-    private boolean creditAsked;
+    private boolean creditRequested;
     /** Total deliveries allowed since the consumer started. */
     private long limit;
 
-    private long given;
+    private long delivered;
     private int limitChanges;
     private long windowBytes = WINDOW_BYTES;
-    private Consumer.Pause paused = Consumer.Pause.NONE;
+    private ConsumerHandle.PauseReason paused = ConsumerHandle.PauseReason.NONE;
     /** Whether an operator has paused the queue. */
     private boolean queuePaused;
     private boolean ended;
@@ -41,33 +41,33 @@ public final class QueueConsumer {
     private long settledMessages;
     private long unsettledBytes;
     /** Null without slow-consumer settings. */
-    ConsumerWatch watch;
-    private boolean limitStops;
+    ConsumerProgress progress;
+    private boolean stoppedByLimit;
     /** Number of messages marked undeliverable to this consumer. */
     int refusals;
     /** Number of message group buckets it owns. */
     int groups;
-    private Outlook outlook;
+    private ConsumerCursor cursor;
     /** For a scanning consumer: whether unscanned messages may exist. */
-    boolean mayFind = true;
-    boolean inLine;
+    boolean mayMatch = true;
+    boolean inRotation;
 
     /** @param client the identity of its connection */
-    public QueueConsumer(ConsumerSpec spec, ConsumerSink sink, Loop clientLoop, Object client) {
+    public QueueConsumer(ConsumerSpec spec, ConsumerTarget sink, Loop clientLoop, Object client) {
         this.spec = spec;
         this.sink = sink;
         this.clientLoop = clientLoop;
         this.client = client;
-        this.credit = settles() || spec.prefetch() == 0 ? UNLIMITED : spec.prefetch();
-        this.limit = spec.credit() == ConsumerSpec.Credit.LIMIT ? 0 : Long.MAX_VALUE;
-        this.limitStops = limit == 0;
+        this.credit = isPresettled() || spec.prefetch() == 0 ? UNLIMITED : spec.prefetch();
+        this.limit = spec.credit() == ConsumerSpec.CreditMode.LIMIT ? 0 : Long.MAX_VALUE;
+        this.stoppedByLimit = limit == 0;
     }
 
     public ConsumerSpec spec() {
         return spec;
     }
 
-    ConsumerSink sink() {
+    ConsumerTarget sink() {
         return sink;
     }
 
@@ -76,17 +76,17 @@ public final class QueueConsumer {
     }
 
     /** Returns whether deliveries count as accepted when sent. */
-    boolean settles() {
-        return spec.settled() || spec.browses();
+    boolean isPresettled() {
+        return spec.settled() || spec.browseOnly();
     }
 
     boolean browses() {
-        return spec.browses();
+        return spec.browseOnly();
     }
 
     /** Admin consumers may get messages from a paused queue. */
-    boolean operates() {
-        return spec.arguments().containsKey(OPERATES);
+    boolean isAdmin() {
+        return spec.arguments().containsKey(ADMIN_ARGUMENT);
     }
 
     int unsettled() {
@@ -112,17 +112,17 @@ public final class QueueConsumer {
 
     /** Returns whether it scans for messages instead of taking the head of the queue. */
     boolean filters() {
-        return spec.noLocal() || refusals > 0 || spec.filter() != null || spec.browses();
+        return spec.noLocal() || refusals > 0 || spec.filter() != null || spec.browseOnly();
     }
 
     /** Returns whether the message matches and its group, if any, allows this consumer. */
     boolean accepts(QueueEntry entry) {
-        return wants(entry)
+        return matches(entry)
                 && (entry.message.group() == null || browses() || entry.queue.groups().allows(entry, this));
     }
 
     /** Applies no-local, the selector and undeliverable-here marks. */
-    boolean wants(QueueEntry entry) {
+    boolean matches(QueueEntry entry) {
         Message message = entry.message;
         return (!spec.noLocal() || message.publisher() != client)
                 && (spec.filter() == null || spec.filter().matches(message))
@@ -130,24 +130,24 @@ public final class QueueConsumer {
     }
 
     /** Returns whether its scan continues after a read or in a later loop iteration. */
-    boolean waits() {
-        return outlook != null && (outlook.waits() || outlook.pauses);
+    boolean isScanPending() {
+        return cursor != null && (cursor.awaitsRead() || cursor.yielded);
     }
 
-    Outlook outlook() {
-        if (outlook == null) {
-            outlook = new Outlook();
+    ConsumerCursor cursor() {
+        if (cursor == null) {
+            cursor = new ConsumerCursor();
         }
-        return outlook;
+        return cursor;
     }
 
     /** Sets the total number of deliveries allowed. */
-    void limit(long deliveries) {
-        limit = deliveries;
+    void limit(long count) {
+        limit = count;
         limitChanges++;
-        limitStops = limit <= given;
-        if (limitStops && watch != null) {
-            watch.stopped();
+        stoppedByLimit = limit <= delivered;
+        if (stoppedByLimit && progress != null) {
+            progress.onStopped();
         }
     }
 
@@ -156,19 +156,19 @@ public final class QueueConsumer {
     }
 
     /** Discards the remaining credit, unless the limit was set since {@code changes} was read. */
-    void limitToGiven(int changes) {
+    void limitToDelivered(int changes) {
         if (limitChanges == changes) {
-            limit = given;
-            limitStops = true;
-            if (watch != null) {
-                watch.stopped();
+            limit = delivered;
+            stoppedByLimit = true;
+            if (progress != null) {
+                progress.onStopped();
             }
         }
     }
 
     /** Like {@link #canTake}, ignoring the window and shared credit. */
-    boolean wantsMore() {
-        return !ended && paused == Consumer.Pause.NONE && !queuePaused && credit > 0 && given < limit;
+    boolean hasDemand() {
+        return !ended && paused == ConsumerHandle.PauseReason.NONE && !queuePaused && credit > 0 && delivered < limit;
     }
 
     boolean isWindowOpen() {
@@ -176,37 +176,37 @@ public final class QueueConsumer {
     }
 
     boolean canTake() {
-        return wantsMore() && windowBytes > 0 && (!spec.sharedCredit() || granted > 0);
+        return hasDemand() && windowBytes > 0 && (!spec.sharedCredit() || granted > 0);
     }
 
     /** Requests shared credit, once, if nothing else prevents a delivery. */
-    void askForCredit(Loop here) {
-        if (spec.sharedCredit() && granted == 0 && !creditAsked && wantsMore() && windowBytes > 0) {
-            creditAsked = true;
-            here.send(clientLoop, sink::creditWanted);
+    void requestCredit(Loop loop) {
+        if (spec.sharedCredit() && granted == 0 && !creditRequested && hasDemand() && windowBytes > 0) {
+            creditRequested = true;
+            loop.send(clientLoop, sink::onCreditNeeded);
         }
     }
 
     void grant(int messages) {
-        creditAsked = false;
+        creditRequested = false;
         granted += messages;
     }
 
-    void returnUnused(Loop here) {
+    void returnUnusedCredit(Loop loop) {
         if (granted > 0) {
             int unused = granted;
             granted = 0;
-            here.send(clientLoop, () -> sink.creditReturned(unused));
+            loop.send(clientLoop, () -> sink.onCreditReturned(unused));
         }
     }
 
-    void taken(int bytes) {
+    void onDelivered(int bytes) {
         windowBytes -= bytes;
-        given++;
+        delivered++;
         if (spec.sharedCredit()) {
             granted--;
         }
-        if (settles()) {
+        if (isPresettled()) {
             settledMessages++;
         } else {
             unsettled++;
@@ -217,7 +217,7 @@ public final class QueueConsumer {
         }
     }
 
-    void settledOne(int bytes) {
+    void onSettled(int bytes) {
         unsettled--;
         unsettledBytes -= bytes;
         settledMessages++;
@@ -230,21 +230,21 @@ public final class QueueConsumer {
         return WINDOW_BYTES - windowBytes;
     }
 
-    void written(long bytes) {
+    void onWritten(long bytes) {
         windowBytes += bytes;
     }
 
-    void pause(Consumer.Pause pause) {
+    void pause(ConsumerHandle.PauseReason pause) {
         paused = pause;
-        if (pause == Consumer.Pause.WISHED && watch != null) {
-            watch.stopped();
+        if (pause == ConsumerHandle.PauseReason.REQUESTED && progress != null) {
+            progress.onStopped();
         }
     }
 
-    void queuePaused(boolean pauses) {
-        queuePaused = pauses;
-        if (pauses && watch != null) {
-            watch.stopped();
+    void queuePaused(boolean pause) {
+        queuePaused = pause;
+        if (pause && progress != null) {
+            progress.onStopped();
         }
     }
 
@@ -252,16 +252,16 @@ public final class QueueConsumer {
         return unsettledBytes;
     }
 
-    long given() {
-        return given;
+    long delivered() {
+        return delivered;
     }
 
     /** Returns whether its client or an operator has stopped deliveries. */
     boolean isStopped() {
-        return paused == Consumer.Pause.WISHED || limitStops || queuePaused;
+        return paused == ConsumerHandle.PauseReason.REQUESTED || stoppedByLimit || queuePaused;
     }
 
-    boolean isOutOfLimit() {
-        return given >= limit;
+    boolean isAtLimit() {
+        return delivered >= limit;
     }
 }

@@ -14,13 +14,13 @@ public final class QueueEntry implements Delivery, Runnable {
     static final long NEVER = Delivery.NEVER;
 
     /** The position of a message that is only in memory. */
-    static final long NOT_LOGGED = -1;
+    static final long NOT_JOURNALED = -1;
 
     private static final int READY = 0;
     private static final int DELIVERING = 1;
     private static final int DELIVERED = 2;
     private static final int SETTLING = 3;
-    private static final int GONE = 4;
+    private static final int REMOVED = 4;
 
     final Queue queue;
     final Message message;
@@ -45,17 +45,17 @@ public final class QueueEntry implements Delivery, Runnable {
     /** Whether it is counted as unsettled by the owner of its message group. */
     boolean inGroup;
     /** Consumers it must not be redelivered to, possibly including ended ones; null if none. */
-    QueueConsumer[] refusers;
+    QueueConsumer[] refusedBy;
 
     QueueConsumer consumer;
-    /** Journal position or {@link #NOT_LOGGED}; changed by compaction. */
-    long position = NOT_LOGGED;
+    /** Journal position or {@link #NOT_JOURNALED}; changed by compaction. */
+    long position = NOT_JOURNALED;
     /** Bytes of its record that this entry accounts for. */
     int share;
     /** Links in the list of unacknowledged messages. */
-    QueueEntry before;
+    QueueEntry previous;
 
-    QueueEntry after;
+    QueueEntry next;
     private int state = READY;
     private Outcome outcome;
     private Completion completion;
@@ -81,32 +81,32 @@ public final class QueueEntry implements Delivery, Runnable {
         return state == READY;
     }
 
-    void taken(QueueConsumer to) {
+    void assignTo(QueueConsumer to) {
         consumer = to;
         state = DELIVERING;
     }
 
     /** Sends an assigned entry to its consumer's loop. */
-    void deliver(Loop here) {
-        here.send(consumer.clientLoop(), this);
+    void deliver(Loop loop) {
+        loop.send(consumer.clientLoop(), this);
     }
 
-    void returned() {
+    void markReady() {
         consumer = null;
         completion = null;
         state = READY;
     }
 
-    void gone() {
-        state = GONE;
-        if (refusers != null) {
-            queue.refusals().gone(this);
+    void markRemoved() {
+        state = REMOVED;
+        if (refusedBy != null) {
+            queue.undeliverable().onRemoved(this);
         }
     }
 
     boolean isRefusedBy(QueueConsumer consumer) {
-        if (refusers != null) {
-            for (QueueConsumer each : refusers) {
+        if (refusedBy != null) {
+            for (QueueConsumer each : refusedBy) {
                 if (each == consumer) {
                     return true;
                 }
@@ -122,7 +122,7 @@ public final class QueueEntry implements Delivery, Runnable {
                 state = DELIVERED;
                 consumer.sink().deliver(this);
             }
-            case SETTLING -> queue.settled(this, outcome, completion, committed);
+            case SETTLING -> queue.onSettled(this, outcome, completion, committed);
             default -> throw new IllegalStateException("queue entry sent between loops in invalid state " + state);
         }
     }
@@ -158,13 +158,13 @@ public final class QueueEntry implements Delivery, Runnable {
     }
 
     @Override
-    public boolean counted() {
+    public boolean hasDeliveryLimit() {
         return queue.options().countsDeliveries();
     }
 
     @Override
     public boolean settled() {
-        return consumer.settles();
+        return consumer.isPresettled();
     }
 
     @Override
@@ -179,11 +179,11 @@ public final class QueueEntry implements Delivery, Runnable {
 
     @Override
     public void settle(Outcome outcome, Completion completion) {
-        if (state != DELIVERED || consumer.settles()) {
+        if (state != DELIVERED || consumer.isPresettled()) {
             throw new IllegalStateException("delivery is already settled");
         }
         if (completion != null) {
-            queue.settling(completion);
+            queue.onSettling(completion);
         }
         this.outcome = outcome;
         this.completion = completion;
@@ -191,8 +191,8 @@ public final class QueueEntry implements Delivery, Runnable {
         consumer.clientLoop().send(queue.loop(), this);
     }
 
-    public boolean isLogged() {
-        return position != NOT_LOGGED;
+    public boolean isJournaled() {
+        return position != NOT_JOURNALED;
     }
 
     /** Returns the journal position. On the consumer's loop it may be stale; recovery follows moved records. */
@@ -205,9 +205,9 @@ public final class QueueEntry implements Delivery, Runnable {
     }
 
     /** Accepts a delivery whose commit record is already journaled. {@code loop} is the caller's loop. */
-    public void settleCommitted(Loop here) {
-        if (here != consumer.clientLoop()) {
-            here.send(consumer.clientLoop(), () -> settleCommitted(consumer.clientLoop()));
+    public void settleCommitted(Loop loop) {
+        if (loop != consumer.clientLoop()) {
+            loop.send(consumer.clientLoop(), () -> settleCommitted(consumer.clientLoop()));
             return;
         }
         committed = true;

@@ -2,8 +2,8 @@ package io.sluicemq.broker.queue;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
-import io.sluicemq.api.Client.QueueSpec;
-import io.sluicemq.api.Death;
+import io.sluicemq.api.BrokerSession.QueueSpec;
+import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFilter;
 import java.util.Map;
@@ -51,7 +51,7 @@ public record QueueOptions(
         long expiresMillis,
         long maxMessages,
         long maxBodyBytes,
-        Overflow overflow,
+        OverflowPolicy overflow,
         String deadLetterExchange,
         String deadLetterRoutingKey,
         String expiryAddress,
@@ -67,7 +67,7 @@ public record QueueOptions(
 
     private static final String DEFAULT_EXCHANGE = "";
 
-    public enum Overflow {
+    public enum OverflowPolicy {
         /** Drops the oldest message of the lowest priority. */
         DROP_HEAD,
         /** Rejects the new message. */
@@ -82,7 +82,7 @@ public record QueueOptions(
     }
 
     /** Applies the filters, on any loop. {@code publisher} is the client ID; null for a dead-lettered message. */
-    public boolean takes(Message message, String publisher) {
+    public boolean accepts(Message message, String publisher) {
         return (noLocalIdentity == null || !noLocalIdentity.equals(publisher))
                 && (filter == null || filter.matches(message));
     }
@@ -93,39 +93,39 @@ public record QueueOptions(
     }
 
     /** Returns whether the queue has a dead-letter exchange or expiry address. */
-    public boolean hasLetters() {
+    public boolean deadLetters() {
         return deadLetterExchange != null || expiryAddress != null;
     }
 
     /** Returns whether messages removed for this reason are dead-lettered. */
-    public boolean hasLetters(Death.Reason reason) {
+    public boolean deadLetters(DeadLetterEvent.Reason reason) {
         return deadLetterExchange != null || goesToExpiryAddress(reason);
     }
 
     /** Returns the target exchange for this reason; null if messages are dropped. */
-    public String letterExchange(Death.Reason reason) {
+    public String deadLetterExchange(DeadLetterEvent.Reason reason) {
         return goesToExpiryAddress(reason) ? DEFAULT_EXCHANGE : deadLetterExchange;
     }
 
     /** Returns the routing key for this reason; null to keep the original. */
-    public String letterRoutingKey(Death.Reason reason) {
+    public String deadLetterRoutingKey(DeadLetterEvent.Reason reason) {
         return goesToExpiryAddress(reason) ? expiryAddress : deadLetterRoutingKey;
     }
 
-    private boolean goesToExpiryAddress(Death.Reason reason) {
-        return expiryAddress != null && reason == Death.Reason.EXPIRED;
+    private boolean goesToExpiryAddress(DeadLetterEvent.Reason reason) {
+        return expiryAddress != null && reason == DeadLetterEvent.Reason.EXPIRED;
     }
 
     public boolean rejectsOverflow() {
-        return overflow != Overflow.DROP_HEAD && (maxMessages != NONE || maxBodyBytes != NONE);
+        return overflow != OverflowPolicy.DROP_HEAD && (maxMessages != NONE || maxBodyBytes != NONE);
     }
 
-    public static final class Invalid extends Exception {
+    public static final class InvalidQueueArgumentException extends Exception {
         private static final long serialVersionUID = 1L;
 
         private final transient BrokerError error;
 
-        Invalid(BrokerError error) {
+        InvalidQueueArgumentException(BrokerError error) {
             super(error.toString(), null, false, false);
             this.error = error;
         }
@@ -136,7 +136,7 @@ public record QueueOptions(
     }
 
     /** Parses a declaration without selector support; {@code x-filter} is rejected. */
-    public static QueueOptions parse(QueueSpec spec, String virtualHost) throws Invalid {
+    public static QueueOptions parse(QueueSpec spec, String virtualHost) throws InvalidQueueArgumentException {
         return parse(spec, virtualHost, null);
     }
 
@@ -144,11 +144,11 @@ public record QueueOptions(
      * Parses a declaration.
      *
      * @param filters the selector parser, or null; returns null for match-all, throws IllegalArgumentException
-     * @throws Invalid if an argument has the wrong type, is out of range or contradicts another
+     * @throws InvalidQueueArgumentException if an argument has the wrong type, is out of range or contradicts another
      */
     public static QueueOptions parse(QueueSpec spec, String virtualHost, Function<String, MessageFilter> filters)
-            throws Invalid {
-        Arguments in = new Arguments(spec.name(), virtualHost, spec.arguments());
+            throws InvalidQueueArgumentException {
+        ArgumentReader in = new ArgumentReader(spec.name(), virtualHost, spec.arguments());
         String type = in.text("x-queue-type", "classic");
         switch (type) {
             case "classic" -> {}
@@ -164,15 +164,15 @@ public record QueueOptions(
 
         long maxMessages = in.first("x-max-length", "qpid.max_count");
         long maxBytes = in.first("x-max-length-bytes", "qpid.max_size");
-        Overflow overflow =
+        OverflowPolicy overflow =
                 switch (in.oneOf(
                         "x-overflow", "drop-head", "drop-head", "reject-publish", "reject-publish-dlx")) {
-                    case "reject-publish" -> Overflow.REJECT_PUBLISH;
-                    case "reject-publish-dlx" -> Overflow.REJECT_PUBLISH_DLX;
-                    default -> Overflow.DROP_HEAD;
+                    case "reject-publish" -> OverflowPolicy.REJECT_PUBLISH;
+                    case "reject-publish-dlx" -> OverflowPolicy.REJECT_PUBLISH_DLX;
+                    default -> OverflowPolicy.DROP_HEAD;
                 };
         if (in.has("qpid.policy_type") && in.oneOf("qpid.policy_type", "ring", "ring", "reject").equals("reject")) {
-            overflow = Overflow.REJECT_PUBLISH;
+            overflow = OverflowPolicy.REJECT_PUBLISH;
         }
 
         String deadLetterExchange = in.text("x-dead-letter-exchange", null);
@@ -203,15 +203,15 @@ public record QueueOptions(
         String exclusivity = in.oneOf("qpid.exclusivity_policy", "NONE", "NONE", "CONNECTION");
         boolean exclusive = spec.exclusive() || exclusivity.equals("CONNECTION");
         boolean autoDelete = spec.autoDelete() || lifetime.startsWith("DELETE_ON_NO_");
-        in.refuseUnsupported();
+        in.rejectUnsupported();
 
         return new QueueOptions(
                 spec.durable(),
                 exclusive,
                 autoDelete,
                 spec.exclusive() || lifetime.equals("DELETE_ON_CONNECTION_CLOSE"),
-                in.number("x-message-ttl", NONE, 0, Arguments.LONGEST_MILLIS),
-                in.number("x-expires", NONE, 1, Arguments.LONGEST_MILLIS),
+                in.number("x-message-ttl", NONE, 0, ArgumentReader.MAX_MILLIS),
+                in.number("x-expires", NONE, 1, ArgumentReader.MAX_MILLIS),
                 maxMessages,
                 maxBytes,
                 overflow,
@@ -226,23 +226,23 @@ public record QueueOptions(
                 in.identity("x-no-local"));
     }
 
-    private record Arguments(String queue, String virtualHost, Map<String, Object> values) {
+    private record ArgumentReader(String queue, String virtualHost, Map<String, Object> values) {
 
         /** About 100 years, which timers can still represent. */
-        static final long LONGEST_MILLIS = 3_155_760_000_000L;
+        static final long MAX_MILLIS = 3_155_760_000_000L;
 
         boolean has(String name) {
             return values.get(name) != null;
         }
 
-        Invalid invalid(String name, String reason) {
-            return new Invalid(new BrokerError.InvalidArgument(Kind.QUEUE, queue, virtualHost, name, reason));
+        InvalidQueueArgumentException invalid(String name, String reason) {
+            return new InvalidQueueArgumentException(new BrokerError.InvalidArgument(Kind.QUEUE, queue, virtualHost, name, reason));
         }
 
-        String text(String name, String otherwise) throws Invalid {
+        String text(String name, String fallback) throws InvalidQueueArgumentException {
             Object value = values.get(name);
             if (value == null) {
-                return otherwise;
+                return fallback;
             }
             if (value instanceof CharSequence text) {
                 return text.toString();
@@ -250,8 +250,8 @@ public record QueueOptions(
             throw invalid(name, "expected a string, got '" + value + "'");
         }
 
-        String oneOf(String name, String otherwise, String... allowed) throws Invalid {
-            String text = text(name, otherwise);
+        String oneOf(String name, String fallback, String... allowed) throws InvalidQueueArgumentException {
+            String text = text(name, fallback);
             for (String each : allowed) {
                 if (each.equals(text)) {
                     return text;
@@ -260,7 +260,7 @@ public record QueueOptions(
             throw invalid(name, "expected one of " + String.join(", ", allowed) + ", got '" + text + "'");
         }
 
-        MessageFilter filter(String name, Function<String, MessageFilter> filters) throws Invalid {
+        MessageFilter filter(String name, Function<String, MessageFilter> filters) throws InvalidQueueArgumentException {
             String text = text(name, null);
             if (text == null) {
                 return null;
@@ -275,7 +275,7 @@ public record QueueOptions(
             }
         }
 
-        String identity(String name) throws Invalid {
+        String identity(String name) throws InvalidQueueArgumentException {
             String identity = text(name, null);
             if (identity != null && identity.isEmpty()) {
                 throw invalid(name, "expected a client ID, got ''");
@@ -283,7 +283,7 @@ public record QueueOptions(
             return identity;
         }
 
-        boolean flag(String name) throws Invalid {
+        boolean flag(String name) throws InvalidQueueArgumentException {
             Object value = values.get(name);
             if (value == null) {
                 return false;
@@ -294,29 +294,29 @@ public record QueueOptions(
             throw invalid(name, "expected a boolean, got '" + value + "'");
         }
 
-        long number(String name, long otherwise, long least, long most) throws Invalid {
+        long number(String name, long fallback, long min, long max) throws InvalidQueueArgumentException {
             Object value = values.get(name);
             if (value == null) {
-                return otherwise;
+                return fallback;
             }
             if (!(value instanceof Number number) || value instanceof Double || value instanceof Float) {
                 throw invalid(name, "expected an integer, got '" + value + "'");
             }
             long given = number.longValue();
-            if (given < least || given > most) {
+            if (given < min || given > max) {
                 throw invalid(
                         name,
-                        "expected " + least + (most == Long.MAX_VALUE ? " or more" : " to " + most) + ", got " + given);
+                        "expected " + min + (max == Long.MAX_VALUE ? " or more" : " to " + max) + ", got " + given);
             }
             return given;
         }
 
-        long first(String name, String otherName) throws Invalid {
+        long first(String name, String otherName) throws InvalidQueueArgumentException {
             long value = number(name, NONE, 0, Long.MAX_VALUE);
             return value != NONE ? value : number(otherName, NONE, 0, Long.MAX_VALUE);
         }
 
-        void refuseUnsupported() throws Invalid {
+        void rejectUnsupported() throws InvalidQueueArgumentException {
             for (String name : values.keySet()) {
                 boolean known =
                         switch (name) {

@@ -15,7 +15,7 @@ import java.util.Map;
  *  section   = head | entries | scheduled | older
  *  head      = 1 (u8) queue id (i64) delivered up to (i64) count (i32) count * { position (i64) failed deliveries (i32) }
  *              0 failed deliveries marks a delivered message whose record has moved beyond "delivered up to"
- *  entries   = 6 (u8) queue id (i64) level (u16) a block of {@link EntryBlock}
+ *  entries   = 6 (u8) queue id (i64) level (u16) a block of {@link IndexBlockCodec}
  *  scheduled = 7 (u8) queue id (i64) count (i32) count * { level (u16) position (i64) share (i32) header bytes (i32)
  *              body bytes (i32) expires at (i64) not before (i64) }    epoch milliseconds; unordered
  *  older     = 2 (u8) queue id (i64) level (u16) a block in the older encoding, which is still read
@@ -28,7 +28,7 @@ public final class QueueSnapshot {
     static final int HEAD = 1;
     static final int ENTRIES_WITHOUT_HEADERS = 2;
     static final int ENTRIES = 6;
-    static final int DELAYED = 7;
+    static final int SCHEDULED = 7;
 
     /** Sorts pending dead letters before ready messages, in order of removal. */
     private static final long BEFORE_ALL = -1;
@@ -36,41 +36,41 @@ public final class QueueSnapshot {
     private static final int FAILED_BYTES = Long.BYTES + Integer.BYTES;
     private static final int HEAD_BYTES = 1 + Long.BYTES + Long.BYTES + Integer.BYTES;
     private static final int ENTRIES_BYTES = 1 + Long.BYTES + Short.BYTES;
-    private static final int DELAYED_BYTES = 1 + Long.BYTES + Integer.BYTES;
-    public static final int LEAST_BYTES = Math.max(
-            Math.max(HEAD_BYTES + FAILED_BYTES, ENTRIES_BYTES + EntryBlock.MIN_BYTES),
-            DELAYED_BYTES + Delayed.ENCODED_BYTES);
+    private static final int SCHEDULED_BYTES = 1 + Long.BYTES + Integer.BYTES;
+    public static final int MIN_BUFFER_BYTES = Math.max(
+            Math.max(HEAD_BYTES + FAILED_BYTES, ENTRIES_BYTES + IndexBlockCodec.MIN_BYTES),
+            SCHEDULED_BYTES + ScheduledMessage.ENCODED_BYTES);
 
     /** A journaled message that is not in the paged index. */
-    record Resident(
+    record ResidentEntry(
             long sequence, long position, int share, int headerBytes, int bodyBytes, long expiresAtMillis) {
 
-        boolean addTo(EntryBlock block) {
+        boolean addTo(IndexBlockCodec block) {
             return block.add(position, share, headerBytes, bodyBytes, expiresAtMillis);
         }
     }
 
-    private static final class Level {
+    private static final class PrioritySnapshot {
         private final int number;
-        private List<Resident> residents = new ArrayList<>();
-        private Backlog.Snapshot backlog;
-        private long backlogBegins = Long.MAX_VALUE;
+        private List<ResidentEntry> residents = new ArrayList<>();
+        private PagedIndex.IndexSnapshot index;
+        private long firstPagedSequence = Long.MAX_VALUE;
         private int next;
 
         /** Unsettled messages that sort after the first paged one are merged into the index snapshot. */
         private void sort() {
-            residents.sort(Comparator.comparingLong(Resident::sequence));
+            residents.sort(Comparator.comparingLong(ResidentEntry::sequence));
             int before = 0;
-            while (before < residents.size() && residents.get(before).sequence < backlogBegins) {
+            while (before < residents.size() && residents.get(before).sequence < firstPagedSequence) {
                 before++;
             }
             if (before < residents.size()) {
-                backlog.include(residents.subList(before, residents.size()));
+                index.merge(residents.subList(before, residents.size()));
                 residents = residents.subList(0, before);
             }
         }
 
-        Level(int number) {
+        PrioritySnapshot(int number) {
             this.number = number;
         }
     }
@@ -78,54 +78,54 @@ public final class QueueSnapshot {
     private final long id;
     private final long deliveredUpTo;
     private final Iterator<Map.Entry<Long, Integer>> failed;
-    private final List<Level> levels = new ArrayList<>();
-    private final EntryBlock block = new EntryBlock();
+    private final List<PrioritySnapshot> levels = new ArrayList<>();
+    private final IndexBlockCodec block = new IndexBlockCodec();
     /** Not copied: a position updated by compaction is equally valid. */
-    private final List<Delayed> delayed;
+    private final List<ScheduledMessage> scheduled;
 
     private boolean headWritten;
     private int level;
-    private int nextDelayed;
+    private int nextScheduled;
 
-    private QueueSnapshot(long id, long deliveredUpTo, Map<Long, Integer> failed, List<Delayed> delayed) {
+    private QueueSnapshot(long id, long deliveredUpTo, Map<Long, Integer> failed, List<ScheduledMessage> scheduled) {
         this.id = id;
         this.deliveredUpTo = deliveredUpTo;
         this.failed = failed.entrySet().iterator();
-        this.delayed = delayed;
+        this.scheduled = scheduled;
     }
 
-    static QueueSnapshot of(long id, LoggedMessages logged, List<Delayed> delayed) {
-        PriorityMessages ready = logged.ready();
-        long deliveredUpTo = logged.deliveredUpTo();
-        Map<Long, Integer> failed = new HashMap<>(logged.failed());
-        Level[] levels = new Level[ready.levels()];
-        for (LoggedMessages.Dying each : logged.dying()) {
-            if (each.paged) {
+    static QueueSnapshot of(long id, JournaledMessages journaled, List<ScheduledMessage> scheduled) {
+        ReadyMessages ready = journaled.ready();
+        long deliveredUpTo = journaled.deliveredUpTo();
+        Map<Long, Integer> failed = new HashMap<>(journaled.failed());
+        PrioritySnapshot[] levels = new PrioritySnapshot[ready.levels()];
+        for (JournaledMessages.PendingDeadLetter each : journaled.deadLetters()) {
+            if (each.isTransient) {
                 continue;
             }
-            open(levels, each.level).residents.add(new Resident(
+            open(levels, each.level).residents.add(new ResidentEntry(
                     BEFORE_ALL, each.position, each.share, each.headerBytes, each.bodyBytes, each.expiresAtMillis));
         }
-        for (QueueEntry entry = logged.unsettled().oldest(); entry != null; entry = entry.after) {
-            if (entry.isLogged()) {
+        for (QueueEntry entry = journaled.unsettled().oldest(); entry != null; entry = entry.next) {
+            if (entry.isJournaled()) {
                 add(levels, ready.level(entry), entry, deliveredUpTo, failed);
             }
         }
         for (int number = 0; number < levels.length; number++) {
-            int here = number;
+            int priority = number;
             ready.forEachResident(number, entry -> {
-                if (entry.isLogged()) {
-                    add(levels, here, entry, deliveredUpTo, failed);
+                if (entry.isJournaled()) {
+                    add(levels, priority, entry, deliveredUpTo, failed);
                 }
             });
-            if (ready.waitsInLog(number)) {
-                Level with = open(levels, number);
-                with.backlog = ready.backlog(number).snapshot();
-                with.backlogBegins = ready.backlog(number).firstSequence();
+            if (ready.hasPaged(number)) {
+                PrioritySnapshot target = open(levels, number);
+                target.index = ready.paged(number).snapshot();
+                target.firstPagedSequence = ready.paged(number).firstSequence();
             }
         }
-        QueueSnapshot snapshot = new QueueSnapshot(id, deliveredUpTo, failed, delayed);
-        for (Level each : levels) {
+        QueueSnapshot snapshot = new QueueSnapshot(id, deliveredUpTo, failed, scheduled);
+        for (PrioritySnapshot each : levels) {
             if (each != null) {
                 each.sort();
                 snapshot.levels.add(each);
@@ -134,16 +134,16 @@ public final class QueueSnapshot {
         return snapshot;
     }
 
-    private static Level open(Level[] levels, int number) {
+    private static PrioritySnapshot open(PrioritySnapshot[] levels, int number) {
         if (levels[number] == null) {
-            levels[number] = new Level(number);
+            levels[number] = new PrioritySnapshot(number);
         }
         return levels[number];
     }
 
     private static void add(
-            Level[] levels, int number, QueueEntry entry, long deliveredUpTo, Map<Long, Integer> failed) {
-        open(levels, number).residents.add(new Resident(
+            PrioritySnapshot[] levels, int number, QueueEntry entry, long deliveredUpTo, Map<Long, Integer> failed) {
+        open(levels, number).residents.add(new ResidentEntry(
                 entry.sequence, entry.position, entry.share, entry.message.header().length, entry.message.body().length,
                 entry.expiresAtMillis));
         boolean counts = entry.queue.options().countsDeliveries();
@@ -153,7 +153,7 @@ public final class QueueSnapshot {
         }
     }
 
-    /** Writes the next section into a buffer of at least {@link #LEAST_BYTES}; returns whether more remain. */
+    /** Writes the next section into a buffer of at least {@link #MIN_BUFFER_BYTES}; returns whether more remain. */
     public boolean encodeNext(ByteBuffer out) {
         if (!headWritten || failed.hasNext()) {
             encodeHead(out);
@@ -161,25 +161,25 @@ public final class QueueSnapshot {
             return failed.hasNext() || hasMore();
         }
         if (level == levels.size()) {
-            encodeDelayed(out);
+            encodeScheduled(out);
             return hasMore();
         }
-        Level at = levels.get(level);
+        PrioritySnapshot at = levels.get(level);
         out.put((byte) ENTRIES).putLong(id).putShort((short) at.number);
         if (at.next < at.residents.size()) {
             block.begin(out);
             while (at.next < at.residents.size()) {
-                Resident next = at.residents.get(at.next);
+                ResidentEntry next = at.residents.get(at.next);
                 if (!next.addTo(block)) {
                     break;
                 }
                 at.next++;
             }
             block.end();
-            if (at.next < at.residents.size() || at.backlog != null) {
+            if (at.next < at.residents.size() || at.index != null) {
                 return true;
             }
-        } else if (at.backlog.encodeNext(out)) {
+        } else if (at.index.encodeNext(out)) {
             return true;
         }
         level++;
@@ -187,16 +187,16 @@ public final class QueueSnapshot {
     }
 
     private boolean hasMore() {
-        return level < levels.size() || nextDelayed < delayed.size();
+        return level < levels.size() || nextScheduled < scheduled.size();
     }
 
-    private void encodeDelayed(ByteBuffer out) {
-        out.put((byte) DELAYED).putLong(id);
+    private void encodeScheduled(ByteBuffer out) {
+        out.put((byte) SCHEDULED).putLong(id);
         int count = Math.min(
-                delayed.size() - nextDelayed, (out.remaining() - Integer.BYTES) / Delayed.ENCODED_BYTES);
+                scheduled.size() - nextScheduled, (out.remaining() - Integer.BYTES) / ScheduledMessage.ENCODED_BYTES);
         out.putInt(count);
         for (int i = 0; i < count; i++) {
-            delayed.get(nextDelayed++).encode(out);
+            scheduled.get(nextScheduled++).encode(out);
         }
     }
 

@@ -1,223 +1,210 @@
 package io.sluicemq.broker.queue;
 
-import java.util.Arrays;
-import java.util.Collections;
-import java.util.Iterator;
-import java.util.TreeMap;
-
 /**
- * The in-memory ready messages of one priority level, in sequence order. New entries go into a ring buffer, requeued
- * ones into a sorted map. Removal from the middle leaves a hole. Owned by the queue's loop.
+ * A queue's ready messages by priority level. In each level resident messages precede paged ones. A message keeps its
+ * per-level sequence number across paging and requeueing. Owned by the queue's loop.
  */
 final class ReadyMessages {
 
-    private static final int SMALLEST_RING = 16;
+    private final ResidentMessageList[] levels;
+    private final PagedIndex[] indexes;
+    private final long[] nextSequence;
+    private int size;
+    private int paged;
+    private long residentBytes;
+    /** An upper bound on the highest non-empty level. */
+    private int highest;
 
-    private QueueEntry[] ring;
-    private long head;
-    private long tail;
-    private int inRing;
-    private TreeMap<Long, QueueEntry> returned;
-    private int looks;
-    private long stoppedAt = Long.MAX_VALUE;
+    /** @param maxPriority 0 for a queue without priorities */
+    ReadyMessages(int maxPriority) {
+        levels = new ResidentMessageList[maxPriority + 1];
+        levels[0] = new ResidentMessageList();
+        indexes = new PagedIndex[levels.length];
+        nextSequence = new long[levels.length];
+    }
 
+    /** Returns the number of resident and paged messages. */
     int size() {
-        return inRing + (returned == null ? 0 : returned.size());
+        return size + paged;
     }
 
-    boolean isEmpty() {
-        return inRing == 0 && (returned == null || returned.isEmpty());
+    void addPagedCount(int delta) {
+        paged += delta;
     }
 
-    /** Appends an entry whose sequence number is above all others. */
+    int resident() {
+        return size;
+    }
+
+    long residentBytes() {
+        return residentBytes;
+    }
+
+    /** Returns the {@linkplain PagedIndex#sizeBytes accounted size} of resident and paged messages. */
+    long sizeBytes() {
+        long bytes = residentBytes;
+        for (PagedIndex index : indexes) {
+            bytes += index == null ? 0 : index.sizeBytes();
+        }
+        return bytes;
+    }
+
+    int levels() {
+        return levels.length;
+    }
+
+    int level(int priority) {
+        return Math.min(priority, levels.length - 1);
+    }
+
+    int level(QueueEntry entry) {
+        return level(entry.message.priority());
+    }
+
+    long nextSequence(int level) {
+        return nextSequence[level];
+    }
+
+    long[] nextSequences() {
+        return nextSequence.clone();
+    }
+
+    long takeSequence(int level) {
+        return nextSequence[level]++;
+    }
+
+    /** Returns whether an entry sorts after the first paged message of its level. */
+    boolean belongsInPagedIndex(QueueEntry entry) {
+        int level = level(entry);
+        return hasPaged(level) && entry.sequence > indexes[level].firstSequence();
+    }
+
+    /** Returns a level's paged index; null if none was created. */
+    PagedIndex paged(int level) {
+        return indexes[level];
+    }
+
+    /** Returns a level's paged index for adding entries, creating it if needed. */
+    PagedIndex openPaged(int level) {
+        if (indexes[level] == null) {
+            indexes[level] = new PagedIndex();
+        }
+        highest = Math.max(highest, level);
+        return indexes[level];
+    }
+
+    void restorePaged(int level, PagedIndex index) {
+        indexes[level] = index;
+        nextSequence[level] = Math.max(nextSequence[level], index.nextSequence());
+        highest = Math.max(highest, level);
+    }
+
+    PagedIndex takePaged(int level) {
+        PagedIndex taken = indexes[level];
+        indexes[level] = null;
+        return taken;
+    }
+
+    boolean hasPaged(int level) {
+        return indexes[level] != null && !indexes[level].isEmpty();
+    }
+
+    int resident(int level) {
+        return levels[level] == null ? 0 : levels[level].size();
+    }
+
+    /** Returns the first resident entry of a level, or null. */
+    QueueEntry first(int level) {
+        return levels[level] == null ? null : levels[level].first();
+    }
+
+    /** See {@link ResidentMessageList#last}. */
+    QueueEntry last(int level, boolean includeRequeued) {
+        return levels[level] == null ? null : levels[level].last(includeRequeued);
+    }
+
+    /** Returns the highest non-empty level, or 0. */
+    int highest() {
+        while (highest > 0 && resident(highest) == 0 && !hasPaged(highest)) {
+            highest--;
+        }
+        return highest;
+    }
+
+    /** Returns the lowest non-empty level; the queue must not be empty. */
+    int lowest() {
+        int level = 0;
+        while (resident(level) == 0 && !hasPaged(level)) {
+            level++;
+        }
+        return level;
+    }
+
+    /** Visits a level's resident entries in no particular order. */
+    void forEachResident(int level, java.util.function.Consumer<QueueEntry> each) {
+        if (levels[level] != null) {
+            levels[level].forEach(each);
+        }
+    }
+
+    private ResidentMessageList levelFor(QueueEntry entry) {
+        int level = level(entry);
+        highest = Math.max(highest, level);
+        ResidentMessageList messages = levels[level];
+        if (messages == null) {
+            messages = new ResidentMessageList();
+            levels[level] = messages;
+        }
+        return messages;
+    }
+
     void append(QueueEntry entry) {
-        if (ring == null) {
-            ring = new QueueEntry[SMALLEST_RING];
-        } else if (tail - head == ring.length) {
-            resize(inRing * 2 > ring.length ? ring.length * 2 : ring.length);
-        }
-        entry.slot = tail;
-        entry.inRing = true;
-        ring[(int) (tail++ & (ring.length - 1))] = entry;
-        inRing++;
+        levelFor(entry).append(entry);
+        size++;
+        residentBytes += entry.message.sizeBytes();
     }
 
-    void restore(QueueEntry entry) {
-        if (returned == null) {
-            returned = new TreeMap<>();
-        }
-        entry.inRing = false;
-        returned.put(entry.sequence, entry);
-    }
-
-    /** Returns the first entry, or null. */
-    QueueEntry first() {
-        QueueEntry fromRing = inRing == 0 ? null : ring[(int) (head & (ring.length - 1))];
-        if (returned == null || returned.isEmpty()) {
-            return fromRing;
-        }
-        QueueEntry fromReturned = returned.firstEntry().getValue();
-        return fromRing == null || fromReturned.sequence < fromRing.sequence ? fromReturned : fromRing;
-    }
-
-    /** Returns the entry with this sequence number, or null. */
-    QueueEntry find(long sequence) {
-        QueueEntry fromReturned = returned == null ? null : returned.get(sequence);
-        if (fromReturned != null) {
-            return fromReturned;
-        }
-        for (long slot = firstSlot(sequence); slot < tail; slot++) {
-            QueueEntry entry = ring[(int) (slot & (ring.length - 1))];
-            if (entry != null) {
-                return entry.sequence == sequence ? entry : null;
-            }
-        }
-        return null;
-    }
-
-    /** Returns the first entry at or after {@code from} that the consumer accepts; null after {@code max} misses. */
-    QueueEntry firstFor(QueueConsumer consumer, long from, int most) {
-        looks = 0;
-        stoppedAt = Long.MAX_VALUE;
-        Iterator<QueueEntry> back = returned == null || returned.isEmpty()
-                ? Collections.emptyIterator()
-                : returned.tailMap(from, true).values().iterator();
-        QueueEntry fromReturned = back.hasNext() ? back.next() : null;
-        long slot = firstSlot(from);
-        while (true) {
-            while (slot < tail && ring[(int) (slot & (ring.length - 1))] == null) {
-                slot++;
-            }
-            QueueEntry fromRing = slot < tail ? ring[(int) (slot & (ring.length - 1))] : null;
-            boolean isFromRing =
-                    fromReturned == null || fromRing != null && fromRing.sequence < fromReturned.sequence;
-            QueueEntry entry = isFromRing ? fromRing : fromReturned;
-            if (entry == null) {
-                return null;
-            }
-            if (looks == most) {
-                stoppedAt = entry.sequence;
-                return null;
-            }
-            looks++;
-            if (consumer.accepts(entry)) {
-                return entry;
-            }
-            if (isFromRing) {
-                slot++;
-            } else {
-                fromReturned = back.hasNext() ? back.next() : null;
-            }
-        }
-    }
-
-    /** Returns the number of entries that the last {@link #firstFor} examined. */
-    int looks() {
-        return looks;
-    }
-
-    /** Returns the sequence number at which the last {@link #firstFor} gave up, else {@link Long#MAX_VALUE}. */
-    long stoppedAt() {
-        return stoppedAt;
-    }
-
-    /** Binary search for the slot where sequence numbers of {@code from} and above start. */
-    private long firstSlot(long from) {
-        long low = head;
-        long high = tail;
-        while (low < high) {
-            long middle = (low + high) >>> 1;
-            long slot = middle;
-            while (slot < high && ring[(int) (slot & (ring.length - 1))] == null) {
-                slot++;
-            }
-            if (slot < high && ring[(int) (slot & (ring.length - 1))].sequence < from) {
-                low = slot + 1;
-            } else {
-                high = middle;
-            }
-        }
-        return low;
+    void requeue(QueueEntry entry) {
+        levelFor(entry).requeue(entry);
+        size++;
+        residentBytes += entry.message.sizeBytes();
     }
 
     void remove(QueueEntry entry) {
-        if (!entry.inRing) {
-            returned.remove(entry.sequence);
-            return;
-        }
-        entry.inRing = false;
-        ring[(int) (entry.slot & (ring.length - 1))] = null;
-        inRing--;
-        if (entry.slot == head) {
-            skipHoles();
-        }
-        if (ring.length > SMALLEST_RING && inRing < ring.length / 8) {
-            resize(Math.max(SMALLEST_RING, ring.length / 4));
-        }
+        levels[level(entry)].remove(entry);
+        size--;
+        residentBytes -= entry.message.sizeBytes();
     }
 
-    /** Returns the newest entry; null if there is none, or if it was requeued and those are not included. */
-    QueueEntry last(boolean returnedToo) {
-        QueueEntry fromReturned = returned == null || returned.isEmpty() ? null : returned.lastEntry().getValue();
-        if (inRing == 0) {
-            return returnedToo ? fromReturned : null;
+    /** Returns the next entry to deliver; null if there is none or it is paged. */
+    QueueEntry first() {
+        if (size == 0) {
+            return null;
         }
-        while (ring[(int) (tail - 1 & (ring.length - 1))] == null) {
-            tail--;
-        }
-        QueueEntry fromRing = ring[(int) (tail - 1 & (ring.length - 1))];
-        if (fromReturned == null || fromReturned.sequence < fromRing.sequence) {
-            return fromRing;
-        }
-        return returnedToo ? fromReturned : null;
+        return first(highest());
     }
 
-    /** Visits all entries in no particular order. */
-    void forEach(java.util.function.Consumer<QueueEntry> each) {
-        for (long slot = head; slot < tail; slot++) {
-            QueueEntry entry = ring[(int) (slot & (ring.length - 1))];
-            if (entry != null) {
-                each.accept(entry);
+    /** Returns a level's resident messages; null if it never had any. */
+    ResidentMessageList residents(int level) {
+        return levels[level];
+    }
+
+    /** Returns the resident entry with this sequence number, or null. */
+    QueueEntry find(int level, long sequence) {
+        return levels[level] == null ? null : levels[level].find(sequence);
+    }
+
+    /** Returns the level head that expires first, or null. */
+    QueueEntry firstToExpire() {
+        QueueEntry soonest = null;
+        for (int level = 0; level <= highest; level++) {
+            QueueEntry first = levels[level] == null ? null : levels[level].first();
+            if (first != null
+                    && first.expiresAtMillis != QueueEntry.NEVER
+                    && (soonest == null || first.expiresAtMillis < soonest.expiresAtMillis)) {
+                soonest = first;
             }
         }
-        if (returned != null) {
-            returned.values().forEach(each);
-        }
-    }
-
-    private void skipHoles() {
-        if (inRing == 0) {
-            head = tail;
-            return;
-        }
-        while (ring[(int) (head & (ring.length - 1))] == null) {
-            head++;
-        }
-    }
-
-    private void resize(int length) {
-        QueueEntry[] next = new QueueEntry[length];
-        int count = 0;
-        for (long slot = head; slot < tail; slot++) {
-            QueueEntry entry = ring[(int) (slot & (ring.length - 1))];
-            if (entry != null) {
-                entry.slot = count;
-                next[count++] = entry;
-            }
-        }
-        ring = next;
-        head = 0;
-        tail = count;
-    }
-
-    void clear() {
-        if (ring != null) {
-            Arrays.fill(ring, null);
-        }
-        ring = null;
-        returned = null;
-        head = 0;
-        tail = 0;
-        inRing = 0;
+        return soonest;
     }
 }

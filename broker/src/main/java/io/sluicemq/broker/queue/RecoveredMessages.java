@@ -1,7 +1,7 @@
 package io.sluicemq.broker.queue;
 
 import io.sluicemq.api.Message;
-import io.sluicemq.broker.journal.BadRecord;
+import io.sluicemq.broker.journal.MalformedRecordException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -19,23 +19,23 @@ public final class RecoveredMessages {
     private static final long MISSING = -1;
 
     private final QueueOptions options;
-    private final Backlog[] levels;
+    private final PagedIndex[] levels;
     private final int[] expiring;
-    private List<Delayed> delayed = new ArrayList<>(0);
+    private List<ScheduledMessage> scheduled = new ArrayList<>(0);
     private final LongHashSet removed = new LongHashSet();
     /** Positions that may be in both the checkpoint and the replay. */
-    private final LongHashSet perhapsTwice = new LongHashSet();
+    private final LongHashSet possibleDuplicates = new LongHashSet();
     private Map<Long, Integer> failed = new HashMap<>();
-    private long deliveredUpTo = QueueEntry.NOT_LOGGED;
+    private long deliveredUpTo = QueueEntry.NOT_JOURNALED;
 
     public RecoveredMessages(QueueOptions options) {
         this.options = options;
-        this.levels = new Backlog[options.maxPriority() + 1];
+        this.levels = new PagedIndex[options.maxPriority() + 1];
         this.expiring = new int[levels.length];
     }
 
     /** Adds a replayed message. {@code notBeforeMillis} is its delivery time in epoch milliseconds, or 0. */
-    public void published(
+    public void onPublished(
             long position, int share, int headerBytes, int bodyBytes, int priority, long publishedMillis,
             long ttlMillis, long notBeforeMillis) {
         long ttl = options.messageTtlMillis();
@@ -45,7 +45,7 @@ public final class RecoveredMessages {
         long expiresAt = ttl == QueueOptions.NONE ? QueueEntry.NEVER : publishedMillis + ttl;
         int level = Math.min(priority, levels.length - 1);
         if (notBeforeMillis > publishedMillis) {
-            delayed.add(new Delayed(
+            scheduled.add(new ScheduledMessage(
                     level, position, share, headerBytes, bodyBytes, expiresAt, notBeforeMillis, null, null));
         } else {
             add(level, position, share, headerBytes, bodyBytes, expiresAt);
@@ -53,27 +53,27 @@ public final class RecoveredMessages {
     }
 
     /** Marks a message that may be in the checkpoint although a later record publishes it. */
-    public void perhapsTwice(long position) {
-        perhapsTwice.add(position);
+    public void markPossibleDuplicate(long position) {
+        possibleDuplicates.add(position);
     }
 
     private void add(
             int level, long position, int share, int headerBytes, int bodyBytes, long expiresAtMillis) {
         if (levels[level] == null) {
-            levels[level] = new Backlog();
+            levels[level] = new PagedIndex();
         }
         levels[level].append(position, share, headerBytes, bodyBytes, expiresAtMillis, null);
     }
 
-    public void removed(long position) {
+    public void onRemoved(long position) {
         removed.add(position);
     }
 
-    public void delivered(long upTo) {
+    public void onDelivered(long upTo) {
         deliveredUpTo = Math.max(deliveredUpTo, upTo);
     }
 
-    public void failed(long position, int deliveries) {
+    public void onDeliveryFailed(long position, int deliveries) {
         failed.put(position, deliveries);
     }
 
@@ -88,105 +88,105 @@ public final class RecoveredMessages {
         return kind == QueueSnapshot.HEAD
                 || kind == QueueSnapshot.ENTRIES
                 || kind == QueueSnapshot.ENTRIES_WITHOUT_HEADERS
-                || kind == QueueSnapshot.DELAYED;
+                || kind == QueueSnapshot.SCHEDULED;
     }
 
     /** Loads a section of the checkpoint at position {@code checkpoint}; later messages may be replayed again. */
-    public void restore(ByteBuffer section, long checkpoint) throws BadRecord {
+    public void restore(ByteBuffer section, long checkpoint) throws MalformedRecordException {
         int kind = section.get();
         section.getLong();
         if (kind == QueueSnapshot.HEAD) {
-            delivered(section.getLong());
-            for (int left = section.getInt(); left > 0; left--) {
-                failed(section.getLong(), section.getInt());
+            onDelivered(section.getLong());
+            for (int remaining = section.getInt(); remaining > 0; remaining--) {
+                onDeliveryFailed(section.getLong(), section.getInt());
             }
             return;
         }
-        if (kind == QueueSnapshot.DELAYED) {
-            for (int left = section.getInt(); left > 0; left--) {
-                Delayed entry = Delayed.decode(checked(section.getShort()), section);
-                delayed.add(entry);
-                if (entry.place >= checkpoint) {
-                    perhapsTwice(entry.place);
+        if (kind == QueueSnapshot.SCHEDULED) {
+            for (int remaining = section.getInt(); remaining > 0; remaining--) {
+                ScheduledMessage entry = ScheduledMessage.decode(checked(section.getShort()), section);
+                scheduled.add(entry);
+                if (entry.location >= checkpoint) {
+                    markPossibleDuplicate(entry.location);
                 }
             }
             return;
         }
         int level = checked(section.getShort());
-        EntryBlock.decode(
+        IndexBlockCodec.decode(
                 section, kind == QueueSnapshot.ENTRIES, (position, share, headerBytes, bodyBytes, expires, message) -> {
                     add(level, position, share, headerBytes, bodyBytes, expires);
                     if (position >= checkpoint) {
-                        perhapsTwice(position);
+                        markPossibleDuplicate(position);
                     }
                 });
     }
 
-    private int checked(int level) throws BadRecord {
+    private int checked(int level) throws MalformedRecordException {
         if (level < 0 || level >= levels.length) {
-            throw new BadRecord("invalid priority " + level + " in checkpoint of a queue with " + levels.length + " levels");
+            throw new MalformedRecordException("invalid priority " + level + " in checkpoint of a queue with " + levels.length + " levels");
         }
         return level;
     }
 
-    public interface Kept {
+    public interface RecordRetainer {
 
         /** Retains a surviving message's journal record; returns false if the record no longer exists. */
-        boolean keep(long position, int share);
+        boolean retain(long position, int share);
     }
 
     /** Applies removals and moves and drops duplicates. {@code moves} is negative for an unmoved record. */
-    public void finish(LongUnaryOperator moves, boolean anyMoves, Kept out) {
-        LongHashSet twice = new LongHashSet();
-        perhapsTwice.forEachLong(position -> twice.add(lastOf(position, moves)));
+    public void finish(LongUnaryOperator moves, boolean anyMoves, RecordRetainer out) {
+        LongHashSet duplicates = new LongHashSet();
+        possibleDuplicates.forEachLong(position -> duplicates.add(finalPosition(position, moves)));
         Map<Long, Integer> stillFailed = new HashMap<>();
         LongHashSet seen = new LongHashSet();
         for (int level = 0; level < levels.length; level++) {
-            Backlog found = levels[level];
+            PagedIndex found = levels[level];
             if (found == null) {
                 continue;
             }
-            boolean asItIs = removed.isEmpty() && !anyMoves && twice.isEmpty();
+            boolean unchanged = removed.isEmpty() && !anyMoves && duplicates.isEmpty();
             LongHashSet lost = new LongHashSet();
-            Backlog left = asItIs ? found : new Backlog();
+            PagedIndex remaining = unchanged ? found : new PagedIndex();
             int[] count = expiring;
-            int here = level;
+            int priority = level;
             found.forEach((position, share, headerBytes, bodyBytes, expires, message) -> {
-                long at = asItIs ? position : lastOf(position, moves);
-                if (at == MISSING || twice.contains(at) && !seen.add(at)) {
+                long at = unchanged ? position : finalPosition(position, moves);
+                if (at == MISSING || duplicates.contains(at) && !seen.add(at)) {
                     return;
                 }
-                if (!out.keep(at, share)) {
+                if (!out.retain(at, share)) {
                     lost.add(at);
                     return;
                 }
                 if (expires != QueueEntry.NEVER) {
-                    count[here]++;
+                    count[priority]++;
                 }
                 if (at != position && position <= deliveredUpTo) {
                     stillFailed.put(at, 0); // the new position no longer implies that it was delivered
                 }
-                if (!asItIs) {
-                    left.append(at, share, headerBytes, bodyBytes, expires, null);
+                if (!unchanged) {
+                    remaining.append(at, share, headerBytes, bodyBytes, expires, null);
                 }
             });
-            levels[level] = asItIs && !lost.isEmpty() ? without(lost, found) : left;
+            levels[level] = unchanged && !lost.isEmpty() ? without(lost, found) : remaining;
         }
         // After the ready messages, so that one that was already due is not scheduled again.
-        List<Delayed> stillDelayed = new ArrayList<>(delayed.size());
-        for (Delayed entry : delayed) {
-            long at = lastOf(entry.place, moves);
-            if (at != MISSING && (!twice.contains(at) || seen.add(at)) && out.keep(at, entry.share)) {
-                if (at != entry.place && entry.place <= deliveredUpTo) {
+        List<ScheduledMessage> stillScheduled = new ArrayList<>(scheduled.size());
+        for (ScheduledMessage entry : scheduled) {
+            long at = finalPosition(entry.location, moves);
+            if (at != MISSING && (!duplicates.contains(at) || seen.add(at)) && out.retain(at, entry.share)) {
+                if (at != entry.location && entry.location <= deliveredUpTo) {
                     stillFailed.put(at, 0);
                 }
-                entry.place = at;
-                stillDelayed.add(entry);
+                entry.location = at;
+                stillScheduled.add(entry);
             }
         }
-        delayed = stillDelayed;
+        scheduled = stillScheduled;
         failed.forEach((position, deliveries) -> {
-            long at = lastOf(position, moves);
+            long at = finalPosition(position, moves);
             if (at != MISSING) {
                 stillFailed.merge(at, deliveries, Math::max);
             }
@@ -194,17 +194,17 @@ public final class RecoveredMessages {
         failed = stillFailed;
     }
 
-    private static Backlog without(LongHashSet lost, Backlog found) {
-        Backlog left = new Backlog();
+    private static PagedIndex without(LongHashSet lost, PagedIndex found) {
+        PagedIndex remaining = new PagedIndex();
         found.forEach((position, share, headerBytes, bodyBytes, expires, message) -> {
             if (!lost.contains(position)) {
-                left.append(position, share, headerBytes, bodyBytes, expires, null);
+                remaining.append(position, share, headerBytes, bodyBytes, expires, null);
             }
         });
-        return left;
+        return remaining;
     }
 
-    private long lastOf(long position, LongUnaryOperator moves) {
+    private long finalPosition(long position, LongUnaryOperator moves) {
         long at = position;
         while (true) {
             if (removed.contains(at)) {
@@ -218,12 +218,12 @@ public final class RecoveredMessages {
         }
     }
 
-    Backlog level(int level) {
+    PagedIndex level(int level) {
         return levels[level];
     }
 
-    List<Delayed> delayed() {
-        return delayed;
+    List<ScheduledMessage> scheduled() {
+        return scheduled;
     }
 
     int expiring(int level) {
@@ -239,9 +239,9 @@ public final class RecoveredMessages {
     }
 
     public long size() {
-        long count = delayed.size();
-        for (Backlog backlog : levels) {
-            count += backlog == null ? 0 : backlog.size();
+        long count = scheduled.size();
+        for (PagedIndex index : levels) {
+            count += index == null ? 0 : index.size();
         }
         return count;
     }

@@ -8,7 +8,7 @@ import java.util.Objects;
  * @param routingKey interpreted by the exchange type; may be empty but not null
  * @param arguments the criteria of a headers exchange; for other types they only distinguish bindings
  */
-public record Binding(String source, Kind kind, String destination, String routingKey, Arguments arguments) {
+public record Binding(String source, Kind kind, String destination, String routingKey, RoutingArguments arguments) {
 
     /** The type of the destination. */
     public enum Kind {
@@ -24,19 +24,19 @@ public record Binding(String source, Kind kind, String destination, String routi
         Objects.requireNonNull(arguments);
     }
 
-    public static Binding toQueue(String exchange, String queue, String routingKey, Arguments arguments) {
+    public static Binding toQueue(String exchange, String queue, String routingKey, RoutingArguments arguments) {
         return new Binding(exchange, Kind.QUEUE, queue, routingKey, arguments);
     }
 
     public static Binding toQueue(String exchange, String queue, String routingKey) {
-        return toQueue(exchange, queue, routingKey, Arguments.NONE);
+        return toQueue(exchange, queue, routingKey, RoutingArguments.NONE);
     }
 
-    public static Binding toExchange(String source, String destination, String routingKey, Arguments arguments) {
+    public static Binding toExchange(String source, String destination, String routingKey, RoutingArguments arguments) {
         return new Binding(source, Kind.EXCHANGE, destination, routingKey, arguments);
     }
 
     public static Binding toExchange(String source, String destination, String routingKey) {
-        return toExchange(source, destination, routingKey, Arguments.NONE);
+        return toExchange(source, destination, routingKey, RoutingArguments.NONE);
     }
 }

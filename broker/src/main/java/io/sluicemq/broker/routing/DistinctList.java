@@ -8,9 +8,9 @@ import java.util.Arrays;
  */
 final class DistinctList<T> {
 
-    private static final int FEW = 8;
+    private static final int MAX_LINEAR = 8;
 
-    private Object[] items = new Object[FEW];
+    private Object[] items = new Object[MAX_LINEAR];
     private int size;
 
     /** Open-addressing table of item index + 1, or 0 if free. Only the first {@code mask + 1} slots are used. */
@@ -30,7 +30,7 @@ final class DistinctList<T> {
 
     /** Returns false if the item is already present. */
     boolean add(T item) {
-        if (size < FEW) {
+        if (size < MAX_LINEAR) {
             for (int i = 0; i < size; i++) {
                 if (items[i] == item) {
                     return false;

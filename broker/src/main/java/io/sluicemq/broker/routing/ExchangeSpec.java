@@ -17,7 +17,7 @@ public record ExchangeSpec(
         boolean autoDelete,
         boolean internal,
         String alternate,
-        Arguments arguments) {
+        RoutingArguments arguments) {
 
     public ExchangeSpec {
         Objects.requireNonNull(name);
@@ -26,28 +26,28 @@ public record ExchangeSpec(
     }
 
     public static ExchangeSpec durable(String name, ExchangeType type) {
-        return new ExchangeSpec(name, type, true, false, false, null, Arguments.NONE);
+        return new ExchangeSpec(name, type, true, false, false, null, RoutingArguments.NONE);
     }
 
     /**
      * Returns the first conflict with a redeclaration, or null. As in RabbitMQ, the alternate exchange is the only
      * argument compared.
      */
-    Refusal.Inequivalent differenceTo(ExchangeSpec requested) {
+    RoutingChangeError.Inequivalent differenceTo(ExchangeSpec requested) {
         if (type != requested.type) {
-            return new Refusal.Inequivalent(name, "type", type.label(), requested.type.label());
+            return new RoutingChangeError.Inequivalent(name, "type", type.label(), requested.type.label());
         }
         if (durable != requested.durable) {
-            return new Refusal.Inequivalent(name, "durable", durable, requested.durable);
+            return new RoutingChangeError.Inequivalent(name, "durable", durable, requested.durable);
         }
         if (autoDelete != requested.autoDelete) {
-            return new Refusal.Inequivalent(name, "auto_delete", autoDelete, requested.autoDelete);
+            return new RoutingChangeError.Inequivalent(name, "auto_delete", autoDelete, requested.autoDelete);
         }
         if (internal != requested.internal) {
-            return new Refusal.Inequivalent(name, "internal", internal, requested.internal);
+            return new RoutingChangeError.Inequivalent(name, "internal", internal, requested.internal);
         }
         if (!Objects.equals(alternate, requested.alternate)) {
-            return new Refusal.Inequivalent(name, "alternate-exchange", alternate, requested.alternate);
+            return new RoutingChangeError.Inequivalent(name, "alternate-exchange", alternate, requested.alternate);
         }
         return null;
     }

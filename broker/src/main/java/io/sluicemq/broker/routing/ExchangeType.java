@@ -6,33 +6,33 @@ public enum ExchangeType {
     DIRECT("direct") {
         @Override
         <Q> BindingIndex<Q> emptyIndex() {
-            return DirectIndex.empty();
+            return DirectBindingIndex.empty();
         }
     },
     /** Matches every binding. */
     FANOUT("fanout") {
         @Override
         <Q> BindingIndex<Q> emptyIndex() {
-            return FanoutIndex.empty();
+            return FanoutBindingIndex.empty();
         }
     },
     /** Matches the routing key against wildcard patterns. */
     TOPIC("topic") {
         @Override
         <Q> BindingIndex<Q> emptyIndex() {
-            return TopicIndex.empty();
+            return TopicBindingIndex.empty();
         }
     },
     /** Matches message headers against binding arguments. */
     HEADERS("headers") {
         @Override
         <Q> BindingIndex<Q> emptyIndex() {
-            return HeadersIndex.empty();
+            return HeadersBindingIndex.empty();
         }
 
         @Override
-        Refusal refusalOf(Arguments bindingArguments) {
-            return HeaderCriteria.refusalOf(bindingArguments);
+        RoutingChangeError validate(RoutingArguments bindingArguments) {
+            return HeaderCriteria.validate(bindingArguments);
         }
     };
 
@@ -48,7 +48,7 @@ public enum ExchangeType {
     }
 
     /** Returns the type with this protocol name, or null. */
-    public static ExchangeType labelled(String label) {
+    public static ExchangeType fromLabel(String label) {
         for (ExchangeType type : values()) {
             if (type.label.equals(label)) {
                 return type;
@@ -60,7 +60,7 @@ public enum ExchangeType {
     abstract <Q> BindingIndex<Q> emptyIndex();
 
     /** Returns null if the binding arguments are valid for this type. */
-    Refusal refusalOf(Arguments bindingArguments) {
+    RoutingChangeError validate(RoutingArguments bindingArguments) {
         return null;
     }
 }

@@ -28,20 +28,20 @@ final class HeaderCriteria {
     }
 
     /** Returns null if the arguments are valid. */
-    static Refusal refusalOf(Arguments arguments) {
-        Map<String, Object> map = arguments.comparableMap();
+    static RoutingChangeError validate(RoutingArguments arguments) {
+        Map<String, Object> map = arguments.normalizedMap();
         if (!map.containsKey(MATCH)) {
             return null;
         }
         return map.get(MATCH) instanceof String match && MATCHES.contains(match)
                 ? null
-                : new Refusal.InvalidArgument(
+                : new RoutingChangeError.InvalidArgument(
                         MATCH, arguments.asMap().get(MATCH), "all, any, all-with-x or any-with-x");
     }
 
     /** The arguments must have been validated. */
-    static HeaderCriteria of(Arguments arguments) {
-        Map<String, Object> map = arguments.comparableMap();
+    static HeaderCriteria of(RoutingArguments arguments) {
+        Map<String, Object> map = arguments.normalizedMap();
         Object match = map.getOrDefault(MATCH, "all");
         boolean withX = match.equals("all-with-x") || match.equals("any-with-x");
         String[] names = map.keySet().stream()
@@ -79,7 +79,7 @@ final class HeaderCriteria {
                 if (!headers.containsKey(names[i])) {
                     return false;
                 }
-            } else if (!values[i].equals(Arguments.comparable(headers.get(names[i])))) {
+            } else if (!values[i].equals(RoutingArguments.normalize(headers.get(names[i])))) {
                 return false;
             }
         }

@@ -20,7 +20,7 @@ public final class RouteSet<Q> {
 
     private int reachedCount;
 
-    private final TopicWalk<Q> topicWalk = new TopicWalk<>();
+    private final TopicMatcher<Q> topicMatcher = new TopicMatcher<>();
 
     public int size() {
         return queues.size();
@@ -48,12 +48,12 @@ public final class RouteSet<Q> {
         reachedCount = 0;
     }
 
-    void addAll(Targets<Q> targets) {
-        Bag<Q> all = targets.queues;
+    void addAll(BindingTargets<Q> targets) {
+        ImmutableMultiset<Q> all = targets.queues;
         for (int i = 0; i < all.chunkCount(); i++) {
             queues.addAll(all.chunk(i));
         }
-        Bag<String> exchanges = targets.exchanges;
+        ImmutableMultiset<String> exchanges = targets.exchanges;
         for (int i = 0; i < exchanges.chunkCount(); i++) {
             for (Object name : exchanges.chunk(i)) {
                 reach((String) name);
@@ -82,7 +82,7 @@ public final class RouteSet<Q> {
         return visited;
     }
 
-    TopicWalk<Q> topicWalk() {
-        return topicWalk;
+    TopicMatcher<Q> topicMatcher() {
+        return topicMatcher;
     }
 }

@@ -8,7 +8,7 @@ import java.util.Set;
 /**
  * An immutable snapshot of a virtual host's exchanges, queues and bindings. A single writer derives each table from the
  * previous one by structural sharing, and any event loop may route with any table. Invalid client requests return an
- * {@link Outcome} instead of throwing.
+ * {@link RoutingChangeResult} instead of throwing.
  *
  * <p>Cached routes are valid for the same table instance; across tables, compare the {@link #routeStamp}.
  *
@@ -187,17 +187,17 @@ public final class RoutingTable<Q> {
     }
 
     /** Declares an exchange. Idempotent; rejects the default exchange and conflicting redeclarations. */
-    public Outcome<Q> declareExchange(ExchangeSpec spec) {
+    public RoutingChangeResult<Q> declareExchange(ExchangeSpec spec) {
         if (spec.name().equals(DEFAULT)) {
-            return new Outcome.Refused<>(new Refusal.DefaultExchange());
+            return new RoutingChangeResult.Rejected<>(new RoutingChangeError.DefaultExchange());
         }
         Exchange<Q> existing = exchange(spec.name());
         if (existing == null) {
-            return new Outcome.Applied<>(new RoutingTable<>(
+            return new RoutingChangeResult.Applied<>(new RoutingTable<>(
                     exchanges.put(spec.name(), Exchange.of(spec)), queues, toQueues, toExchanges));
         }
-        Refusal difference = existing.spec().differenceTo(spec);
-        return difference == null ? new Outcome.Unchanged<>(this) : new Outcome.Refused<>(difference);
+        RoutingChangeError difference = existing.spec().differenceTo(spec);
+        return difference == null ? new RoutingChangeResult.Unchanged<>(this) : new RoutingChangeResult.Rejected<>(difference);
     }
 
     /**
@@ -205,78 +205,78 @@ public final class RoutingTable<Q> {
      *
      * @param ifUnused whether to reject the request if the exchange has outgoing bindings
      */
-    public Outcome<Q> deleteExchange(String name, boolean ifUnused) {
+    public RoutingChangeResult<Q> deleteExchange(String name, boolean ifUnused) {
         if (name.equals(DEFAULT)) {
-            return new Outcome.Refused<>(new Refusal.DefaultExchange());
+            return new RoutingChangeResult.Rejected<>(new RoutingChangeError.DefaultExchange());
         }
         Exchange<Q> exchange = exchange(name);
         if (exchange == null) {
-            return new Outcome.Unchanged<>(this);
+            return new RoutingChangeResult.Unchanged<>(this);
         }
         if (PREDECLARED_NAMES.contains(name)) {
-            return new Outcome.Refused<>(new Refusal.Predeclared(name));
+            return new RoutingChangeResult.Rejected<>(new RoutingChangeError.Predeclared(name));
         }
         if (ifUnused && exchange.bindingCount() > 0) {
-            return new Outcome.Refused<>(new Refusal.InUse(name));
+            return new RoutingChangeResult.Rejected<>(new RoutingChangeError.InUse(name));
         }
-        Removal<Q> removal = removal();
-        removal.exchange(name);
+        CascadingRemoval<Q> removal = removal();
+        removal.removeExchange(name);
         return removal.applied();
     }
 
     /** Adds a queue. Idempotent; rejected if a different queue has the name. */
-    public Outcome<Q> addQueue(String name, Q queue) {
+    public RoutingChangeResult<Q> addQueue(String name, Q queue) {
         Q existing = queue(name);
         if (existing != null) {
             return existing == queue
-                    ? new Outcome.Unchanged<>(this)
-                    : new Outcome.Refused<>(new Refusal.QueueNameTaken(name));
+                    ? new RoutingChangeResult.Unchanged<>(this)
+                    : new RoutingChangeResult.Rejected<>(new RoutingChangeError.QueueNameTaken(name));
         }
-        return new Outcome.Applied<>(
+        return new RoutingChangeResult.Applied<>(
                 new RoutingTable<>(exchanges, queues.put(name, queue), toQueues, toExchanges));
     }
 
     /** Removes a queue in time proportional to its bindings, cascading to auto-delete exchanges. Idempotent. */
-    public Outcome<Q> removeQueue(String name) {
+    public RoutingChangeResult<Q> removeQueue(String name) {
         if (!queues.containsKey(name)) {
-            return new Outcome.Unchanged<>(this);
+            return new RoutingChangeResult.Unchanged<>(this);
         }
-        Removal<Q> removal = removal();
-        removal.queue(name);
+        CascadingRemoval<Q> removal = removal();
+        removal.removeQueue(name);
         return removal.applied();
     }
 
     /** Adds a binding. Idempotent; rejects a missing endpoint, the default exchange and invalid arguments. */
-    public Outcome<Q> bind(Binding binding) {
+    public RoutingChangeResult<Q> bind(Binding binding) {
         if (touchesDefault(binding)) {
-            return new Outcome.Refused<>(new Refusal.DefaultExchange());
+            return new RoutingChangeResult.Rejected<>(new RoutingChangeError.DefaultExchange());
         }
         Exchange<Q> source = exchange(binding.source());
         if (source == null) {
-            return new Outcome.Refused<>(new Refusal.NoSuchExchange(binding.source()));
+            return new RoutingChangeResult.Rejected<>(new RoutingChangeError.NoSuchExchange(binding.source()));
         }
         Q queue = null;
         switch (binding.kind()) {
             case QUEUE -> {
                 queue = queue(binding.destination());
                 if (queue == null) {
-                    return new Outcome.Refused<>(new Refusal.NoSuchQueue(binding.destination()));
+                    return new RoutingChangeResult.Rejected<>(new RoutingChangeError.NoSuchQueue(binding.destination()));
                 }
             }
             case EXCHANGE -> {
                 if (exchange(binding.destination()) == null) {
-                    return new Outcome.Refused<>(new Refusal.NoSuchExchange(binding.destination()));
+                    return new RoutingChangeResult.Rejected<>(new RoutingChangeError.NoSuchExchange(binding.destination()));
                 }
             }
         }
-        Refusal refusal = source.type().refusalOf(binding.arguments());
-        if (refusal != null) {
-            return new Outcome.Refused<>(refusal);
+        RoutingChangeError error = source.type().validate(binding.arguments());
+        if (error != null) {
+            return new RoutingChangeResult.Rejected<>(error);
         }
         if (source.has(binding)) {
-            return new Outcome.Unchanged<>(this);
+            return new RoutingChangeResult.Unchanged<>(this);
         }
-        return new Outcome.Applied<>(
+        return new RoutingChangeResult.Applied<>(
                 switch (binding.kind()) {
                     case QUEUE ->
                         new RoutingTable<>(
@@ -300,16 +300,16 @@ public final class RoutingTable<Q> {
     }
 
     /** Removes a binding, cascading to an auto-delete source. Idempotent; rejects the default exchange. */
-    public Outcome<Q> unbind(Binding binding) {
+    public RoutingChangeResult<Q> unbind(Binding binding) {
         if (touchesDefault(binding)) {
-            return new Outcome.Refused<>(new Refusal.DefaultExchange());
+            return new RoutingChangeResult.Rejected<>(new RoutingChangeError.DefaultExchange());
         }
         Exchange<Q> source = exchange(binding.source());
         if (source == null || !source.has(binding)) {
-            return new Outcome.Unchanged<>(this);
+            return new RoutingChangeResult.Unchanged<>(this);
         }
-        Removal<Q> removal = removal();
-        removal.binding(binding);
+        CascadingRemoval<Q> removal = removal();
+        removal.removeBinding(binding);
         return removal.applied();
     }
 
@@ -318,7 +318,7 @@ public final class RoutingTable<Q> {
                 || binding.kind() == Binding.Kind.EXCHANGE && binding.destination().equals(DEFAULT);
     }
 
-    private Removal<Q> removal() {
-        return new Removal<>(exchanges, queues, toQueues, toExchanges);
+    private CascadingRemoval<Q> removal() {
+        return new CascadingRemoval<>(exchanges, queues, toQueues, toExchanges);
     }
 }

@@ -1,15 +1,15 @@
 package io.sluicemq.broker.engine;
 
-import static io.sluicemq.broker.engine.StoredTestBroker.persistent;
+import static io.sluicemq.broker.engine.JournaledTestBroker.persistent;
 import static io.sluicemq.broker.engine.TestBroker.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.Client;
+import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
-import io.sluicemq.store.Log;
+import io.sluicemq.store.Journal;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -18,10 +18,10 @@ import org.junit.jupiter.api.Test;
 /** Checkpoints with messages in flight between queues, and with records moved by compaction. */
 class CheckpointTest {
 
-    private static final StoredTestBroker.Setup TIGHT = new StoredTestBroker.Setup(
-            2, StoredTestBroker.SMALL.withBuffers(2, 1024).withSegmentBytes(8 << 10).withMaxRecordBytes(4096));
-    private static final StoredTestBroker.Setup MOVING = new StoredTestBroker.Setup(
-            2, StoredTestBroker.SMALL.withSegmentBytes(8 << 10).withBuffers(4, 4096).withCompaction(0.5, 1 << 30));
+    private static final JournaledTestBroker.Setup TIGHT = new JournaledTestBroker.Setup(
+            2, JournaledTestBroker.SMALL.withBuffers(2, 1024).withSegmentBytes(8 << 10).withMaxRecordBytes(4096));
+    private static final JournaledTestBroker.Setup MOVING = new JournaledTestBroker.Setup(
+            2, JournaledTestBroker.SMALL.withSegmentBytes(8 << 10).withBuffers(4, 4096).withCompaction(0.5, 1 << 30));
     private static final Map<String, Object> TO_DEAD =
             Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", "dead");
     private static final String PADDING = "x".repeat(200);
@@ -29,7 +29,7 @@ class CheckpointTest {
     /** Power fails after a checkpoint while dead-lettering is blocked; the messages recover in the source queue. */
     @Test
     void shouldKeepTheSourceMessageWhileDeadLetteringIsBlocked() {
-        StoredTestBroker broker = StoredTestBroker.open(TIGHT);
+        JournaledTestBroker broker = JournaledTestBroker.open(TIGHT);
         TestClient client = broker.connect(0);
         client.declaresDurable("dead", Map.of());
         client.declaresDurable("q", TO_DEAD);
@@ -38,9 +38,9 @@ class CheckpointTest {
             client.publishes(persistent("q", "m" + i + PADDING));
             held.add(client.gets("q"));
         }
-        broker.holdDisk();
+        broker.pauseDisk();
         client.settlesAll(held, Outcome.REJECTED);
-        broker.engine.rest();
+        broker.engine.finalCheckpoint();
         broker.settle();
         // Write the checkpoint, and the journal only up to the checkpoint's start.
         long blocked = 30 - client.depth("dead");
@@ -49,7 +49,7 @@ class CheckpointTest {
             broker.workers.step("journal-checkpoints");
             broker.workers.step("journal-writer");
         }
-        StoredTestBroker after = broker.crashesAndReopens();
+        JournaledTestBroker after = broker.crashAndReopen();
         TestClient again = after.connect(0);
         assertThat(again.depth("q") + again.depth("dead")).isEqualTo(30);
         assertThat(again.depth("q")).isPositive();
@@ -57,7 +57,7 @@ class CheckpointTest {
 
     @Test
     void shouldKeepExpiredMessagesUntilDeadLettered() {
-        StoredTestBroker broker = StoredTestBroker.open(new StoredTestBroker.Setup(2).withMemory(128 << 10));
+        JournaledTestBroker broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(2).withMemory(128 << 10));
         TestClient client = broker.connect(0);
         client.declaresDurable("dead", Map.of());
         client.declaresDurable("q", TO_DEAD);
@@ -67,23 +67,23 @@ class CheckpointTest {
             }
         });
         broker.disk.failReads(true);
-        broker.passMillis(1100);
+        broker.advanceMillis(1100);
         assertThat(client.depth("q")).isLessThan(2000);
         assertThat(client.depth("q") + client.depth("dead")).isLessThan(2000);
         broker.checkpoint();
-        StoredTestBroker after = broker.crashesAndReopens();
-        after.passMillis(100);
+        JournaledTestBroker after = broker.crashAndReopen();
+        after.advanceMillis(100);
         TestClient again = after.connect(0);
         assertThat(again.depth("q")).isZero();
         assertThat(again.depth("dead")).isEqualTo(2000);
     }
 
-    private static List<Log.SegmentUse> use(StoredTestBroker broker) {
-        return broker.log().segmentUse();
+    private static List<Journal.SegmentUsage> use(JournaledTestBroker broker) {
+        return broker.log().segmentUsage();
     }
 
     /** Leaves every tenth of 200 messages unacknowledged and runs compaction. */
-    private static List<Delivery> moved(StoredTestBroker broker, TestClient client) {
+    private static List<Delivery> moved(JournaledTestBroker broker, TestClient client) {
         client.declaresDurable("q", Map.of("x-delivery-limit", 10));
         for (int i = 0; i < 200; i++) {
             client.publishes(persistent("q", "m" + i + PADDING));
@@ -102,7 +102,7 @@ class CheckpointTest {
             client.publishes(persistent("q", "late" + i));
             consumer.settles(consumer.deliveries.size() - 1, Outcome.ACCEPTED);
             broker.checkpoint();
-            broker.passMillis(2000);
+            broker.advanceMillis(2000);
         }
         client.<Void>asks(reply -> consumer.port.cancel(reply)).result();
         assertThat(use(broker).getFirst().start()).isGreaterThan(first);
@@ -112,19 +112,19 @@ class CheckpointTest {
 
     @Test
     void shouldSettleCompactedUnackedMessagesAtTheirNewPositions() {
-        StoredTestBroker broker = StoredTestBroker.open(MOVING);
+        JournaledTestBroker broker = JournaledTestBroker.open(MOVING);
         TestClient client = broker.connect(0);
         List<Delivery> left = moved(broker, client);
         client.settlesAll(left.subList(0, 5), Outcome.ACCEPTED);
         assertThat(client.<Void>asks(reply -> {
-            Client.Transaction transaction = client.client.begin();
+            BrokerSession.Transaction transaction = client.client.beginTransaction();
             transaction.settle(left.subList(5, 10), Outcome.ACCEPTED);
             transaction.commit(reply);
         }).done).isTrue();
         client.settlesAll(left.subList(10, 15), Outcome.REQUEUED);
         assertThat(broker.retainedRecords()).isEqualTo(10);
         for (int restart = 0; restart < 3; restart++) {
-            broker = broker.crashesAndReopens();
+            broker = broker.crashAndReopen();
             assertThat(broker.retainedRecords()).isEqualTo(10);
             TestClient again = broker.connect(1);
             List<Delivery> back = again.consumes("q", 0).deliveries;
@@ -140,7 +140,7 @@ class CheckpointTest {
 
     @Test
     void shouldKeepDeliveryCountsOfCompactedPagedMessages() {
-        StoredTestBroker broker = StoredTestBroker.open(MOVING);
+        JournaledTestBroker broker = JournaledTestBroker.open(MOVING);
         TestClient client = broker.connect(0);
         client.declaresDurable("q", Map.of("x-delivery-limit", 10));
         for (int i = 0; i < 200; i++) {
@@ -152,13 +152,13 @@ class CheckpointTest {
             consumer.settles(i, i % 10 == 0 ? Outcome.REQUEUED : Outcome.ACCEPTED);
         }
         // After a restart all messages are paged out.
-        broker = broker.crashesAndReopens();
+        broker = broker.crashAndReopen();
         TestClient again = broker.connect(0);
         long first = use(broker).getFirst().start();
         for (int i = 0; i < 3; i++) {
             again.publishes(persistent("q", "late" + i));
             broker.checkpoint();
-            broker.passMillis(2000);
+            broker.advanceMillis(2000);
         }
         assertThat(use(broker).getFirst().start()).isGreaterThan(first);
         for (int i = 0; i < 20; i++) {

@@ -1,16 +1,16 @@
 package io.sluicemq.broker.engine;
 
-import static io.sluicemq.broker.engine.StoredTestBroker.persistent;
+import static io.sluicemq.broker.engine.JournaledTestBroker.persistent;
 import static io.sluicemq.broker.engine.TestBroker.message;
 import static io.sluicemq.broker.engine.TestBroker.persistent;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Client;
+import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
-import io.sluicemq.broker.engine.TestBroker.Answer;
+import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import java.util.ArrayList;
@@ -26,7 +26,7 @@ class CompletionTest {
 
     private static final Map<String, Object> NO_ARGUMENTS = Map.of();
 
-    private final StoredTestBroker broker = StoredTestBroker.fresh(3);
+    private final JournaledTestBroker broker = JournaledTestBroker.fresh(3);
     private final TestClient producer = broker.connect(0);
     private final TestClient taker = broker.connect(1);
 
@@ -41,8 +41,8 @@ class CompletionTest {
     @Test
     void shouldGoOnWithOtherWorkWhileTheDiskIsBusy() {
         declare("q");
-        broker.holdDisk();
-        Answer<Void> confirmed = producer.publishesConfirmed(persistent("q", "m1"));
+        broker.pauseDisk();
+        RecordingCallback<Void> confirmed = producer.publishesConfirmed(persistent("q", "m1"));
         assertThat(confirmed.done).isFalse();
         producer.declares("transient", NO_ARGUMENTS);
         assertThat(producer.publishesConfirmed(message("", "transient", "t1")).done).isTrue();
@@ -54,15 +54,15 @@ class CompletionTest {
         assertThat(taker.settles(other.deliveries.get(0), Outcome.ACCEPTED).done).isTrue();
         assertThat(producer.depth("q")).isZero();
         assertThat(confirmed.done).isFalse();
-        broker.letDiskGo();
+        broker.resumeDisk();
         assertThat(confirmed.result()).isNull();
     }
 
     @Test
     void shouldConfirmAfterTheSyncAndNotAfterTheWrite() {
         declare("q");
-        broker.holdDisk();
-        Answer<Void> confirmed = producer.publishesConfirmed(persistent("q", "m1"));
+        broker.pauseDisk();
+        RecordingCallback<Void> confirmed = producer.publishesConfirmed(persistent("q", "m1"));
         broker.stepWriter();
         assertThat(broker.log().durable()).isLessThan(broker.log().end());
         assertThat(confirmed.done).isFalse();
@@ -77,12 +77,12 @@ class CompletionTest {
     void shouldNotConfirmBeforeAllQueuesHaveTheMessageHoweverFastTheDiskIs() {
         declare("a", "b", "c");
         List.of("a", "b", "c").forEach(queue -> producer.binds("amq.fanout", queue));
-        Answer<Void> confirmed = producer.asksLater(reply -> producer.publish(
+        RecordingCallback<Void> confirmed = producer.asksLater(reply -> producer.publish(
                 persistent("amq.fanout", "", "m"), reply));
-        producer.loop.runTurn();
+        producer.loop.runIteration();
         broker.workers.runAll();
         assertThat(broker.log().durable()).isEqualTo(broker.log().end());
-        producer.loop.runTurn();
+        producer.loop.runIteration();
         assertThat(confirmed.done).isFalse();
         broker.settle();
         assertThat(confirmed.done).isTrue();
@@ -98,7 +98,7 @@ class CompletionTest {
         producer.binds("amq.fanout", "t");
         SplittableRandom random = new SplittableRandom(seed);
         broker.schedule = random;
-        List<Answer<Void>> answers = new ArrayList<>();
+        List<RecordingCallback<Void>> answers = new ArrayList<>();
         long[] ends = new long[200];
         for (int i = 0; i < 200; i++) {
             int number = i;
@@ -128,14 +128,14 @@ class CompletionTest {
         declare("other");
         List.of("full", "other").forEach(queue -> producer.binds("amq.fanout", queue));
         producer.publishesConfirmed(persistent("amq.fanout", "", "m1")).result();
-        broker.holdDisk();
-        Answer<Void> refused = producer.publishesConfirmed(persistent("amq.fanout", "", "m2"));
+        broker.pauseDisk();
+        RecordingCallback<Void> refused = producer.publishesConfirmed(persistent("amq.fanout", "", "m2"));
         assertThat(refused.done).isFalse();
-        broker.letDiskGo();
+        broker.resumeDisk();
         assertThat(refused.error()).isInstanceOf(BrokerError.LimitReached.class);
         assertThat(producer.depth("full")).isEqualTo(1);
         assertThat(producer.depth("other")).isEqualTo(2);
-        StoredTestBroker after = broker.crashesAndReopens();
+        JournaledTestBroker after = broker.crashAndReopen();
         TestClient client = after.connect(0);
         assertThat(client.depth("full")).isEqualTo(1);
         assertThat(client.depth("other")).isEqualTo(2);
@@ -149,13 +149,13 @@ class CompletionTest {
         declare("q");
         producer.publishes(persistent("q", "m"));
         TestConsumer consumer = taker.consumes("q", 0);
-        broker.holdDisk();
-        Answer<Void> accepted = taker.settles(consumer.deliveries.get(0), Outcome.ACCEPTED);
+        broker.pauseDisk();
+        RecordingCallback<Void> accepted = taker.settles(consumer.deliveries.get(0), Outcome.ACCEPTED);
         broker.stepWriter();
         assertThat(accepted.done).isFalse();
         broker.stepWriter();
         assertThat(accepted.done).isTrue();
-        StoredTestBroker after = broker.crashesAndReopens();
+        JournaledTestBroker after = broker.crashAndReopen();
         assertThat(after.connect(0).depth("q")).isZero();
     }
 
@@ -168,14 +168,14 @@ class CompletionTest {
                 : NO_ARGUMENTS);
         producer.publishes(persistent("q", "m"));
         TestConsumer consumer = taker.consumes("q", 0);
-        broker.holdDisk();
-        Answer<Void> rejected = taker.settles(consumer.deliveries.get(0), Outcome.REJECTED);
+        broker.pauseDisk();
+        RecordingCallback<Void> rejected = taker.settles(consumer.deliveries.get(0), Outcome.REJECTED);
         assertThat(rejected.done).isFalse();
         broker.stepWriter();
         assertThat(rejected.done).isFalse();
         broker.stepWriter();
         assertThat(rejected.done).isTrue();
-        StoredTestBroker after = broker.crashesAndReopens();
+        JournaledTestBroker after = broker.crashAndReopen();
         TestClient client = after.connect(0);
         assertThat(client.depth("q")).isZero();
         assertThat(client.depth("dead")).isEqualTo(deadLetters ? 1 : 0);
@@ -186,12 +186,12 @@ class CompletionTest {
         declare("q");
         producer.publishes(persistent("q", "m"));
         TestConsumer consumer = taker.consumes("q", 0);
-        broker.holdDisk();
-        Answer<Long> deleted = producer.asks(reply -> producer.client.deleteQueue("q", false, false, reply));
-        Answer<Void> accepted = taker.settles(consumer.deliveries.get(0), Outcome.ACCEPTED);
+        broker.pauseDisk();
+        RecordingCallback<Long> deleted = producer.asks(reply -> producer.client.deleteQueue("q", false, false, reply));
+        RecordingCallback<Void> accepted = taker.settles(consumer.deliveries.get(0), Outcome.ACCEPTED);
         assertThat(deleted.done).isFalse();
         assertThat(accepted.done).isFalse();
-        broker.letDiskGo();
+        broker.resumeDisk();
         assertThat(deleted.done).isTrue();
         assertThat(accepted.done).isTrue();
     }
@@ -207,15 +207,15 @@ class CompletionTest {
         TestClient third = broker.connect(2);
         TestConsumer two = third.consumes("q", 1);
         third.consumes("copy", 0);
-        broker.holdDisk();
-        Answer<Void> first = taker.settles(one.deliveries.get(0), Outcome.ACCEPTED);
+        broker.pauseDisk();
+        RecordingCallback<Void> first = taker.settles(one.deliveries.get(0), Outcome.ACCEPTED);
         broker.stepWriter();
-        Answer<Void> second = third.settles(two.deliveries.get(0), Outcome.ACCEPTED);
+        RecordingCallback<Void> second = third.settles(two.deliveries.get(0), Outcome.ACCEPTED);
         broker.stepWriter();
         // Neither the other consumer's accept nor the other queue's copy of the message holds it back.
         assertThat(first.done).isTrue();
         assertThat(second.done).isFalse();
-        broker.letDiskGo();
+        broker.resumeDisk();
         assertThat(second.done).isTrue();
     }
 
@@ -229,28 +229,28 @@ class CompletionTest {
             }
             held.addAll(taker.consumes(queue, 0).deliveries);
         }
-        broker.holdDisk();
-        Answer<Void> accepted = taker.asksLater(reply -> {
+        broker.pauseDisk();
+        RecordingCallback<Void> accepted = taker.asksLater(reply -> {
             Completion completion = taker.completion(reply);
             for (Delivery delivery : held) {
-                completion.hold();
+                completion.addPending();
                 delivery.settle(Outcome.ACCEPTED, completion);
             }
-            completion.handedOut();
+            completion.seal();
         });
         // One loop's removals are durable before the others' are even written.
-        taker.loop.runTurn();
-        broker.loops.get(0).runTurn();
+        taker.loop.runIteration();
+        broker.loops.get(0).runIteration();
         broker.workers.runAll();
-        broker.loops.get(0).runTurn();
-        taker.loop.runTurn();
+        broker.loops.get(0).runIteration();
+        taker.loop.runIteration();
         assertThat(accepted.done).isFalse();
         broker.settle();
         broker.stepWriter();
         assertThat(accepted.done).isFalse();
         broker.stepWriter();
         assertThat(accepted.done).isTrue();
-        assertThat(broker.crashesAndReopens().counters().readyMessages()).isZero();
+        assertThat(broker.crashAndReopen().counters().readyMessages()).isZero();
     }
 
     // ---- topology
@@ -259,25 +259,25 @@ class CompletionTest {
     void shouldRespondToTopologyChangesOnceDurable() {
         declare("q", "bound");
         producer.publishes(persistent("q", "m"));
-        broker.holdDisk();
-        List<Answer<?>> answers = new ArrayList<>();
-        answers.add(producer.<Client.QueueStatus>asks(reply -> producer.declareDurable("new", NO_ARGUMENTS, reply)));
+        broker.pauseDisk();
+        List<RecordingCallback<?>> answers = new ArrayList<>();
+        answers.add(producer.<BrokerSession.QueueStatus>asks(reply -> producer.declareDurable("new", NO_ARGUMENTS, reply)));
         answers.add(producer.<Void>asks(reply -> producer.client.declareExchange(
-                new Client.ExchangeSpec("e", "topic", true, false, false, NO_ARGUMENTS), reply)));
-        Client.BindingSpec binding = new Client.BindingSpec("e", "bound", false, "k", NO_ARGUMENTS);
+                new BrokerSession.ExchangeSpec("e", "topic", true, false, false, NO_ARGUMENTS), reply)));
+        BrokerSession.BindingSpec binding = new BrokerSession.BindingSpec("e", "bound", false, "k", NO_ARGUMENTS);
         answers.add(producer.<Void>asks(reply -> producer.client.bind(binding, reply)));
         // A redeclaration also relies on durability.
-        answers.add(taker.<Client.QueueStatus>asks(reply -> taker.declareDurable("new", NO_ARGUMENTS, reply)));
+        answers.add(taker.<BrokerSession.QueueStatus>asks(reply -> taker.declareDurable("new", NO_ARGUMENTS, reply)));
         answers.add(producer.<Long>asks(reply -> producer.client.purgeQueue("q", reply)));
         answers.add(producer.<Long>asks(reply -> producer.client.deleteQueue("q", false, false, reply)));
         answers.add(producer.<Void>asks(reply -> producer.client.unbind(binding, reply)));
         answers.add(producer.<Void>asks(reply -> producer.client.deleteExchange("e", false, reply)));
         assertThat(answers).noneMatch(answer -> answer.done);
-        broker.letDiskGo();
+        broker.resumeDisk();
         assertThat(answers).allMatch(answer -> answer.done && answer.error == null);
-        TestClient after = broker.crashesAndReopens().connect(0);
+        TestClient after = broker.crashAndReopen().connect(0);
         assertThat(after.depth("new")).isZero();
-        assertThat(after.<Client.QueueStatus>asks(reply -> after.client.findQueue("q", reply)).error())
+        assertThat(after.<BrokerSession.QueueStatus>asks(reply -> after.client.findQueue("q", reply)).error())
                 .isInstanceOf(BrokerError.NotFound.class);
         assertThat(after.<Void>asks(reply -> after.client.findExchange("e", reply)).error())
                 .isInstanceOf(BrokerError.NotFound.class);
@@ -288,11 +288,11 @@ class CompletionTest {
     @Test
     void shouldCompleteAllThatBecameDurableByOneWakeUp() {
         declare("q");
-        broker.holdDisk();
-        List<Answer<Void>> answers = new ArrayList<>();
+        broker.pauseDisk();
+        List<RecordingCallback<Void>> answers = new ArrayList<>();
         producer.does(() -> {
             for (int i = 0; i < 500; i++) {
-                Answer<Void> answer = new Answer<>();
+                RecordingCallback<Void> answer = new RecordingCallback<>();
                 answers.add(answer);
                 producer.publish(persistent("q", "m" + i), answer);
             }
@@ -311,7 +311,7 @@ class CompletionTest {
                     .isEqualTo(expected);
         }
         assertThat(answers).noneMatch(answer -> answer.done);
-        producer.loop.runTurn();
+        producer.loop.runIteration();
         assertThat(answers).allMatch(answer -> answer.done);
     }
 
@@ -319,14 +319,14 @@ class CompletionTest {
 
     @Test
     void shouldCompleteOnTheOwnersLoopWhateverThreadMetTheObligation() throws InterruptedException {
-        Answer<Void> answer = new Answer<>();
+        RecordingCallback<Void> answer = new RecordingCallback<>();
         Completion completion = producer.loop.call(() -> {
             Completion made = producer.completion(answer); // asserts the loop
-            made.hold();
-            made.handedOut();
+            made.addPending();
+            made.seal();
             return made;
         });
-        Thread other = new Thread(completion::metFromOutside);
+        Thread other = new Thread(completion::succeedFromAnyThread);
         other.start();
         other.join();
         assertThat(answer.done).isFalse();

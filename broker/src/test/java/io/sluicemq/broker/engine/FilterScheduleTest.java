@@ -3,11 +3,11 @@ package io.sluicemq.broker.engine;
 import static io.sluicemq.broker.engine.TestBroker.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.Consumer;
+import io.sluicemq.api.ConsumerHandle;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.Message;
-import io.sluicemq.broker.engine.FilterTest.Every;
+import io.sluicemq.broker.engine.ConsumerFilterTest.Every;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import java.util.ArrayList;
@@ -62,7 +62,7 @@ class FilterScheduleTest {
         final long seed;
         final SplittableRandom random;
         final int maxPriority;
-        StoredTestBroker broker;
+        JournaledTestBroker broker;
         TestClient producer;
         TestClient taker;
         final List<Taking> consumers = new ArrayList<>();
@@ -74,8 +74,8 @@ class FilterScheduleTest {
         Run(long seed) {
             this.seed = seed;
             random = new SplittableRandom(seed);
-            broker = StoredTestBroker.open(
-                    new StoredTestBroker.Setup(2).withMemory(random.nextInt(4) == 0 ? 1L << 40 : 96 << 10));
+            broker = JournaledTestBroker.open(
+                    new JournaledTestBroker.Setup(2).withMemory(random.nextInt(4) == 0 ? 1L << 40 : 96 << 10));
             maxPriority = random.nextInt(3) == 0 ? 2 : 0;
             connect();
             producer.declaresDurable("q", maxPriority == 0 ? Map.of() : Map.of("x-max-priority", maxPriority));
@@ -166,14 +166,14 @@ class FilterScheduleTest {
             taking[0] = new Taking(consumer, filter, browses);
             consumers.add(taking[0]);
             client.loop.execute(() -> client.client.subscribe(
-                    FilterTest.spec("q", filter, browses), consumer, new io.sluicemq.api.Reply<>() {
+                    ConsumerFilterTest.spec("q", filter, browses), consumer, new io.sluicemq.api.Callback<>() {
                         @Override
-                        public void done(Consumer port) {
+                        public void onSuccess(ConsumerHandle port) {
                             consumer.port = port;
                         }
 
                         @Override
-                        public void failed(io.sluicemq.api.BrokerError error) {
+                        public void onFailure(io.sluicemq.api.BrokerError error) {
                             throw new AssertionError("not subscribed: " + error);
                         }
                     }));
@@ -253,7 +253,7 @@ class FilterScheduleTest {
             }
             broker.settle();
             broker.schedule = null;
-            broker = broker.stopsAndReopens();
+            broker = broker.stopAndReopen();
             connect();
             // Transient messages are lost.
             Taking browser = subscribe(null, true);

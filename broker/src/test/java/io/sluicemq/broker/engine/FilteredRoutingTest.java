@@ -5,13 +5,13 @@ import static io.sluicemq.broker.engine.TestBroker.persistent;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Client;
-import io.sluicemq.api.Client.QueueSpec;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.BrokerSession.QueueSpec;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFilter;
-import io.sluicemq.broker.engine.TestBroker.Answer;
+import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
@@ -20,9 +20,9 @@ import org.junit.jupiter.api.Test;
 /** Queues with a selector or no-local filter. */
 class FilteredRoutingTest {
 
-    private static final StoredTestBroker.Setup SETUP = new StoredTestBroker.Setup(2).withFilters(Beginning::of);
+    private static final JournaledTestBroker.Setup SETUP = new JournaledTestBroker.Setup(2).withFilters(Beginning::of);
 
-    private StoredTestBroker broker = StoredTestBroker.open(SETUP);
+    private JournaledTestBroker broker = JournaledTestBroker.open(SETUP);
     private TestClient client = broker.connect(0);
 
     /** Matches a body prefix. */
@@ -41,7 +41,7 @@ class FilteredRoutingTest {
         }
     }
 
-    private Answer<Client.QueueStatus> declares(String name, Map<String, Object> arguments) {
+    private RecordingCallback<BrokerSession.QueueStatus> declares(String name, Map<String, Object> arguments) {
         return client
                 .asks(reply -> client.client.declareQueue(new QueueSpec(name, true, false, false, arguments), reply));
     }
@@ -81,9 +81,9 @@ class FilteredRoutingTest {
     void shouldFilterWhatTransactionsPublish() {
         declaresAndBinds("a", Map.of("x-filter", "a"));
         declaresAndBinds("b", Map.of("x-filter", "b"));
-        Client.Transaction[] transaction = new Client.Transaction[1];
+        BrokerSession.Transaction[] transaction = new BrokerSession.Transaction[1];
         client.does(() -> {
-            transaction[0] = client.client.begin();
+            transaction[0] = client.client.beginTransaction();
             transaction[0].publish(persistent("amq.fanout", "", "a1"));
             transaction[0].publish(persistent("amq.fanout", "", "c1"));
             transaction[0].publish(message("amq.fanout", "", "b1"));
@@ -116,7 +116,7 @@ class FilteredRoutingTest {
         assertThat(declares("q", Map.of("x-no-local", "")).error()).isInstanceOf(BrokerError.InvalidArgument.class);
         TestBroker without = new TestBroker(1);
         TestClient its = without.connect(0);
-        Answer<Client.QueueStatus> answer = its.asks(reply -> its.client.declareQueue(
+        RecordingCallback<BrokerSession.QueueStatus> answer = its.asks(reply -> its.client.declareQueue(
                 new QueueSpec("q", false, false, false, Map.of("x-filter", "a")), reply));
         assertThat(answer.error()).isInstanceOf(BrokerError.InvalidArgument.class);
     }
@@ -125,7 +125,7 @@ class FilteredRoutingTest {
     void shouldFilterAfterARestart() {
         declaresAndBinds("a", Map.of("x-filter", "a", "x-no-local", "me"));
         client.publishes(persistent("amq.fanout", "", "a1"));
-        broker = broker.stopsAndReopens();
+        broker = broker.stopAndReopen();
         client = broker.connect(0);
         assertThat(client.publishes(persistent("amq.fanout", "", "a2"))).isEqualTo(1);
         assertThat(client.publishes(persistent("amq.fanout", "", "b2"))).isZero();

@@ -4,26 +4,26 @@ import static io.sluicemq.broker.engine.TestBroker.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Client;
-import io.sluicemq.api.Client.QueueSpec;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.BrokerSession.QueueSpec;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.Consumer;
+import io.sluicemq.api.ConsumerHandle;
 import io.sluicemq.api.ConsumerSpec;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.Message;
-import io.sluicemq.api.Reply;
-import io.sluicemq.broker.engine.TestBroker.Answer;
+import io.sluicemq.api.Callback;
+import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
-import io.sluicemq.broker.flow.Account;
+import io.sluicemq.broker.flow.CapacityAccount;
 import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.AddressSettings;
 import io.sluicemq.broker.flow.AddressSettings.Rule;
-import io.sluicemq.broker.flow.FullPolicy;
-import io.sluicemq.broker.flow.Ticket;
+import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.broker.flow.CapacityRequest;
 import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.testkit.ManualLoops;
+import io.sluicemq.testkit.ManualLoopGroup;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -74,7 +74,7 @@ class FlowScheduleTest {
     private static final class Run {
         final long seed;
         final SplittableRandom random;
-        final ManualLoops loops;
+        final ManualLoopGroup loops;
         final TestBroker broker;
         final VirtualHost host;
         /** Whether limits change during the run; if not, no account may ever exceed its limit. */
@@ -85,32 +85,32 @@ class FlowScheduleTest {
         final List<Delivery> held = new ArrayList<>();
         final Map<Delivery, TestClient> holders = new LinkedHashMap<>();
         final Map<TestClient, TestProducer> producers = new LinkedHashMap<>();
-        final List<TestCredit> links = new ArrayList<>();
-        final Map<Answer<Void>, TestClient> asked = new LinkedHashMap<>();
+        final List<TestCreditLink> links = new ArrayList<>();
+        final Map<RecordingCallback<Void>, TestClient> asked = new LinkedHashMap<>();
         /** Includes those of deleted queues. */
-        final Set<Account> accounts = new LinkedHashSet<>();
+        final Set<CapacityAccount> accounts = new LinkedHashSet<>();
         int step;
 
         Run(long seed) {
             this.seed = seed;
             random = new SplittableRandom(seed);
             changing = random.nextBoolean();
-            loops = new ManualLoops(2 + random.nextInt(2));
+            loops = new ManualLoopGroup(2 + random.nextInt(2));
             BrokerConfig config = new BrokerConfig(List.of("/"), 1L << 40, () -> "name-" + random.nextLong());
             if (random.nextInt(3) == 0) {
-                config = config.withVirtualHostLimits(Map.of("/", limits(rule("/", FullPolicy.BLOCK))));
+                config = config.withVirtualHostLimits(Map.of("/", limits(rule("/", AddressFullPolicy.BLOCK))));
             }
             broker = new TestBroker(loops, config, null, state -> {});
             broker.schedule = random;
             admin = broker.connect(0);
-            host = ((ConnectedClient) admin.client).host();
+            host = ((ServerSession) admin.client).host();
         }
 
         private static AddressLimits limits(Rule rule) {
             return new AddressSettings(List.of(rule)).limitsOf(rule.match());
         }
 
-        Rule rule(String match, FullPolicy policy) {
+        Rule rule(String match, AddressFullPolicy policy) {
             boolean byBytes = random.nextInt(3) == 0;
             return new Rule(
                     match,
@@ -118,7 +118,7 @@ class FlowScheduleTest {
                     byBytes && random.nextBoolean() ? null : 1L + random.nextInt(6),
                     policy,
                     random.nextBoolean() ? null : random.nextInt(101),
-                    policy == FullPolicy.PAGE && random.nextBoolean() ? 1000L : null,
+                    policy == AddressFullPolicy.PAGE && random.nextBoolean() ? 1000L : null,
                     random.nextInt(4) == 0 ? TimeUnit.MILLISECONDS.toNanos(30) : null,
                     null);
         }
@@ -136,10 +136,10 @@ class FlowScheduleTest {
             return new AddressSettings(rules);
         }
 
-        private FullPolicy policy() {
+        private AddressFullPolicy policy() {
             return random.nextInt(3) > 0
-                    ? FullPolicy.BLOCK
-                    : FullPolicy.values()[random.nextInt(FullPolicy.values().length)];
+                    ? AddressFullPolicy.BLOCK
+                    : AddressFullPolicy.values()[random.nextInt(AddressFullPolicy.values().length)];
         }
 
         void go() {
@@ -155,7 +155,7 @@ class FlowScheduleTest {
             for (step = 0; step < STEPS; step++) {
                 step(random.nextInt(CLIENTS));
                 for (int turns = random.nextInt(4); turns > 0; turns--) {
-                    loops.get(random.nextInt(loops.size())).runTurn();
+                    loops.get(random.nextInt(loops.size())).runIteration();
                     check();
                 }
                 if (random.nextInt(40) == 0) {
@@ -166,7 +166,7 @@ class FlowScheduleTest {
             broker.settle();
             checkAtRest();
             drain();
-            for (Map.Entry<Answer<Void>, TestClient> each : asked.entrySet()) {
+            for (Map.Entry<RecordingCallback<Void>, TestClient> each : asked.entrySet()) {
                 assertThat(each.getKey().done || !clients.contains(each.getValue())).as("answered").isTrue();
             }
             clients.forEach(TestClient::closes);
@@ -180,11 +180,11 @@ class FlowScheduleTest {
         }
 
         private void declare(int queue) {
-            admin.<Client.QueueStatus>asksLater(reply -> admin.client.declareQueue(
+            admin.<BrokerSession.QueueStatus>asksLater(reply -> admin.client.declareQueue(
                     new QueueSpec(QUEUES[queue], false, false, false, ARGUMENTS.get(queue)), reply));
             if (queue == 0 || queue == 1 || queue == 3) {
                 admin.<Void>asksLater(reply -> admin.client.bind(
-                        new Client.BindingSpec("amq.fanout", QUEUES[queue], false, "", Map.of()), reply));
+                        new BrokerSession.BindingSpec("amq.fanout", QUEUES[queue], false, "", Map.of()), reply));
             }
         }
 
@@ -233,33 +233,33 @@ class FlowScheduleTest {
                     random.nextInt(5) == 0 ? random.nextInt(40) : Message.NO_TTL);
             boolean confirmed = random.nextBoolean();
             TestProducer producer = random.nextInt(5) == 0 ? null : producers.get(client);
-            Answer<Void> answer = client.asksLater(reply -> {
+            RecordingCallback<Void> answer = client.asksLater(reply -> {
                 if (!confirmed) {
                     client.client.publish(message, null, producer);
-                    reply.done(null);
+                    reply.onSuccess(null);
                     return;
                 }
                 Completion completion = client.completion(reply);
                 client.client.publish(message, completion, producer);
-                completion.handedOut();
+                completion.seal();
             });
             asked.put(answer, client);
         }
 
         /** Links that randomly open, close, request credit, and send with or without it. */
         private void credit(TestClient client) {
-            List<TestCredit> own = links.stream().filter(each -> each.client == client).toList();
+            List<TestCreditLink> own = links.stream().filter(each -> each.client == client).toList();
             if (own.size() < 2) {
                 boolean fanout = random.nextInt(3) == 0;
-                links.add(new TestCredit(
+                links.add(new TestCreditLink(
                         client, fanout ? "amq.fanout" : "", fanout ? "" : QUEUES[random.nextInt(QUEUES.length)]));
                 return;
             }
-            TestCredit link = own.get(random.nextInt(own.size()));
+            TestCreditLink link = own.get(random.nextInt(own.size()));
             int count = 1 + random.nextInt(6);
             switch (random.nextInt(12)) {
                 case 0, 1, 2, 3 -> client.loop.execute(() -> {
-                    if (links.contains(link) && !link.line.isAsking()) {
+                    if (links.contains(link) && !link.line.isRequestPending()) {
                         link.ask(count, 100L + random.nextInt(300));
                     }
                 });
@@ -272,7 +272,7 @@ class FlowScheduleTest {
                     if (links.contains(link)) {
                         if (link.credit > 0 && link.line.messages() > 0 && random.nextBoolean()) {
                             link.credit--;
-                            link.line.forgo(1);
+                            link.line.release(1);
                         } else {
                             send(link);
                         }
@@ -280,11 +280,11 @@ class FlowScheduleTest {
                 });
                 case 10 -> client.loop.execute(() -> {
                     if (links.contains(link)) {
-                        Client.Transaction work = client.client.begin();
+                        BrokerSession.Transaction work = client.client.beginTransaction();
                         link.credit--;
                         link.sentWithout += link.line.messages() == 0 ? 1 : 0;
                         work.publish(message(link.exchange, link.key, "tx"), link.producer);
-                        Answer<Void> answer = new Answer<>();
+                        RecordingCallback<Void> answer = new RecordingCallback<>();
                         asked.put(answer, client);
                         work.commit(answer);
                     }
@@ -297,8 +297,8 @@ class FlowScheduleTest {
             }
         }
 
-        private void send(TestCredit link) {
-            Answer<Void> answer = new Answer<>();
+        private void send(TestCreditLink link) {
+            RecordingCallback<Void> answer = new RecordingCallback<>();
             asked.put(answer, link.client);
             link.send(message(link.exchange, link.key, "m".repeat(random.nextInt(400)), random.nextInt(4),
                     random.nextInt(5) == 0 ? random.nextInt(40) : Message.NO_TTL), answer);
@@ -319,26 +319,26 @@ class FlowScheduleTest {
                 }
             }
             boolean rolledBack = accepted.isEmpty() && random.nextInt(4) == 0;
-            Answer<Void> answer = client.asksLater(reply -> {
-                Client.Transaction work = client.client.begin();
+            RecordingCallback<Void> answer = client.asksLater(reply -> {
+                BrokerSession.Transaction work = client.client.beginTransaction();
                 messages.forEach(work::publish);
                 if (rolledBack) {
-                    work.discard();
-                    reply.done(null);
+                    work.rollback();
+                    reply.onSuccess(null);
                     return;
                 }
                 work.settle(accepted, Outcome.ACCEPTED);
-                work.commit(new Reply<>() {
+                work.commit(new Callback<>() {
                     @Override
-                    public void done(Void nothing) {
+                    public void onSuccess(Void nothing) {
                         accepted.forEach(holders::remove);
-                        reply.done(null);
+                        reply.onSuccess(null);
                     }
 
                     @Override
-                    public void failed(BrokerError error) {
+                    public void onFailure(BrokerError error) {
                         held.addAll(accepted);
-                        reply.failed(error);
+                        reply.onFailure(error);
                     }
                 });
             });
@@ -347,7 +347,7 @@ class FlowScheduleTest {
         }
 
         /** Deliveries acknowledged in uncommitted transactions. */
-        final Map<Answer<Void>, List<Delivery>> inCommits = new LinkedHashMap<>();
+        final Map<RecordingCallback<Void>, List<Delivery>> inCommits = new LinkedHashMap<>();
 
         private void subscribe(TestClient client, String queue) {
             TestConsumer consumer = new TestConsumer(client);
@@ -363,14 +363,14 @@ class FlowScheduleTest {
             ConsumerSpec spec = new ConsumerSpec(
                     queue, "tag", settled, false, false, 1 + random.nextInt(3), false, 0, Map.of());
             consumers.add(consumer);
-            client.loop.execute(() -> client.client.subscribe(spec, consumer, new Reply<>() {
+            client.loop.execute(() -> client.client.subscribe(spec, consumer, new Callback<>() {
                 @Override
-                public void done(Consumer port) {
+                public void onSuccess(ConsumerHandle port) {
                     consumer.port = port;
                 }
 
                 @Override
-                public void failed(BrokerError error) {
+                public void onFailure(BrokerError error) {
                     consumers.remove(consumer);
                 }
             }));
@@ -388,16 +388,16 @@ class FlowScheduleTest {
 
         private void get(TestClient client, String queue) {
             boolean settled = random.nextInt(4) == 0;
-            client.loop.execute(() -> client.client.get(queue, settled, new Reply<>() {
+            client.loop.execute(() -> client.client.get(queue, settled, new Callback<>() {
                 @Override
-                public void done(Delivery delivery) {
+                public void onSuccess(Delivery delivery) {
                     if (delivery != null && !settled) {
                         hold(client, delivery);
                     }
                 }
 
                 @Override
-                public void failed(BrokerError error) {
+                public void onFailure(BrokerError error) {
                     assertThat(error).isInstanceOf(BrokerError.NotFound.class); // being redeclared
                 }
             }));
@@ -476,13 +476,13 @@ class FlowScheduleTest {
             if (host.account() != null) {
                 accounts.add(host.account());
             }
-            for (Account account : accounts) {
+            for (CapacityAccount account : accounts) {
                 assertThat(account.usedBytes()).as("bytes used of %s", account).isNotNegative();
                 assertThat(account.usedMessages()).as("messages used of %s", account).isNotNegative();
                 AddressLimits limits = account.limits();
-                boolean binding = limits.policy() != FullPolicy.PAGE
-                        && (limits.policy() != FullPolicy.RING || account.parent() == null)
-                        && (account.kind() != Account.Kind.EXCHANGE || limits.policy() != FullPolicy.RING);
+                boolean binding = limits.policy() != AddressFullPolicy.PAGE
+                        && (limits.policy() != AddressFullPolicy.RING || account.parent() == null)
+                        && (account.kind() != CapacityAccount.Kind.EXCHANGE || limits.policy() != AddressFullPolicy.RING);
                 if (!changing && binding) {
                     if (limits.maxBytes() != AddressLimits.NONE) {
                         assertThat(account.usedBytes()).as("%s", account).isLessThanOrEqualTo(limits.maxBytes());
@@ -501,31 +501,31 @@ class FlowScheduleTest {
             loops.advance(TimeUnit.MILLISECONDS.toNanos(10));
             broker.settle();
             check();
-            links.forEach(TestCredit::check);
+            links.forEach(TestCreditLink::check);
             if (random.nextInt(3) == 0) {
                 letIdleCreditGoRound();
             }
             long ticketsParked = 0;
-            for (Account account : accounts) {
-                List<Ticket> tickets = on(account, () -> account.gate().tickets());
-                assertThat(account.isWaited()).as("waited: %s", account).isEqualTo(!tickets.isEmpty());
+            for (CapacityAccount account : accounts) {
+                List<CapacityRequest> tickets = on(account, () -> account.gate().tickets());
+                assertThat(account.hasWaiters()).as("waited: %s", account).isEqualTo(!tickets.isEmpty());
                 if (tickets.isEmpty()) {
                     continue;
                 }
-                for (Ticket ticket : tickets) {
-                    ticketsParked += ticket.holder().parkedMessages();
+                for (CapacityRequest ticket : tickets) {
+                    ticketsParked += ticket.requester().parkedMessages();
                 }
-                Ticket first = tickets.getFirst();
+                CapacityRequest first = tickets.getFirst();
                 AddressLimits limits = account.limits();
-                long maxBytes = limits.policy() == FullPolicy.PAGE ? limits.pageLimitBytes() : limits.maxBytes();
-                long maxMessages = limits.policy() == FullPolicy.PAGE ? AddressLimits.NONE : limits.maxMessages();
-                boolean fits = fits(account.usedBytes() + first.firstBytes(), maxBytes)
-                        && fits(account.usedMessages() + first.firstMessages(), maxMessages);
+                long maxBytes = limits.policy() == AddressFullPolicy.PAGE ? limits.pageLimitBytes() : limits.maxBytes();
+                long maxMessages = limits.policy() == AddressFullPolicy.PAGE ? AddressLimits.NONE : limits.maxMessages();
+                boolean fits = fits(account.usedBytes() + first.minBytes(), maxBytes)
+                        && fits(account.usedMessages() + first.minMessages(), maxMessages);
                 boolean mayWait = !fits
-                        || account.kind() == Account.Kind.QUEUE && ready(account) > 0 && isAboveLowWater(account);
+                        || account.kind() == CapacityAccount.Kind.QUEUE && ready(account) > 0 && isAboveLowWater(account);
                 assertThat(mayWait).as("a reason to wait for %s, %s of %s messages, %s of %s bytes used, %s ready",
                         account, account.usedMessages(), maxMessages, account.usedBytes(), maxBytes,
-                        account.kind() == Account.Kind.QUEUE ? ready(account) : 0).isTrue();
+                        account.kind() == CapacityAccount.Kind.QUEUE ? ready(account) : 0).isTrue();
             }
             // Every parked message is in a wait queue whose head is at a gate.
             assertThat(broker.counters().parkedMessages()).isEqualTo(ticketsParked);
@@ -537,11 +537,11 @@ class FlowScheduleTest {
                 loops.advance(TimeUnit.MILLISECONDS.toNanos(110));
                 broker.settle();
                 check();
-                links.forEach(TestCredit::check);
+                links.forEach(TestCreditLink::check);
             }
-            for (Account account : accounts) {
-                if (account.isWaited()) {
-                    assertThat(account.creditLines()).as("lines that hold room in %s", account).isZero();
+            for (CapacityAccount account : accounts) {
+                if (account.hasWaiters()) {
+                    assertThat(account.creditHolders()).as("lines that hold room in %s", account).isZero();
                 }
             }
         }
@@ -550,20 +550,20 @@ class FlowScheduleTest {
             return limit == AddressLimits.NONE || used <= limit;
         }
 
-        private static boolean isAboveLowWater(Account account) {
+        private static boolean isAboveLowWater(CapacityAccount account) {
             AddressLimits limits = account.limits();
-            double part = limits.lowWaterPercent() / 100.0;
-            long maxBytes = limits.policy() == FullPolicy.PAGE ? limits.pageLimitBytes() : limits.maxBytes();
+            double part = limits.resumeThresholdPercent() / 100.0;
+            long maxBytes = limits.policy() == AddressFullPolicy.PAGE ? limits.pageLimitBytes() : limits.maxBytes();
             return maxBytes != AddressLimits.NONE && account.usedBytes() > (long) (maxBytes * part)
-                    || limits.policy() != FullPolicy.PAGE && limits.maxMessages() != AddressLimits.NONE
+                    || limits.policy() != AddressFullPolicy.PAGE && limits.maxMessages() != AddressLimits.NONE
                             && account.usedMessages() > (long) (limits.maxMessages() * part);
         }
 
-        private long ready(Account account) {
+        private long ready(CapacityAccount account) {
             return queues().stream().filter(each -> each.account() == account).mapToLong(Queue::ready).sum();
         }
 
-        private <T> T on(Account account, java.util.function.Supplier<T> question) {
+        private <T> T on(CapacityAccount account, java.util.function.Supplier<T> question) {
             return ((io.sluicemq.testkit.ManualLoop) account.home()).call(question);
         }
 
@@ -609,11 +609,11 @@ class FlowScheduleTest {
             assertThat(counters.readyMessages()).as("ready").isZero();
             assertThat(counters.unsettledMessages()).as("unsettled").isZero();
             assertThat(counters.messageBytes()).as("message bytes").isZero();
-            for (Account account : accounts) {
+            for (CapacityAccount account : accounts) {
                 assertThat(account.usedBytes()).as("bytes left in %s", account).isZero();
                 assertThat(account.usedMessages()).as("messages left in %s", account).isZero();
-                assertThat(account.isWaited()).as("somebody waits for %s", account).isFalse();
-                assertThat(account.creditLines()).as("lines that hold room in %s", account).isZero();
+                assertThat(account.hasWaiters()).as("somebody waits for %s", account).isFalse();
+                assertThat(account.creditHolders()).as("lines that hold room in %s", account).isZero();
             }
         }
     }

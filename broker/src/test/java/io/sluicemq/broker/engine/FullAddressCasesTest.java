@@ -4,21 +4,21 @@ import static io.sluicemq.broker.engine.TestBroker.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Client;
-import io.sluicemq.api.Client.QueueSpec;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.BrokerSession.QueueSpec;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.Message;
-import io.sluicemq.broker.engine.TestBroker.Answer;
+import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
-import io.sluicemq.broker.flow.Account;
+import io.sluicemq.broker.flow.CapacityAccount;
 import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.AddressSettings;
 import io.sluicemq.broker.flow.AddressSettings.Rule;
 import io.sluicemq.broker.flow.AddressState;
-import io.sluicemq.broker.flow.FullPolicy;
-import io.sluicemq.testkit.ManualLoops;
+import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.testkit.ManualLoopGroup;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -36,18 +36,18 @@ class FullAddressCasesTest {
     private TestBroker broker = new TestBroker(2);
     private TestClient first = broker.connect(0);
     private TestClient second = broker.connect(1);
-    private final List<Account> accounts = new ArrayList<>();
+    private final List<CapacityAccount> accounts = new ArrayList<>();
 
     private void withVirtualHostLimit(long messages) {
         AddressLimits limits = new AddressLimits(
-                AddressLimits.NONE, messages, FullPolicy.BLOCK, 80, AddressLimits.NONE, AddressLimits.NONE, false);
-        broker = new TestBroker(new ManualLoops(2), new BrokerConfig(List.of("/"), 1L << 40, () -> "n")
+                AddressLimits.NONE, messages, AddressFullPolicy.BLOCK, 80, AddressLimits.NONE, AddressLimits.NONE, false);
+        broker = new TestBroker(new ManualLoopGroup(2), new BrokerConfig(List.of("/"), 1L << 40, () -> "n")
                 .withVirtualHostLimits(Map.of("/", limits)), null, state -> {});
         first = broker.connect(0);
         second = broker.connect(1);
     }
 
-    private static Rule rule(String match, FullPolicy policy, long messages) {
+    private static Rule rule(String match, AddressFullPolicy policy, long messages) {
         return new Rule(match, null, messages, policy, null, null, null, null);
     }
 
@@ -56,8 +56,8 @@ class FullAddressCasesTest {
         broker.settle();
     }
 
-    private Account account(String queue) {
-        Account account = host().table().queue(queue).queue().account();
+    private CapacityAccount account(String queue) {
+        CapacityAccount account = host().table().queue(queue).queue().account();
         if (!accounts.contains(account)) {
             accounts.add(account);
         }
@@ -65,25 +65,25 @@ class FullAddressCasesTest {
     }
 
     private VirtualHost host() {
-        return ((ConnectedClient) first.client).host();
+        return ((ServerSession) first.client).host();
     }
 
     /** Fills a queue with one message and returns a blocked publish to it. */
-    private Answer<Void> full(String queue, Map<String, Object> arguments) {
+    private RecordingCallback<Void> full(String queue, Map<String, Object> arguments) {
         first.declares(queue, arguments);
-        limit(rule(queue, FullPolicy.BLOCK, 1));
+        limit(rule(queue, AddressFullPolicy.BLOCK, 1));
         account(queue);
         assertThat(publish(first, queue, "held").done).isTrue();
-        Answer<Void> waiting = publish(second, queue, "waiting");
+        RecordingCallback<Void> waiting = publish(second, queue, "waiting");
         assertThat(waiting.done).isFalse();
         return waiting;
     }
 
-    private Answer<Void> publish(TestClient client, String queue, String text) {
+    private RecordingCallback<Void> publish(TestClient client, String queue, String text) {
         return client.publishesConfirmed(message("", queue, text));
     }
 
-    private Answer<Void> fanout(TestClient client) {
+    private RecordingCallback<Void> fanout(TestClient client) {
         return client.publishesConfirmed(message("amq.fanout", "", "to all"));
     }
 
@@ -114,10 +114,10 @@ class FullAddressCasesTest {
         if (host().account() != null) {
             accounts.add(host().account());
         }
-        for (Account account : accounts) {
+        for (CapacityAccount account : accounts) {
             assertThat(account.usedMessages()).as("messages of %s", account).isZero();
             assertThat(account.usedBytes()).as("bytes of %s", account).isZero();
-            assertThat(account.isWaited()).as("waited: %s", account).isFalse();
+            assertThat(account.hasWaiters()).as("waited: %s", account).isFalse();
         }
         assertThat(broker.counters().parkedMessages()).isZero();
         assertThat(broker.counters().parkedBytes()).isZero();
@@ -128,7 +128,7 @@ class FullAddressCasesTest {
 
     @Test
     void shouldWakeWhenAMessageIsAccepted() {
-        Answer<Void> waiting = full("q", Map.of());
+        RecordingCallback<Void> waiting = full("q", Map.of());
         Delivery held = first.gets("q");
         assertThat(waiting.done).isFalse();
         accept(held);
@@ -137,7 +137,7 @@ class FullAddressCasesTest {
 
     @Test
     void shouldWakeWhenAMessageIsRejectedButNotWhenItIsRequeued() {
-        Answer<Void> waiting = full("q", Map.of());
+        RecordingCallback<Void> waiting = full("q", Map.of());
         first.settles(first.gets("q"), Outcome.REQUEUED);
         assertThat(waiting.done).isFalse();
         first.settles(first.gets("q"), Outcome.REJECTED);
@@ -146,24 +146,24 @@ class FullAddressCasesTest {
 
     @Test
     void shouldWakeWhenAMessageIsTakenAndNeedsNoAcknowledgement() {
-        Answer<Void> waiting = full("q", Map.of());
+        RecordingCallback<Void> waiting = full("q", Map.of());
         first.<Delivery>asks(reply -> first.client.get("q", true, reply));
         assertThat(waiting.done).isTrue();
     }
 
     @Test
     void shouldWakeWhenAMessageExpires() {
-        Answer<Void> waiting = full("q", Map.of("x-message-ttl", 50));
+        RecordingCallback<Void> waiting = full("q", Map.of("x-message-ttl", 50));
         broker.loops.advance(51 * MILLI);
         assertThat(waiting.done).isTrue();
     }
 
     @Test
     void shouldWakeWhenTheQueueIsPurgedOrDeleted() {
-        Answer<Void> waiting = full("q", Map.of());
+        RecordingCallback<Void> waiting = full("q", Map.of());
         first.<Long>asks(reply -> first.client.purgeQueue("q", reply)).result();
         assertThat(waiting.done).isTrue();
-        Answer<Void> next = publish(second, "q", "next");
+        RecordingCallback<Void> next = publish(second, "q", "next");
         assertThat(next.done).isFalse();
         first.<Long>asks(reply -> first.client.deleteQueue("q", false, false, reply)).result();
         assertThat(next.done).as("as of a queue that is gone").isTrue();
@@ -172,7 +172,7 @@ class FullAddressCasesTest {
     @Test
     void shouldWakeWhenAMessageIsDeadLettered() {
         first.declares("a", Map.of());
-        Answer<Void> waiting = full(
+        RecordingCallback<Void> waiting = full(
                 "q", Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", "a"));
         first.settles(first.gets("q"), Outcome.REJECTED);
         assertThat(waiting.done).isTrue();
@@ -181,9 +181,9 @@ class FullAddressCasesTest {
 
     @Test
     void shouldWakeWhenTheLimitIsRaisedAndKeepItsOrder() {
-        Answer<Void> waiting = full("q", Map.of());
-        Answer<Void> next = publish(second, "q", "next");
-        limit(rule("q", FullPolicy.BLOCK, 2));
+        RecordingCallback<Void> waiting = full("q", Map.of());
+        RecordingCallback<Void> next = publish(second, "q", "next");
+        limit(rule("q", AddressFullPolicy.BLOCK, 2));
         assertThat(waiting.done).isTrue();
         assertThat(next.done).isFalse();
         limit();
@@ -192,36 +192,36 @@ class FullAddressCasesTest {
 
     @Test
     void shouldApplyANewPolicyToBlockedPublishes() {
-        Answer<Void> refused = full("q", Map.of());
-        limit(rule("q", FullPolicy.FAIL, 1));
+        RecordingCallback<Void> refused = full("q", Map.of());
+        limit(rule("q", AddressFullPolicy.FAIL, 1));
         assertThat(refused.error()).isInstanceOf(BrokerError.AddressFull.class);
-        limit(rule("q", FullPolicy.BLOCK, 1));
-        Answer<Void> dropped = publish(second, "q", "dropped");
-        limit(rule("q", FullPolicy.DROP, 1));
+        limit(rule("q", AddressFullPolicy.BLOCK, 1));
+        RecordingCallback<Void> dropped = publish(second, "q", "dropped");
+        limit(rule("q", AddressFullPolicy.DROP, 1));
         assertThat(dropped.done && dropped.error == null).isTrue();
-        limit(rule("q", FullPolicy.BLOCK, 1));
-        Answer<Void> ring = publish(second, "q", "newest");
-        limit(rule("q", FullPolicy.RING, 1));
+        limit(rule("q", AddressFullPolicy.BLOCK, 1));
+        RecordingCallback<Void> ring = publish(second, "q", "newest");
+        limit(rule("q", AddressFullPolicy.RING, 1));
         assertThat(ring.done).isTrue();
         assertThat(account("q").usedMessages()).isOne();
-        limit(rule("q", FullPolicy.BLOCK, 1));
-        Answer<Void> paged = publish(second, "q", "paged");
+        limit(rule("q", AddressFullPolicy.BLOCK, 1));
+        RecordingCallback<Void> paged = publish(second, "q", "paged");
         assertThat(paged.done).isFalse();
-        limit(rule("q", FullPolicy.PAGE, 1));
+        limit(rule("q", AddressFullPolicy.PAGE, 1));
         assertThat(paged.done).isTrue();
         assertThat(account("q").droppedMessages()).isEqualTo(2);
-        assertThat(account("q").refusedMessages()).isOne();
+        assertThat(account("q").rejectedMessages()).isOne();
         assertThat(taken("q")).containsExactly("newest", "paged");
     }
 
     @Test
     void shouldRejectAfterTheBlockTimeout() {
         first.declares("q", Map.of());
-        limit(new Rule("q", null, 1L, FullPolicy.BLOCK, null, null, 50 * MILLI, null));
+        limit(new Rule("q", null, 1L, AddressFullPolicy.BLOCK, null, null, 50 * MILLI, null));
         publish(first, "q", "held");
-        Answer<Void> waiting = publish(second, "q", "waiting");
+        RecordingCallback<Void> waiting = publish(second, "q", "waiting");
         broker.loops.advance(30 * MILLI);
-        Answer<Void> later = publish(second, "q", "later");
+        RecordingCallback<Void> later = publish(second, "q", "later");
         broker.loops.advance(20 * MILLI);
         assertThat(waiting.error().toString()).contains("hold-limit");
         assertThat(later.done).isFalse();
@@ -231,8 +231,8 @@ class FullAddressCasesTest {
 
     @Test
     void shouldDropParkedPublishesWhenTheSessionCloses() {
-        Answer<Void> waiting = full("q", Map.of());
-        Answer<Void> other = publish(first, "q", "other");
+        RecordingCallback<Void> waiting = full("q", Map.of());
+        RecordingCallback<Void> other = publish(first, "q", "other");
         second.closes();
         assertThat(broker.counters().droppedUnconfirmed()).isOne();
         accept(first.gets("q"));
@@ -244,9 +244,9 @@ class FullAddressCasesTest {
     @Test
     void shouldRejectAMessageLargerThanTheLimit() {
         first.declares("q", Map.of());
-        limit(new Rule("q", 1000L, null, FullPolicy.BLOCK, null, null, null, null));
+        limit(new Rule("q", 1000L, null, AddressFullPolicy.BLOCK, null, null, null, null));
         assertThat(publish(first, "q", "x".repeat(1000)).error()).isInstanceOf(BrokerError.AddressFull.class);
-        limit(new Rule("q", 1000L, null, FullPolicy.RING, null, null, null, null));
+        limit(new Rule("q", 1000L, null, AddressFullPolicy.RING, null, null, null, null));
         publish(first, "q", "small");
         publish(first, "q", "x".repeat(1000));
         assertThat(taken("q")).as("the ring drops what never fits, and nothing for it")
@@ -257,15 +257,15 @@ class FullAddressCasesTest {
     @Test
     void shouldWakeAHundredThousandProducers() {
         QueueSpec own = new QueueSpec("q", false, true, false, Map.of()); // on its client's loop
-        first.<Client.QueueStatus>asks(reply -> first.client.declareQueue(own, reply)).result();
-        limit(rule("q", FullPolicy.BLOCK, 1));
+        first.<BrokerSession.QueueStatus>asks(reply -> first.client.declareQueue(own, reply)).result();
+        limit(rule("q", AddressFullPolicy.BLOCK, 1));
         first.does(() -> {
             for (int i = 0; i < 100_000; i++) {
                 first.client.publish(message("", "q", ""), null, new TestProducer(first.loop));
             }
         });
         assertThat(broker.counters().parkedMessages()).isEqualTo(99_999);
-        limit(rule("q", FullPolicy.BLOCK, 50_000));
+        limit(rule("q", AddressFullPolicy.BLOCK, 50_000));
         assertThat(broker.counters().parkedMessages()).isEqualTo(50_000);
         first.<Long>asks(reply -> first.client.purgeQueue("q", reply)).result();
         assertThat(broker.counters().parkedMessages()).isZero();
@@ -279,9 +279,9 @@ class FullAddressCasesTest {
         first.declares("b", Map.of());
         first.binds("amq.fanout", "a");
         first.binds("amq.fanout", "b");
-        limit(rule("a", FullPolicy.BLOCK, 1), rule("b", FullPolicy.BLOCK, 2));
+        limit(rule("a", AddressFullPolicy.BLOCK, 1), rule("b", AddressFullPolicy.BLOCK, 2));
         publish(first, "a", "held");
-        Answer<Void> both = fanout(first);
+        RecordingCallback<Void> both = fanout(first);
         assertThat(both.done).isFalse();
         assertThat(account("b").usedMessages()).isZero();
         assertThat(publish(second, "b", "another").done).isTrue();
@@ -296,10 +296,10 @@ class FullAddressCasesTest {
         first.declares("b", Map.of());
         first.binds("amq.fanout", "a");
         first.binds("amq.fanout", "b");
-        limit(rule("amq.fanout", FullPolicy.BLOCK, 1));
+        limit(rule("amq.fanout", AddressFullPolicy.BLOCK, 1));
         assertThat(fanout(first).done).isTrue();
-        Answer<Void> next = fanout(second);
-        Account exchange = host().exchangeAccount("amq.fanout");
+        RecordingCallback<Void> next = fanout(second);
+        CapacityAccount exchange = host().exchangeAccount("amq.fanout");
         assertThat(exchange.usedMessages()).isOne();
         accept(first.gets("a"));
         assertThat(next.done).isFalse();
@@ -312,11 +312,11 @@ class FullAddressCasesTest {
     void shouldDropAtAnExchangeThatHoldsMoreThanItsLimit() {
         first.declares("a", Map.of());
         first.binds("amq.fanout", "a");
-        limit(rule("amq.fanout", FullPolicy.DROP, 3));
+        limit(rule("amq.fanout", AddressFullPolicy.DROP, 3));
         for (int i = 0; i < 3; i++) {
             fanout(first);
         }
-        limit(rule("amq.fanout", FullPolicy.DROP, 1));
+        limit(rule("amq.fanout", AddressFullPolicy.DROP, 1));
         assertThat(fanout(first).done).isTrue();
         assertThat(first.depth("a")).isEqualTo(3);
         assertThat(host().exchangeAccounts().get("amq.fanout").droppedMessages()).isOne();
@@ -326,7 +326,7 @@ class FullAddressCasesTest {
     void shouldReleaseTheExchangeChargeOfMessagesDroppedByARing() {
         first.declares("a", Map.of());
         first.binds("amq.fanout", "a");
-        limit(rule("amq.fanout", FullPolicy.BLOCK, 10), rule("a", FullPolicy.RING, 2));
+        limit(rule("amq.fanout", AddressFullPolicy.BLOCK, 10), rule("a", AddressFullPolicy.RING, 2));
         first.<Delivery>asks(reply -> first.client.get("a", false, reply));
         for (int i = 0; i < 5; i++) {
             assertThat(fanout(first).done).isTrue();
@@ -344,7 +344,7 @@ class FullAddressCasesTest {
     void shouldKeepARingInAVirtualHostThatHasALimit() {
         withVirtualHostLimit(10);
         first.declares("q", Map.of());
-        limit(rule("q", FullPolicy.RING, 2));
+        limit(rule("q", AddressFullPolicy.RING, 2));
         for (int i = 0; i < 6; i++) {
             publish(first, "q", "m" + i);
         }
@@ -359,7 +359,7 @@ class FullAddressCasesTest {
         first.declares("b", Map.of());
         publish(first, "a", "1");
         publish(first, "a", "2");
-        Answer<Void> waiting = publish(second, "b", "3");
+        RecordingCallback<Void> waiting = publish(second, "b", "3");
         assertThat(waiting.done).isFalse();
         accept(first.gets("a"));
         assertThat(waiting.done).isTrue();
@@ -367,9 +367,9 @@ class FullAddressCasesTest {
 
     // ---- transactions
 
-    private Answer<Void> commit(TestClient client, Message... messages) {
+    private RecordingCallback<Void> commit(TestClient client, Message... messages) {
         return client.asks(reply -> {
-            Client.Transaction work = client.client.begin();
+            BrokerSession.Transaction work = client.client.beginTransaction();
             for (Message each : messages) {
                 work.publish(each);
             }
@@ -381,9 +381,9 @@ class FullAddressCasesTest {
     void shouldCommitAtomicallyOnceAllMessagesFit() {
         first.declares("a", Map.of());
         first.declares("b", Map.of());
-        limit(rule("a", FullPolicy.BLOCK, 2));
+        limit(rule("a", AddressFullPolicy.BLOCK, 2));
         publish(first, "a", "held");
-        Answer<Void> commit = commit(
+        RecordingCallback<Void> commit = commit(
                 second, message("", "a", "1"), message("", "b", "2"), message("", "a", "3"));
         assertThat(commit.done).isFalse();
         assertThat(first.depth("b")).isZero();
@@ -391,7 +391,7 @@ class FullAddressCasesTest {
         accept(first.gets("a"));
         assertThat(commit.done && commit.error == null).isTrue();
         assertThat(first.depth("a")).isEqualTo(2);
-        Answer<Void> never = commit(second, message("", "a", "1"), message("", "a", "2"), message("", "a", "3"));
+        RecordingCallback<Void> never = commit(second, message("", "a", "1"), message("", "a", "2"), message("", "a", "3"));
         assertThat(never.error()).isInstanceOf(BrokerError.AddressFull.class);
     }
 
@@ -399,7 +399,7 @@ class FullAddressCasesTest {
     void shouldReleaseTheCapacityOfARejectedCommit() {
         first.declares("a", Map.of());
         first.declares("b", Map.of("x-max-length", 1, "x-overflow", "reject-publish"));
-        limit(rule("a", FullPolicy.BLOCK, 1));
+        limit(rule("a", AddressFullPolicy.BLOCK, 1));
         publish(first, "b", "held");
         assertThat(commit(second, message("", "a", "1"), message("", "b", "2")).error()).isNotNull();
         assertThat(account("a").usedMessages()).isZero();
@@ -411,7 +411,7 @@ class FullAddressCasesTest {
         first.declares("a", Map.of());
         first.declares("b", Map.of());
         first.binds("amq.fanout", "a");
-        limit(rule("amq.fanout", FullPolicy.DROP, 1));
+        limit(rule("amq.fanout", AddressFullPolicy.DROP, 1));
         fanout(first);
         assertThat(commit(second, message("amq.fanout", "", "too much"), message("", "b", "kept"),
                 message("", "a", "kept")).error).isNull();
@@ -428,8 +428,8 @@ class FullAddressCasesTest {
         publish(first, "b", "held");
         publish(first, "b", "held");
         TestClient client = broker.connect(0);
-        Answer<Void> large = commit(client, message("", "a", "1"), message("", "a", "2"));
-        Answer<Void> small = commit(client, message("", "b", "3"));
+        RecordingCallback<Void> large = commit(client, message("", "a", "1"), message("", "a", "2"));
+        RecordingCallback<Void> small = commit(client, message("", "b", "3"));
         assertThat(large.done || small.done).isFalse();
         client.closes();
         assertThat(large.error()).isInstanceOf(BrokerError.Unavailable.class);
@@ -448,7 +448,7 @@ class FullAddressCasesTest {
         List<Rule> rules = new ArrayList<>();
         for (int i = 0; i < names.size(); i++) {
             first.declares(names.get(i), lettersTo(names.get((i + 1) % names.size())));
-            rules.add(rule(names.get(i), FullPolicy.BLOCK, each));
+            rules.add(rule(names.get(i), AddressFullPolicy.BLOCK, each));
         }
         limit(rules.toArray(Rule[]::new));
         Map<String, List<Delivery>> held = new HashMap<>();
@@ -472,7 +472,7 @@ class FullAddressCasesTest {
                 expected.add("of " + names.get(i) + n);
             }
             assertThat(taken(name)).isEqualTo(expected);
-            assertThat(account(name).highestBytes()).isLessThanOrEqualTo(each * 400L);
+            assertThat(account(name).peakBytes()).isLessThanOrEqualTo(each * 400L);
         }
     }
 
@@ -491,7 +491,7 @@ class FullAddressCasesTest {
     void shouldNotDeadlockInACycleWithLoweredLimits() {
         first.declares("a", lettersTo("b"));
         first.declares("b", lettersTo("a"));
-        limit(rule("a", FullPolicy.BLOCK, 200), rule("b", FullPolicy.BLOCK, 200));
+        limit(rule("a", AddressFullPolicy.BLOCK, 200), rule("b", AddressFullPolicy.BLOCK, 200));
         for (int i = 0; i < 200; i++) {
             publish(first, "a", "of a");
             publish(first, "b", "of b");
@@ -501,7 +501,7 @@ class FullAddressCasesTest {
         first.<Void>asks(fromA.port::cancel);
         first.<Void>asks(fromB.port::cancel);
 
-        limit(rule("a", FullPolicy.BLOCK, 1), rule("b", FullPolicy.BLOCK, 1));
+        limit(rule("a", AddressFullPolicy.BLOCK, 1), rule("b", AddressFullPolicy.BLOCK, 1));
         first.settlesAll(fromA.deliveries, Outcome.REJECTED);
         first.settlesAll(fromB.deliveries, Outcome.REJECTED);
         broker.settle();
@@ -520,7 +520,7 @@ class FullAddressCasesTest {
         withVirtualHostLimit(400);
         first.declares("a", lettersTo("b"));
         first.declares("b", Map.of());
-        limit(rule("b", FullPolicy.BLOCK, 1));
+        limit(rule("b", AddressFullPolicy.BLOCK, 1));
         publish(first, "b", "held");
         for (int i = 0; i < 200; i++) {
             publish(first, "a", "of a");
@@ -530,7 +530,7 @@ class FullAddressCasesTest {
         first.settlesAll(fromA.deliveries, Outcome.REJECTED);
 
         broker.engine.virtualHostLimits(Map.of("/", new AddressLimits(
-                AddressLimits.NONE, 2, FullPolicy.BLOCK, 80, AddressLimits.NONE, AddressLimits.NONE, false)));
+                AddressLimits.NONE, 2, AddressFullPolicy.BLOCK, 80, AddressLimits.NONE, AddressLimits.NONE, false)));
         broker.settle();
         accept(first.gets("b"));
         for (int i = 0; i < 200; i++) {
@@ -545,8 +545,8 @@ class FullAddressCasesTest {
         first.declares("a", lettersTo("b"));
         first.declares("b", lettersTo("a"));
         long limit = 200L * (Message.OVERHEAD_BYTES + 10);
-        limit(new Rule("a", limit, null, FullPolicy.BLOCK, null, null, null, null),
-                new Rule("b", limit, null, FullPolicy.BLOCK, null, null, null, null));
+        limit(new Rule("a", limit, null, AddressFullPolicy.BLOCK, null, null, null, null),
+                new Rule("b", limit, null, AddressFullPolicy.BLOCK, null, null, null, null));
         for (int i = 0; i < 200; i++) {
             publish(first, "a", "small");
         }
@@ -563,7 +563,7 @@ class FullAddressCasesTest {
     void shouldBlockOnlyDeadLetteringToTheFullQueue() {
         first.declares("a", Map.of());
         first.declares("q", lettersTo("a"));
-        limit(rule("a", FullPolicy.BLOCK, 1));
+        limit(rule("a", AddressFullPolicy.BLOCK, 1));
         publish(first, "a", "held");
         publish(first, "q", "dies");
         publish(first, "q", "lives");
@@ -586,7 +586,7 @@ class FullAddressCasesTest {
         for (int i = 0; i < 3; i++) {
             publish(first, "a", "m" + i);
         }
-        Answer<Void> waiting = publish(second, "b", "after");
+        RecordingCallback<Void> waiting = publish(second, "b", "after");
         broker.loops.advance(11 * MILLI);
         assertThat(first.depth("b")).isEqualTo(3);
         assertThat(host().account().usedMessages()).isEqualTo(3);
@@ -602,9 +602,9 @@ class FullAddressCasesTest {
                 "x-dead-letter-routing-key", "b"));
         for (String queue : List.of("a", "b")) {
             first.<Void>asks(reply -> first.client.bind(
-                    new Client.BindingSpec("amq.direct", queue, false, queue, Map.of()), reply)).result();
+                    new BrokerSession.BindingSpec("amq.direct", queue, false, queue, Map.of()), reply)).result();
         }
-        limit(rule("amq.direct", FullPolicy.BLOCK, 2));
+        limit(rule("amq.direct", AddressFullPolicy.BLOCK, 2));
         first.publishesConfirmed(message("amq.direct", "a", "1"));
         first.publishesConfirmed(message("amq.direct", "a", "2"));
         broker.loops.advance(11 * MILLI);
@@ -617,7 +617,7 @@ class FullAddressCasesTest {
     @Test
     void shouldReportBlockedProducersAndTheQueuesConsumers() {
         first.declares("q", Map.of());
-        limit(rule("q", FullPolicy.BLOCK, 1));
+        limit(rule("q", AddressFullPolicy.BLOCK, 1));
         publish(first, "q", "held");
         TestConsumer consumer = first.consumes("q", 1);
         publish(second, "q", "1");
@@ -634,8 +634,8 @@ class FullAddressCasesTest {
         assertThat(state.address()).isEqualTo("q");
         assertThat(state.kind()).isEqualTo("queue");
         assertThat(state.usedMessages()).isOne();
-        assertThat(state.waiting()).extracting(AddressState.Waiting::position).containsExactly(1, 2);
-        AddressState.Waiting longest = state.waiting().getFirst();
+        assertThat(state.waiting()).extracting(AddressState.BlockedProducer::position).containsExactly(1, 2);
+        AddressState.BlockedProducer longest = state.waiting().getFirst();
         assertThat(longest.waitingMillis()).isEqualTo(20);
         assertThat(longest.parkedMessages()).isEqualTo(2);
         assertThat(longest.limit()).isEqualTo("max-messages 1");
@@ -654,8 +654,8 @@ class FullAddressCasesTest {
     void shouldNotCountWhatAQueueDoesNotKeep() {
         QueueSpec own =
                 new QueueSpec("q", false, true, false, Map.of("x-max-length", 1, "x-overflow", "reject-publish"));
-        first.<Client.QueueStatus>asks(reply -> first.client.declareQueue(own, reply)).result();
-        limit(rule("q", FullPolicy.BLOCK, 5));
+        first.<BrokerSession.QueueStatus>asks(reply -> first.client.declareQueue(own, reply)).result();
+        limit(rule("q", AddressFullPolicy.BLOCK, 5));
         assertThat(publish(first, "q", "kept").error).isNull();
         assertThat(publish(second, "q", "refused").error()).isInstanceOf(BrokerError.LimitReached.class);
         assertThat(account("q").usedMessages()).isOne();

@@ -3,7 +3,7 @@ package io.sluicemq.broker.engine;
 import static io.sluicemq.broker.engine.TestBroker.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.Client;
+import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.ConsumerSpec;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
@@ -123,9 +123,9 @@ class LargeMessageMemoryTest {
         purge("other");
         assertThat(smallOnesUntilHeld()).as("purged in two queues").isEqualTo(20);
 
-        Client.Transaction[] work = new Client.Transaction[1];
+        BrokerSession.Transaction[] work = new BrokerSession.Transaction[1];
         client.does(() -> {
-            work[0] = client.client.begin();
+            work[0] = client.client.beginTransaction();
             work[0].publish(message("", "large", LARGE));
         });
         assertThat(smallOnesUntilHeld()).as("in a transaction").isEqualTo(8);
@@ -141,7 +141,7 @@ class LargeMessageMemoryTest {
         assertThat(smallOnesUntilHeld()).as("rejected").isEqualTo(20);
 
         client.does(() -> work[0].publish(message("", "other", LARGE)));
-        client.does(work[0]::discard);
+        client.does(work[0]::rollback);
         assertThat(smallOnesUntilHeld()).as("rolled back").isEqualTo(20);
         assertThat(broker.counters().messageBytes()).isZero();
     }

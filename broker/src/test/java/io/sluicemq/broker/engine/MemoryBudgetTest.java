@@ -77,16 +77,16 @@ class MemoryBudgetTest {
 
         fill();
         broker.loops.advance(TimeUnit.MILLISECONDS.toNanos(250));
-        assertThat(shortage()).contains(new Shortage("message memory exceeds the budget of 1 MiB", 250));
+        assertThat(shortage()).contains(new ResourceAlarm("message memory exceeds the budget of 1 MiB", 250));
 
         purge();
         assertThat(shortage()).isEmpty();
         fill();
-        assertThat(shortage()).map(Shortage::sinceMillis).contains(0L);
+        assertThat(shortage()).map(ResourceAlarm::sinceMillis).contains(0L);
     }
 
-    private Optional<Shortage> shortage() {
-        CompletableFuture<Optional<Shortage>> found = broker.engine.shortage();
+    private Optional<ResourceAlarm> shortage() {
+        CompletableFuture<Optional<ResourceAlarm>> found = broker.engine.resourceAlarm();
         broker.loops.runAll();
         return found.join();
     }

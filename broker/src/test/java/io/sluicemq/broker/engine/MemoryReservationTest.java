@@ -2,7 +2,7 @@ package io.sluicemq.broker.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.Client.Reservation;
+import io.sluicemq.api.BrokerSession.Reservation;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -54,17 +54,17 @@ class MemoryReservationTest {
     @Test
     void shouldGrantNothingDuringAMemoryAlarm() {
         TestBroker.TestClient holder = broker.connect(1);
-        holder.does(() -> holder.client.holds(BUDGET + 1));
+        holder.does(() -> holder.client.addBufferedBytes(BUDGET + 1));
         asks(2, "late", 10);
         assertThat(granted).isEmpty();
-        holder.does(() -> holder.client.holds(-BUDGET));
+        holder.does(() -> holder.client.addBufferedBytes(-BUDGET));
         assertThat(granted).containsExactly("late");
     }
 
     @Test
     void shouldNotifyAClientOfAMemoryAlarmImmediately() {
         TestBroker.TestClient holder = broker.connect(1);
-        holder.does(() -> holder.client.holds(BUDGET + 1));
+        holder.does(() -> holder.client.addBufferedBytes(BUDGET + 1));
         assertThat(broker.connect(1).lowCalls).isEqualTo(1);
         assertThat(holder.client.fairShareBytes()).isEqualTo(BUDGET / 8 / 3 / 2);
     }

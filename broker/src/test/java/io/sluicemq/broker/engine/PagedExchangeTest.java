@@ -10,7 +10,7 @@ import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.flow.AddressSettings;
 import io.sluicemq.broker.flow.AddressSettings.Rule;
 import io.sluicemq.broker.flow.AddressState;
-import io.sluicemq.broker.flow.FullPolicy;
+import io.sluicemq.broker.flow.AddressFullPolicy;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -27,15 +27,15 @@ class PagedExchangeTest {
     private static final int MESSAGES = 100;
     private static final String EXCHANGE = "amq.fanout";
 
-    private final StoredTestBroker broker = StoredTestBroker.open(new StoredTestBroker.Setup(2));
+    private final JournaledTestBroker broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(2));
     private final TestClient client = broker.connect(0);
 
     @BeforeEach
     void limits() {
         broker.engine.addressSettings(new AddressSettings(List.of(
-                new Rule(EXCHANGE, 1L << 20, null, FullPolicy.BLOCK, null, null, null, null),
-                new Rule("one", null, 5L, FullPolicy.PAGE, null, null, null, null),
-                new Rule("two", null, 5L, FullPolicy.PAGE, null, null, null, null))));
+                new Rule(EXCHANGE, 1L << 20, null, AddressFullPolicy.BLOCK, null, null, null, null),
+                new Rule("one", null, 5L, AddressFullPolicy.PAGE, null, null, null, null),
+                new Rule("two", null, 5L, AddressFullPolicy.PAGE, null, null, null, null))));
         broker.settle();
     }
 

@@ -67,7 +67,7 @@ class PagingScheduleTest {
 
     private static final class Run {
         final SplittableRandom random;
-        StoredTestBroker broker;
+        JournaledTestBroker broker;
         TestClient client;
         final TreeSet<Entry> ready;
         final Map<Delivery, Entry> held = new HashMap<>();
@@ -85,7 +85,7 @@ class PagingScheduleTest {
             boolean priorities = arguments.containsKey("x-max-priority");
             ready = new TreeSet<>(Comparator.comparingInt((Entry each) -> priorities ? -each.priority : 0)
                     .thenComparingInt(each -> each.number));
-            broker = StoredTestBroker.open(new StoredTestBroker.Setup(2).withMemory(256 << 10));
+            broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(2).withMemory(256 << 10));
             broker.schedule = random;
             client = broker.connect(0);
             client.declares("elsewhere", Map.of());
@@ -120,7 +120,7 @@ class PagingScheduleTest {
                 case 0, 1, 2, 3 -> publish(random.nextInt(200));
                 case 4 -> {
                     low = !low;
-                    client.does(() -> client.client.holds(low ? 1 << 20 : -(1 << 20)));
+                    client.does(() -> client.client.addBufferedBytes(low ? 1 << 20 : -(1 << 20)));
                 }
                 case 5 -> broker.checkpoint();
                 case 6 -> {
@@ -200,7 +200,7 @@ class PagingScheduleTest {
         }
 
         void crash() {
-            broker = broker.crashesAndReopens(random, Loss.values()[random.nextInt(4)]);
+            broker = broker.crashAndReopen(random, Loss.values()[random.nextInt(4)]);
             broker.schedule = random;
             client = broker.connect(random.nextInt(2));
             low = false;

@@ -4,12 +4,12 @@ import static io.sluicemq.broker.engine.TestBroker.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
-import io.sluicemq.api.Client;
+import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.ConsumerSpec;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.Message;
-import io.sluicemq.broker.engine.TestBroker.Answer;
+import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.testkit.LogCapture;
@@ -26,10 +26,10 @@ import org.junit.jupiter.params.provider.ValueSource;
 class PagingTest {
 
     /** Lets a queue keep a few hundred messages resident. */
-    private static final StoredTestBroker.Setup SMALL_MEMORY = new StoredTestBroker.Setup(2).withMemory(1 << 20);
-    private static final StoredTestBroker.Setup TINY_MEMORY = new StoredTestBroker.Setup(2).withMemory(128 << 10);
+    private static final JournaledTestBroker.Setup SMALL_MEMORY = new JournaledTestBroker.Setup(2).withMemory(1 << 20);
+    private static final JournaledTestBroker.Setup TINY_MEMORY = new JournaledTestBroker.Setup(2).withMemory(128 << 10);
 
-    private StoredTestBroker broker = StoredTestBroker.open(SMALL_MEMORY);
+    private JournaledTestBroker broker = JournaledTestBroker.open(SMALL_MEMORY);
     private TestClient producer = broker.connect(0);
     private TestClient taker = broker.connect(1);
 
@@ -114,7 +114,7 @@ class PagingTest {
 
     @Test
     void shouldKeepTheAcquiredFlagAcrossPaging() {
-        broker = StoredTestBroker.open(TINY_MEMORY);
+        broker = JournaledTestBroker.open(TINY_MEMORY);
         producer = broker.connect(0);
         taker = broker.connect(1);
         producer.declaresDurable("q", Map.of());
@@ -188,9 +188,9 @@ class PagingTest {
         publish("q", 0, 1500, 0, 1000);
         publish("q", 1500, 1600, 0, Message.NO_TTL);
         publish("q", 1600, 3000, 0, 1000);
-        broker.passMillis(900);
+        broker.advanceMillis(900);
         assertThat(producer.depth("q")).isEqualTo(3000);
-        broker.passMillis(300);
+        broker.advanceMillis(300);
         assertThat(producer.depth("q")).isEqualTo(100);
         assertThat(producer.depth("dead")).isEqualTo(deadLetters ? 2900 : 0);
         assertThat(broker.counters().droppedByExpiry()).isEqualTo(deadLetters ? 0 : 2900);
@@ -208,13 +208,13 @@ class PagingTest {
         producer.declaresDurable("q", Map.of());
         publish("q", 0, 3000, 0, 1000);
         TestConsumer consumer = holds(taker, "q", 1);
-        broker.holdDisk();
+        broker.pauseDisk();
         while (resident("q") > 0) {
             consumer.settles(consumer.deliveries.size() - 1, Outcome.ACCEPTED);
         }
         broker.loops.advance(1_100_000_000L);
         assertThat(producer.depth("q")).isPositive();
-        broker.letDiskGo();
+        broker.resumeDisk();
         assertThat(producer.depth("q")).isZero();
     }
 
@@ -246,15 +246,15 @@ class PagingTest {
     void shouldRespondToADeepPurgeOnceItIsDurable() {
         producer.declaresDurable("q", Map.of());
         publish("q", 0, 70_000);
-        broker.holdDisk();
-        Answer<Long> purged = producer.asks(reply -> producer.client.purgeQueue("q", reply));
+        broker.pauseDisk();
+        RecordingCallback<Long> purged = producer.asks(reply -> producer.client.purgeQueue("q", reply));
         assertThat(purged.done).isFalse();
         assertThat(producer.depth("q")).isZero();
         while (!purged.done) {
             broker.stepWriter();
         }
         assertThat(purged.result()).isEqualTo(70_000);
-        StoredTestBroker after = broker.crashesAndReopens();
+        JournaledTestBroker after = broker.crashAndReopen();
         assertThat(after.connect(0).depth("q")).isZero();
         broker = after;
         assertNothingIsLeft();
@@ -264,16 +264,16 @@ class PagingTest {
     void shouldNotRespondToAPurgeWhenOnlyTheFirstBatchIsDurable() {
         producer.declaresDurable("q", Map.of());
         publish("q", 0, 70_000);
-        Answer<Long> purged = producer.asksLater(reply -> producer.client.purgeQueue("q", reply));
+        RecordingCallback<Long> purged = producer.asksLater(reply -> producer.client.purgeQueue("q", reply));
         for (int turns = 0; turns < 1000 && !purged.done; turns++) {
             for (int i = 0; i < 2; i++) {
-                broker.loops.get(i).runTurn();
+                broker.loops.get(i).runIteration();
                 broker.workers.runAll();
             }
         }
         assertThat(purged.result()).isEqualTo(70_000);
         assertThat(broker.retainedRecords()).isZero();
-        assertThat(broker.crashesAndReopens().connect(0).depth("q")).isZero();
+        assertThat(broker.crashAndReopen().connect(0).depth("q")).isZero();
     }
 
     @Test
@@ -298,13 +298,13 @@ class PagingTest {
         producer.declaresDurable("q", Map.of());
         publish("q", 0, 3000);
         TestConsumer consumer = holds(taker, "q", 1);
-        broker.holdDisk();
+        broker.pauseDisk();
         while (resident("q") > 0) {
             consumer.settles(consumer.deliveries.size() - 1, Outcome.ACCEPTED);
         }
-        Answer<Long> purged = producer.asks(reply -> producer.client.purgeQueue("q", reply));
+        RecordingCallback<Long> purged = producer.asks(reply -> producer.client.purgeQueue("q", reply));
         publish("q", 5000, 5010);
-        broker.letDiskGo();
+        broker.resumeDisk();
         // All except the accepted and unacknowledged messages.
         int before = 3000 - (int) (long) purged.result();
         assertThat(producer.depth("q") + consumer.deliveries.size()).isEqualTo(before + 10);
@@ -333,14 +333,14 @@ class PagingTest {
 
     @Test
     void shouldServeAGetThatHadToWaitForMemory() {
-        broker = StoredTestBroker.open(TINY_MEMORY);
+        broker = JournaledTestBroker.open(TINY_MEMORY);
         producer = broker.connect(0);
         taker = broker.connect(1);
         producer.declaresDurable("q", Map.of());
         publish("q", 0, 3000);
-        producer.does(() -> producer.client.holds(1 << 20));
+        producer.does(() -> producer.client.addBufferedBytes(1 << 20));
         List<Delivery> held = new ArrayList<>();
-        Answer<Delivery> next = taker.asks(reply -> taker.client.get("q", false, reply));
+        RecordingCallback<Delivery> next = taker.asks(reply -> taker.client.get("q", false, reply));
         while (next.done) {
             held.add(next.result());
             next = taker.asks(reply -> taker.client.get("q", false, reply));
@@ -355,12 +355,12 @@ class PagingTest {
 
     @Test
     void shouldCapAnUnlimitedPrefetchWhenMemoryIsLow() {
-        broker = StoredTestBroker.open(TINY_MEMORY);
+        broker = JournaledTestBroker.open(TINY_MEMORY);
         producer = broker.connect(0);
         taker = broker.connect(1);
         producer.declaresDurable("q", Map.of());
         publish("q", 0, 8000);
-        producer.does(() -> producer.client.holds(1 << 20));
+        producer.does(() -> producer.client.addBufferedBytes(1 << 20));
         assertThat(producer.lowCalls).isEqualTo(1);
         TestConsumer consumer = holds(taker, "q", 0);
         assertThat(consumer.deliveries.size()).isBetween(64, 2100);
@@ -371,7 +371,7 @@ class PagingTest {
             assertThat(consumer.deliveries.size() - settled).isLessThan(2100);
         }
         assertThat(consumer.texts()).isEqualTo(texts(0, 8000));
-        producer.does(() -> producer.client.holds(-(1 << 20)));
+        producer.does(() -> producer.client.addBufferedBytes(-(1 << 20)));
         assertNothingIsLeft();
     }
 
@@ -407,8 +407,8 @@ class PagingTest {
         taker.settlesAll(held, Outcome.REQUEUED);
         // Page out and in twice.
         for (int i = 0; i < 2; i++) {
-            producer.does(() -> producer.client.holds(4 << 20));
-            producer.does(() -> producer.client.holds(-(4 << 20)));
+            producer.does(() -> producer.client.addBufferedBytes(4 << 20));
+            producer.does(() -> producer.client.addBufferedBytes(-(4 << 20)));
         }
         List<Delivery> again = new ArrayList<>();
         for (int i = 0; i < 501; i++) {
@@ -417,7 +417,7 @@ class PagingTest {
         assertThat(again.subList(0, 500)).allMatch(delivery -> delivery.deliveryCount() == 1 && delivery.redelivered());
         assertThat(again.get(500).deliveryCount()).isZero();
         taker.settlesAll(again.subList(0, 3), Outcome.REQUEUED);
-        broker = broker.crashesAndReopens();
+        broker = broker.crashAndReopen();
         taker = broker.connect(1);
         producer = broker.connect(0);
         assertThat(producer.depth("q")).isEqualTo(500);
@@ -426,7 +426,7 @@ class PagingTest {
         assertThat(first.deliveryCount()).isEqualTo(2);
         assertThat(first.redelivered()).isTrue();
         taker.settles(first, Outcome.REQUEUED);
-        broker = broker.stopsAndReopens();
+        broker = broker.stopAndReopen();
         taker = broker.connect(1);
         producer = broker.connect(0);
         first = taker.gets("q");
@@ -450,8 +450,8 @@ class PagingTest {
         taker.<Void>asks(reply -> consumer.port.cancel(reply)).result();
         taker.settlesAll(List.copyOf(consumer.deliveries), Outcome.REQUEUED);
         publish("q", 100, 300);
-        producer.does(() -> producer.client.holds(4 << 20));
-        producer.does(() -> producer.client.holds(-(4 << 20)));
+        producer.does(() -> producer.client.addBufferedBytes(4 << 20));
+        producer.does(() -> producer.client.addBufferedBytes(-(4 << 20)));
         for (int i = 0; i < 300; i++) {
             Delivery delivery = taker.gets("q");
             assertThat(TestBroker.text(delivery)).isEqualTo("m" + i);
@@ -467,7 +467,7 @@ class PagingTest {
         producer.declaresDurable("q", Map.of());
         publish("q", 0, 100);
         taker.consumes("q", 10);
-        broker = broker.crashesAndReopens();
+        broker = broker.crashAndReopen();
         taker = broker.connect(1);
         producer = broker.connect(0);
         publish("q", 100, 110);
@@ -496,15 +496,15 @@ class PagingTest {
         }
         List<Message> together = List.of(withHeader("q", 50, 10), withHeader("q", 0, 0));
         producer.<Void>asks(reply -> {
-            Client.Transaction transaction = producer.client.begin();
+            BrokerSession.Transaction transaction = producer.client.beginTransaction();
             together.forEach(transaction::publish);
             transaction.commit(reply);
         }).result();
         expected += together.stream().mapToLong(Message::sizeBytes).sum();
         assertThat(broker.queue("q").readyBytes()).isEqualTo(expected);
-        broker = broker.crashesAndReopens();
+        broker = broker.crashAndReopen();
         assertThat(broker.queue("q").readyBytes()).isEqualTo(expected);
-        broker = broker.stopsAndReopens();
+        broker = broker.stopAndReopen();
         assertThat(broker.queue("q").readyBytes()).isEqualTo(expected);
         taker = broker.connect(1);
         for (int i = 0; i < 1000; i++) {
@@ -513,7 +513,7 @@ class PagingTest {
             taker.settles(delivery, Outcome.ACCEPTED);
         }
         assertThat(broker.queue("q").readyBytes()).isEqualTo(expected);
-        broker = broker.stopsAndReopens();
+        broker = broker.stopAndReopen();
         assertThat(broker.queue("q").readyBytes()).isEqualTo(expected);
         taker = broker.connect(1);
         drains(taker, "q", 0);
@@ -532,12 +532,12 @@ class PagingTest {
             TestConsumer consumer = drains(taker, "q", 10);
             int before = consumer.deliveries.size();
             assertThat(before).isLessThan(3000);
-            broker.passMillis(11_000);
+            broker.advanceMillis(11_000);
             assertThat(consumer.deliveries).hasSize(before);
             assertThat(log.messages(Level.ERROR)).singleElement().asString().contains("Failed to read paged messages");
             publish("q", 3000, 3010);
             broker.disk.failReads(false);
-            broker.passMillis(6000);
+            broker.advanceMillis(6000);
             assertThat(consumer.texts()).isEqualTo(texts(0, 3010));
         }
         assertNothingIsLeft();
@@ -552,10 +552,10 @@ class PagingTest {
         try (LogCapture log = new LogCapture()) {
             broker.disk.failReads(true);
             publish("q", 1000, 2000);
-            broker.passMillis(100);
+            broker.advanceMillis(100);
             assertThat(log.messages(Level.ERROR)).hasSize(1);
             broker.disk.failReads(false);
-            broker.passMillis(6000);
+            broker.advanceMillis(6000);
         }
         assertThat(drains(taker, "q", 0).texts()).isEqualTo(texts(1000, 2000));
         assertThat(drains(taker, "dead", 0).texts()).isEqualTo(texts(0, 1000));
@@ -569,10 +569,10 @@ class PagingTest {
         publish("q", 0, 1000, 0, 1000);
         try (LogCapture log = new LogCapture()) {
             broker.disk.failReads(true);
-            broker.passMillis(2000);
+            broker.advanceMillis(2000);
             assertThat(log.messages(Level.ERROR)).hasSize(1);
             broker.disk.failReads(false);
-            broker.passMillis(6000);
+            broker.advanceMillis(6000);
         }
         assertThat(producer.depth("q")).isZero();
         assertThat(producer.depth("dead")).isEqualTo(1000);

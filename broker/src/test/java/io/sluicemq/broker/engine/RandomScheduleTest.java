@@ -4,14 +4,14 @@ import static io.sluicemq.broker.engine.TestBroker.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Client;
-import io.sluicemq.api.Client.QueueSpec;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.BrokerSession.QueueSpec;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.Consumer;
+import io.sluicemq.api.ConsumerHandle;
 import io.sluicemq.api.ConsumerSpec;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
-import io.sluicemq.broker.engine.TestBroker.Answer;
+import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import java.util.ArrayList;
@@ -65,13 +65,13 @@ class RandomScheduleTest {
                 String name = "q" + i;
                 first.declares(name, i == 3 ? Map.of("x-max-priority", 3) : Map.of());
                 first.<Void>asks(reply -> first.client.bind(
-                        new Client.BindingSpec("amq.fanout", name, false, "", Map.of()), reply))
+                        new BrokerSession.BindingSpec("amq.fanout", name, false, "", Map.of()), reply))
                         .result();
             }
             for (int step = 0; step < STEPS; step++) {
                 step(clients.get(random.nextInt(CLIENTS)));
                 for (int turns = random.nextInt(4); turns > 0; turns--) {
-                    broker.loops.get(random.nextInt(3)).runTurn();
+                    broker.loops.get(random.nextInt(3)).runIteration();
                 }
             }
             broker.settle();
@@ -106,21 +106,21 @@ class RandomScheduleTest {
                     }
                 }
                 case 7 -> client.<Delivery>asksLater(reply -> client.client.get(
-                        "q" + random.nextInt(4), false, new io.sluicemq.api.Reply<>() {
+                        "q" + random.nextInt(4), false, new io.sluicemq.api.Callback<>() {
                             @Override
-                            public void done(Delivery delivery) {
+                            public void onSuccess(Delivery delivery) {
                                 if (delivery != null) {
                                     hold(client, delivery);
                                 }
-                                reply.done(delivery);
+                                reply.onSuccess(delivery);
                             }
 
                             @Override
-                            public void failed(BrokerError error) {
-                                reply.failed(error);
+                            public void onFailure(BrokerError error) {
+                                reply.onFailure(error);
                             }
                         }));
-                case 8 -> client.<Client.QueueStatus>asksLater(reply -> client.client.declareQueue(
+                case 8 -> client.<BrokerSession.QueueStatus>asksLater(reply -> client.client.declareQueue(
                         new QueueSpec("own" + random.nextInt(2), false, true, false, Map.of()), reply));
                 default -> settleSome();
             }
@@ -140,7 +140,7 @@ class RandomScheduleTest {
                 int routed = client.client.publish(
                         message(exchange, key, "m", random.nextInt(4), -1), completion);
                 assertThat(routed).isEqualTo(queues);
-                completion.handedOut();
+                completion.seal();
             });
         }
 
@@ -148,8 +148,8 @@ class RandomScheduleTest {
             boolean shared = random.nextInt(3) == 0;
             TestConsumer consumer = new TestConsumer(client) {
                 @Override
-                public void creditWanted() {
-                    super.creditWanted();
+                public void onCreditNeeded() {
+                    super.onCreditNeeded();
                     int grant = 1 + random.nextInt(3);
                     client.loop.execute(() -> port.grant(grant));
                 }
@@ -162,14 +162,14 @@ class RandomScheduleTest {
                     "q" + random.nextInt(4), "tag", false, false, false, random.nextInt(4), shared,
                     random.nextInt(2), Map.of());
             consumers.add(consumer);
-            client.loop.execute(() -> client.client.subscribe(spec, consumer, new io.sluicemq.api.Reply<>() {
+            client.loop.execute(() -> client.client.subscribe(spec, consumer, new io.sluicemq.api.Callback<>() {
                 @Override
-                public void done(Consumer port) {
+                public void onSuccess(ConsumerHandle port) {
                     consumer.port = port;
                 }
 
                 @Override
-                public void failed(BrokerError error) {
+                public void onFailure(BrokerError error) {
                     throw new AssertionError("not subscribed: " + error);
                 }
             }));
@@ -201,7 +201,7 @@ class RandomScheduleTest {
 
         void drain() {
             for (TestConsumer consumer : consumers) {
-                Answer<Void> cancelled = consumer.client.asks(reply -> consumer.port.cancel(reply));
+                RecordingCallback<Void> cancelled = consumer.client.asks(reply -> consumer.port.cancel(reply));
                 assertThat(cancelled.done).isTrue();
             }
             broker.settle();

@@ -3,14 +3,14 @@ package io.sluicemq.broker.engine;
 import static io.sluicemq.broker.engine.TestBroker.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.Client;
+import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.Message;
-import io.sluicemq.broker.engine.TestBroker.Answer;
+import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
-import io.sluicemq.store.LogOptions;
+import io.sluicemq.store.JournalOptions;
 import io.sluicemq.store.sim.SimulatedDisk.Loss;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -36,9 +36,9 @@ class RecoveryScheduleTest {
     private static final int STEPS = 250;
     private static final int MOST_DELAY_MILLIS = 1_000;
 
-    private static final LogOptions PLAIN = StoredTestBroker.SMALL.withBuffers(4, 4096).withSegmentBytes(32 << 10);
-    private static final LogOptions MOVING =
-            StoredTestBroker.SMALL.withBuffers(4, 4096).withSegmentBytes(8 << 10).withCompaction(0.9, 1 << 30);
+    private static final JournalOptions PLAIN = JournaledTestBroker.SMALL.withBuffers(4, 4096).withSegmentBytes(32 << 10);
+    private static final JournalOptions MOVING =
+            JournaledTestBroker.SMALL.withBuffers(4, 4096).withSegmentBytes(8 << 10).withCompaction(0.9, 1 << 30);
 
     private static final Map<String, Map<String, Object>> QUEUES = new LinkedHashMap<>();
 
@@ -67,8 +67,8 @@ class RecoveryScheduleTest {
         final String text;
         final int priority;
         final long notBeforeMillis;
-        Answer<Void> confirmed;
-        Answer<Void> accepted;
+        RecordingCallback<Void> confirmed;
+        RecordingCallback<Void> accepted;
         boolean delivered;
         int failures;
 
@@ -89,16 +89,16 @@ class RecoveryScheduleTest {
 
     private static final class Run {
         final SplittableRandom random;
-        StoredTestBroker broker;
+        JournaledTestBroker broker;
         final List<TestClient> clients = new ArrayList<>();
         final Map<TestClient, String> hosts = new HashMap<>();
         final Map<String, Copy> copies = new TreeMap<>();
         final List<Held> held = new ArrayList<>();
         int published;
 
-        Run(long seed, LogOptions options) {
+        Run(long seed, JournalOptions options) {
             random = new SplittableRandom(seed);
-            broker = StoredTestBroker.open(new StoredTestBroker.Setup(LOOPS, options)
+            broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(LOOPS, options)
                     .withMemory(64 << 10)
                     .withHosts(List.of("/", "b")));
         }
@@ -136,7 +136,7 @@ class RecoveryScheduleTest {
                     broker.settle();
                     assertThat(copies.values()).allMatch(copy -> copy.confirmed.done);
                 }
-                broker = broker.crashesAndReopens(random, Loss.values()[random.nextInt(4)]);
+                broker = broker.crashAndReopen(random, Loss.values()[random.nextInt(4)]);
                 connect();
                 check(settled);
             }
@@ -148,9 +148,9 @@ class RecoveryScheduleTest {
             switch (random.nextInt(12)) {
                 case 0, 1, 2, 3 -> publish(client, host, "", queue, Set.of(queue));
                 case 4 -> publish(client, host, "amq.fanout", "", QUEUES.keySet());
-                case 5, 6 -> client.asksLater(reply -> client.client.get(queue, false, new Answer<>() {
+                case 5, 6 -> client.asksLater(reply -> client.client.get(queue, false, new RecordingCallback<>() {
                     @Override
-                    public void done(Delivery delivery) {
+                    public void onSuccess(Delivery delivery) {
                         if (delivery != null) {
                             Copy copy = copies.get(host + "/" + queue + "/" + TestBroker.text(delivery));
                             assertThat(copy.accepted).as("delivered after its accept: %s", copy.key()).isNull();
@@ -163,7 +163,7 @@ class RecoveryScheduleTest {
                 case 7, 8, 9 -> settleSome();
                 case 10 -> {
                     if (random.nextInt(4) == 0) {
-                        broker.engine.rest();
+                        broker.engine.finalCheckpoint();
                     }
                 }
                 default -> broker.loops.advance(random.nextInt(300) * 1_000_000L);
@@ -179,9 +179,9 @@ class RecoveryScheduleTest {
                     String.format("%s-%05d-", clients.indexOf(client), published++) + "x".repeat(random.nextInt(200));
             List<Copy> made = queues.stream().map(queue -> new Copy(host, queue, text, priority, notBefore)).toList();
             Message message = message(exchange, key, text, true, priority, Message.NO_TTL).notBefore(notBefore);
-            Answer<Void> answer = random.nextInt(5) == 0
+            RecordingCallback<Void> answer = random.nextInt(5) == 0
                     ? client.asksLater(reply -> {
-                        Client.Transaction transaction = client.client.begin();
+                        BrokerSession.Transaction transaction = client.client.beginTransaction();
                         transaction.publish(message);
                         transaction.commit(reply);
                     })
@@ -200,16 +200,16 @@ class RecoveryScheduleTest {
                     one.client.loop.execute(() -> one.delivery.settle(Outcome.REQUEUED));
                 } else if (random.nextInt(3) == 0) {
                     one.copy.accepted = one.client.asksLater(reply -> {
-                        Client.Transaction transaction = one.client.client.begin();
+                        BrokerSession.Transaction transaction = one.client.client.beginTransaction();
                         transaction.settle(List.of(one.delivery), Outcome.ACCEPTED);
                         transaction.commit(reply);
                     });
                 } else {
                     one.copy.accepted = one.client.asksLater(reply -> {
                         Completion completion = one.client.completion(reply);
-                        completion.hold();
+                        completion.addPending();
                         one.delivery.settle(Outcome.ACCEPTED, completion);
-                        completion.handedOut();
+                        completion.seal();
                     });
                 }
             }
@@ -217,7 +217,7 @@ class RecoveryScheduleTest {
 
         /** Consumes all messages, compares them with the model and requeues them. */
         void check(boolean settled) {
-            broker.passMillis(MOST_DELAY_MILLIS);
+            broker.advanceMillis(MOST_DELAY_MILLIS);
             assertThat(broker.counters().delayedMessages()).isZero();
             Set<String> found = new TreeSet<>();
             for (TestClient client : clients.subList(0, 2)) {

@@ -1,23 +1,23 @@
 package io.sluicemq.broker.engine;
 
-import static io.sluicemq.broker.engine.RuledBroker.NONE;
-import static io.sluicemq.broker.engine.RuledBroker.acceptAll;
-import static io.sluicemq.broker.engine.RuledBroker.acceptsAtOnce;
-import static io.sluicemq.broker.engine.RuledBroker.count;
-import static io.sluicemq.broker.engine.RuledBroker.rule;
+import static io.sluicemq.broker.engine.SlowConsumerTestBroker.NONE;
+import static io.sluicemq.broker.engine.SlowConsumerTestBroker.acceptAll;
+import static io.sluicemq.broker.engine.SlowConsumerTestBroker.acceptsAtOnce;
+import static io.sluicemq.broker.engine.SlowConsumerTestBroker.count;
+import static io.sluicemq.broker.engine.SlowConsumerTestBroker.rule;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Client;
+import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.ConsumerSpec;
-import io.sluicemq.broker.engine.TestBroker.Answer;
+import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.AddressSettings;
 import io.sluicemq.broker.flow.AddressState;
-import io.sluicemq.broker.flow.ConsumerPolicy;
-import io.sluicemq.broker.flow.FullPolicy;
+import io.sluicemq.broker.flow.SlowConsumerPolicy;
+import io.sluicemq.broker.flow.AddressFullPolicy;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -26,15 +26,15 @@ import org.junit.jupiter.api.Test;
 /** The {@code flow} policy, which blocks producers while a consumer is slow. */
 class SlowConsumerFlowTest {
 
-    private final RuledBroker at = new RuledBroker();
+    private final SlowConsumerTestBroker at = new SlowConsumerTestBroker();
 
     @Test
     void shouldBlockProducersUntilTheConsumerCatchesUp() {
-        TestConsumer consumer = at.consumerUnder(count(ConsumerPolicy.FLOW, 10), 5);
+        TestConsumer consumer = at.consumerWith(count(SlowConsumerPolicy.FLOW, 10), 5);
         at.publish("q", 20);
         at.periods(2);
         assertThat(at.broker.counters().slowConsumers()).isEqualTo(1);
-        Answer<Void> held = at.publishesOne("q");
+        RecordingCallback<Void> held = at.publishesOne("q");
         assertThat(held.done).isFalse();
         assertThat(consumer.tooSlow).isNull();
 
@@ -49,10 +49,10 @@ class SlowConsumerFlowTest {
 
     @Test
     void shouldUnblockWhenTheSlowConsumerLeaves() {
-        TestConsumer consumer = at.consumerUnder(count(ConsumerPolicy.FLOW, 10), 5);
+        TestConsumer consumer = at.consumerWith(count(SlowConsumerPolicy.FLOW, 10), 5);
         at.publish("q", 20);
         at.periods(2);
-        Answer<Void> held = at.publishesOne("q");
+        RecordingCallback<Void> held = at.publishesOne("q");
         assertThat(held.done).isFalse();
         at.client.<Void>asks(consumer.port::cancel).result();
         assertThat(held.done).isTrue();
@@ -60,15 +60,15 @@ class SlowConsumerFlowTest {
 
     @Test
     void shouldUnblockWhenAnOfflineQueueStopsBeingASubscription() {
-        at.queueRule("s", count(ConsumerPolicy.FLOW, 10));
+        at.queueRule("s", count(SlowConsumerPolicy.FLOW, 10));
         at.client.declaresDurable("s", Map.of());
         at.bind("s", "stocks.*");
         at.publish("amq.topic", "stocks.ibm", 20);
         at.periods(2);
-        Answer<Void> held = at.publishesOne("s");
+        RecordingCallback<Void> held = at.publishesOne("s");
         assertThat(held.done).isFalse();
         at.client.<Void>asks(reply -> at.client.client.unbind(
-                new Client.BindingSpec("amq.topic", "s", false, "stocks.*", Map.of()), reply)).result();
+                new BrokerSession.BindingSpec("amq.topic", "s", false, "stocks.*", Map.of()), reply)).result();
         at.period();
         assertThat(held.done).isTrue();
         assertThat(at.broker.counters().slowConsumers()).isZero();
@@ -76,10 +76,10 @@ class SlowConsumerFlowTest {
 
     @Test
     void shouldUnblockWhenTheSettingsAreRemoved() {
-        at.consumerUnder(count(ConsumerPolicy.FLOW, 10), 5);
+        at.consumerWith(count(SlowConsumerPolicy.FLOW, 10), 5);
         at.publish("q", 20);
         at.periods(2);
-        Answer<Void> held = at.publishesOne("q");
+        RecordingCallback<Void> held = at.publishesOne("q");
         assertThat(held.done).isFalse();
         at.rules(new AddressSettings(List.of()));
         assertThat(held.done).isTrue();
@@ -87,11 +87,11 @@ class SlowConsumerFlowTest {
 
     @Test
     void shouldNotRejectAMessageLargerThanTheThreshold() {
-        TestConsumer consumer = at.consumerUnder(rule(ConsumerPolicy.FLOW, 2_000, NONE, NONE, NONE), 5);
+        TestConsumer consumer = at.consumerWith(rule(SlowConsumerPolicy.FLOW, 2_000, NONE, NONE, NONE), 5);
         at.publish("q", 20);
         at.periods(2);
         assertThat(at.broker.counters().slowConsumers()).isEqualTo(1);
-        Answer<Void> held = at.publisher.publishesConfirmed(
+        RecordingCallback<Void> held = at.publisher.publishesConfirmed(
                 TestBroker.message("", "q", "x".repeat(3_000)));
         assertThat(held.error).isNull();
         assertThat(held.done).isFalse();
@@ -104,13 +104,13 @@ class SlowConsumerFlowTest {
 
     @Test
     void shouldReportTheBlockingConsumerAndStartTime() {
-        TestConsumer consumer = at.consumerUnder(count(ConsumerPolicy.FLOW, 10), 5);
+        TestConsumer consumer = at.consumerWith(count(SlowConsumerPolicy.FLOW, 10), 5);
         at.publish("q", 20);
         at.periods(2);
-        Answer<Void> held = at.publishesOne("q");
+        RecordingCallback<Void> held = at.publishesOne("q");
         AddressState state = at.state("q");
         assertThat(state.limits()).as("those of the address").isEqualTo(AddressLimits.UNLIMITED);
-        assertThat(state.waiting()).singleElement().extracting(AddressState.Waiting::limit).asString()
+        assertThat(state.waiting()).singleElement().extracting(AddressState.BlockedProducer::limit).asString()
                 .startsWith("consumer 'tag' of " + at.client.client + ", slow since ")
                 .endsWith("Z with message-count 20 > 10 (policy flow)");
         acceptsAtOnce(consumer);
@@ -121,13 +121,13 @@ class SlowConsumerFlowTest {
     @Test
     void shouldNameTheCauseInABlockTimeout() {
         at.rules(new AddressSettings(List.of(new AddressSettings.Rule(
-                "q", null, 1_000L, FullPolicy.BLOCK, null, null, TimeUnit.SECONDS.toNanos(2), null, null, null, null,
-                count(ConsumerPolicy.FLOW, 10)))));
+                "q", null, 1_000L, AddressFullPolicy.BLOCK, null, null, TimeUnit.SECONDS.toNanos(2), null, null, null, null,
+                count(SlowConsumerPolicy.FLOW, 10)))));
         at.client.declares("q", Map.of());
-        at.obedient(at.client, "q", 5);
+        at.closingConsumer(at.client, "q", 5);
         at.publish("q", 20);
         at.periods(2);
-        Answer<Void> held = at.publishesOne("q");
+        RecordingCallback<Void> held = at.publishesOne("q");
         at.period();
         assertThat(held.error()).isInstanceOfSatisfying(BrokerError.AddressFull.class, full -> assertThat(full.reason())
                 .startsWith("producers are blocked by consumer 'tag' of ")
@@ -137,7 +137,7 @@ class SlowConsumerFlowTest {
 
     @Test
     void shouldNameAnotherConsumerWhenTheFirstHasGone() {
-        TestConsumer first = at.consumerUnder(count(ConsumerPolicy.FLOW, 10), 20);
+        TestConsumer first = at.consumerWith(count(SlowConsumerPolicy.FLOW, 10), 20);
         at.publish("q", 20);
         TestClient other = at.broker.connect(1);
         other.consumes(new ConsumerSpec("q", "second", false, false, false, 20, false, 0, Map.of()));
@@ -146,19 +146,19 @@ class SlowConsumerFlowTest {
         at.publishesOne("q");
         at.client.<Void>asks(first.port::cancel).result();
         at.period();
-        assertThat(at.state("q").waiting()).singleElement().extracting(AddressState.Waiting::limit).asString()
+        assertThat(at.state("q").waiting()).singleElement().extracting(AddressState.BlockedProducer::limit).asString()
                 .startsWith("consumer 'second' of ");
     }
 
     @Test
     void shouldReportAnOfflineSubscriptionAsTheCause() {
-        at.topicRule("t", count(ConsumerPolicy.FLOW, 10));
+        at.topicRule("t", count(SlowConsumerPolicy.FLOW, 10));
         at.client.declaresDurable("s", Map.of());
         at.bind("s", "t");
         at.publish("amq.topic", "t", 20);
         at.periods(2);
         at.publishesOne("s");
-        assertThat(at.state("s").waiting()).singleElement().extracting(AddressState.Waiting::limit).asString()
+        assertThat(at.state("s").waiting()).singleElement().extracting(AddressState.BlockedProducer::limit).asString()
                 .startsWith("a consumer to attach to the offline subscription, backlogged since ")
                 .endsWith(" with message-count 20 > 10 (policy flow)");
     }

@@ -1,36 +1,36 @@
 package io.sluicemq.broker.engine;
 
-import static io.sluicemq.broker.engine.RuledBroker.NONE;
-import static io.sluicemq.broker.engine.RuledBroker.PERIOD;
-import static io.sluicemq.broker.engine.RuledBroker.accept;
-import static io.sluicemq.broker.engine.RuledBroker.acceptAll;
-import static io.sluicemq.broker.engine.RuledBroker.acceptsAtOnce;
-import static io.sluicemq.broker.engine.RuledBroker.count;
-import static io.sluicemq.broker.engine.RuledBroker.rule;
+import static io.sluicemq.broker.engine.SlowConsumerTestBroker.NONE;
+import static io.sluicemq.broker.engine.SlowConsumerTestBroker.PERIOD;
+import static io.sluicemq.broker.engine.SlowConsumerTestBroker.accept;
+import static io.sluicemq.broker.engine.SlowConsumerTestBroker.acceptAll;
+import static io.sluicemq.broker.engine.SlowConsumerTestBroker.acceptsAtOnce;
+import static io.sluicemq.broker.engine.SlowConsumerTestBroker.count;
+import static io.sluicemq.broker.engine.SlowConsumerTestBroker.rule;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.ConsumerSink.Cut;
+import io.sluicemq.api.ConsumerTarget.DisconnectScope;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.flow.AddressState;
-import io.sluicemq.broker.flow.ConsumerPolicy;
+import io.sluicemq.broker.flow.SlowConsumerPolicy;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
 /** Slow-consumer thresholds and the allowance for catching up. */
 class SlowConsumerThresholdTest {
 
-    private final RuledBroker at = new RuledBroker();
+    private final SlowConsumerTestBroker at = new SlowConsumerTestBroker();
 
     @Test
     void shouldDisconnectAConsumerThatStaysAboveTheThreshold() {
-        TestConsumer consumer = at.consumerUnder(count(ConsumerPolicy.DELETE, 10), 5);
+        TestConsumer consumer = at.consumerWith(count(SlowConsumerPolicy.DELETE, 10), 5);
         at.publish("q", 11);
 
         at.period();
         assertThat(consumer.tooSlow).as("it was not there for a whole period").isNull();
         at.period();
 
-        assertThat(consumer.tooSlow).isEqualTo(Cut.CHANNEL);
+        assertThat(consumer.tooSlow).isEqualTo(DisconnectScope.CHANNEL);
         assertThat(at.exists("q")).as("a queue that is no subscription").isTrue();
         assertThat(at.client.depth("q")).isEqualTo(11);
         BrokerCounters counters = at.broker.counters();
@@ -41,7 +41,7 @@ class SlowConsumerThresholdTest {
 
     @Test
     void shouldNotFlagAConsumerExactlyAtTheThreshold() {
-        TestConsumer consumer = at.consumerUnder(count(ConsumerPolicy.DELETE, 10), 5);
+        TestConsumer consumer = at.consumerWith(count(SlowConsumerPolicy.DELETE, 10), 5);
         at.publish("q", 10);
 
         at.periods(10);
@@ -55,7 +55,7 @@ class SlowConsumerThresholdTest {
     @Test
     void shouldCountBytesAsAddressesDo() {
         long size = TestBroker.message("", "q", "m0").sizeBytes();
-        TestConsumer consumer = at.consumerUnder(rule(ConsumerPolicy.DELETE, 10 * size, NONE, NONE, NONE), 3);
+        TestConsumer consumer = at.consumerWith(rule(SlowConsumerPolicy.DELETE, 10 * size, NONE, NONE, NONE), 3);
         at.publish("q", 10);
         at.periods(3);
         assertThat(consumer.tooSlow).isNull();
@@ -67,7 +67,7 @@ class SlowConsumerThresholdTest {
 
     @Test
     void shouldMeasureTheRealAgeOfTheOldestMessage() {
-        TestConsumer consumer = at.consumerUnder(rule(ConsumerPolicy.DELETE, NONE, NONE, 60_000, NONE), 1);
+        TestConsumer consumer = at.consumerWith(rule(SlowConsumerPolicy.DELETE, NONE, NONE, 60_000, NONE), 1);
         at.publish("q", 3);
 
         at.broker.loops.advance(TimeUnit.SECONDS.toNanos(60));
@@ -78,10 +78,10 @@ class SlowConsumerThresholdTest {
 
     @Test
     void shouldFindTheOldestUnackedMessage() {
-        at.queueUnder(rule(ConsumerPolicy.DELETE, NONE, NONE, 20_000, NONE));
-        TestConsumer slow = at.obedient(at.client, "q", 1);
+        at.queueWith(rule(SlowConsumerPolicy.DELETE, NONE, NONE, 20_000, NONE));
+        TestConsumer slow = at.closingConsumer(at.client, "q", 1);
         at.publish("q", 1);
-        TestConsumer fast = at.obedient(at.client, "q", 1);
+        TestConsumer fast = at.closingConsumer(at.client, "q", 1);
         acceptsAtOnce(fast);
 
         for (int i = 0; i < 8; i++) {
@@ -95,7 +95,7 @@ class SlowConsumerThresholdTest {
 
     @Test
     void shouldNotFlagAConsumerThatRecoversBeforeTheCheck() {
-        TestConsumer consumer = at.consumerUnder(count(ConsumerPolicy.DELETE, 10), 100);
+        TestConsumer consumer = at.consumerWith(count(SlowConsumerPolicy.DELETE, 10), 100);
         at.publish("q", 50);
         at.period();
         for (int i = 0; i < 5; i++) {
@@ -109,9 +109,9 @@ class SlowConsumerThresholdTest {
 
     @Test
     void shouldNotFlagAConsumerThatIsCatchingUp() {
-        at.queueUnder(count(ConsumerPolicy.DELETE, 10));
+        at.queueWith(count(SlowConsumerPolicy.DELETE, 10));
         at.publish("q", 1_000);
-        TestConsumer consumer = at.obedient(at.client, "q", 200);
+        TestConsumer consumer = at.closingConsumer(at.client, "q", 200);
         for (int i = 0; i < 8; i++) {
             at.period();
             at.client.does(() -> acceptAll(consumer));
@@ -121,9 +121,9 @@ class SlowConsumerThresholdTest {
 
     @Test
     void shouldFlagAConsumerThatCatchesUpTooSlowly() {
-        at.queueUnder(count(ConsumerPolicy.DELETE, 10));
+        at.queueWith(count(SlowConsumerPolicy.DELETE, 10));
         at.publish("q", 1_000);
-        TestConsumer consumer = at.obedient(at.client, "q", 1);
+        TestConsumer consumer = at.closingConsumer(at.client, "q", 1);
         for (int i = 0; i < 2; i++) {
             at.client.does(() -> acceptAll(consumer));
             at.period();
@@ -133,7 +133,7 @@ class SlowConsumerThresholdTest {
 
     @Test
     void shouldFlagABusyConsumerBelowTheMinimumRate() {
-        TestConsumer consumer = at.consumerUnder(rule(ConsumerPolicy.NOTIFY, NONE, NONE, NONE, 10), 1);
+        TestConsumer consumer = at.consumerWith(rule(SlowConsumerPolicy.NOTIFY, NONE, NONE, NONE, 10), 1);
         consumer.onDelivery = (each, delivery) -> at.client.loop.schedule(
                 TimeUnit.MILLISECONDS.toNanos(200), () -> accept(each, delivery));
         at.publish("q", 500);
@@ -150,7 +150,7 @@ class SlowConsumerThresholdTest {
 
     @Test
     void shouldAcceptExactlyTheMinimumRate() {
-        TestConsumer consumer = at.consumerUnder(rule(ConsumerPolicy.NOTIFY, NONE, NONE, NONE, 10), 1);
+        TestConsumer consumer = at.consumerWith(rule(SlowConsumerPolicy.NOTIFY, NONE, NONE, NONE, 10), 1);
         consumer.onDelivery = (each, delivery) -> at.client.loop.schedule(
                 TimeUnit.MILLISECONDS.toNanos(100), () -> accept(each, delivery));
         at.publish("q", 500);
@@ -161,12 +161,12 @@ class SlowConsumerThresholdTest {
     @Test
     void shouldReportConsumerLag() {
         long size = TestBroker.message("", "q", "m0").sizeBytes();
-        TestConsumer consumer = at.consumerUnder(rule(ConsumerPolicy.NOTIFY, 1_000_000, 100, 60_000, 1), 5);
+        TestConsumer consumer = at.consumerWith(rule(SlowConsumerPolicy.NOTIFY, 1_000_000, 100, 60_000, 1), 5);
         at.publish("q", 10);
         at.period();
         at.client.does(() -> acceptAll(consumer));
         at.broker.loops.advance(TimeUnit.SECONDS.toNanos(2));
-        AddressState.ConsumerMeasure measure = at.measure("q");
+        AddressState.ConsumerLag measure = at.measure("q");
         assertThat(measure.messages()).isEqualTo(5);
         assertThat(measure.bytes()).isEqualTo(5 * size);
         assertThat(measure.oldestMillis()).isBetween(7_000L, 7_500L);

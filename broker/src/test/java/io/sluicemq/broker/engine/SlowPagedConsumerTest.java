@@ -2,17 +2,17 @@ package io.sluicemq.broker.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.Client;
-import io.sluicemq.api.ConsumerSink.Cut;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.ConsumerTarget.DisconnectScope;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.Message;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.flow.AddressSettings;
-import io.sluicemq.broker.flow.ConsumerPolicy;
-import io.sluicemq.broker.flow.ConsumerRule;
-import io.sluicemq.broker.flow.TopicRules;
-import io.sluicemq.broker.flow.TopicRules.TopicRule;
+import io.sluicemq.broker.flow.SlowConsumerPolicy;
+import io.sluicemq.broker.flow.SlowConsumerSettings;
+import io.sluicemq.broker.flow.SlowConsumerTopicRules;
+import io.sluicemq.broker.flow.SlowConsumerTopicRules.TopicRule;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -21,10 +21,10 @@ import org.junit.jupiter.api.Test;
 /** Slow consumers of paged queues. */
 class SlowPagedConsumerTest {
 
-    private static final long NONE = ConsumerRule.NONE;
+    private static final long NONE = SlowConsumerSettings.NONE;
     private static final long PERIOD = TimeUnit.SECONDS.toNanos(5);
 
-    private StoredTestBroker broker = StoredTestBroker.open(new StoredTestBroker.Setup(2).withMemory(128 << 10));
+    private JournaledTestBroker broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(2).withMemory(128 << 10));
     private TestClient client = broker.connect(0);
 
     private void rules(AddressSettings settings) {
@@ -32,8 +32,8 @@ class SlowPagedConsumerTest {
         broker.settle();
     }
 
-    private static ConsumerRule rule(ConsumerPolicy policy, long messages, long ageMillis, long rate) {
-        return new ConsumerRule(NONE, messages, ageMillis, rate, PERIOD, policy, true, Cut.CHANNEL);
+    private static SlowConsumerSettings rule(SlowConsumerPolicy policy, long messages, long ageMillis, long rate) {
+        return new SlowConsumerSettings(NONE, messages, ageMillis, rate, PERIOD, policy, true, DisconnectScope.CHANNEL);
     }
 
     private void publish(String exchange, String key, int count) {
@@ -52,7 +52,7 @@ class SlowPagedConsumerTest {
     /** ARTEMIS-913: detected within two periods although most of the queue is paged. */
     @Test
     void shouldFlagASlowConsumerOfAPagedQueue() {
-        rules(new AddressSettings(List.of(new AddressSettings.Rule("q", rule(ConsumerPolicy.NOTIFY, NONE, NONE, 10)))));
+        rules(new AddressSettings(List.of(new AddressSettings.Rule("q", rule(SlowConsumerPolicy.NOTIFY, NONE, NONE, 10)))));
         client.declaresDurable("q", Map.of());
         publish("", "q", 3_000);
         assertThat(broker.queue("q").residentMessages()).isLessThan(1_000);
@@ -68,14 +68,14 @@ class SlowPagedConsumerTest {
 
     @Test
     void shouldKnowTheAgeOfARecoveredMessage() {
-        TopicRules topics =
-                new TopicRules(List.of(new TopicRule("t", rule(ConsumerPolicy.DELETE, NONE, 60_000, NONE))));
+        SlowConsumerTopicRules topics =
+                new SlowConsumerTopicRules(List.of(new TopicRule("t", rule(SlowConsumerPolicy.DELETE, NONE, 60_000, NONE))));
         client.declaresDurable("s", Map.of());
         client.<Void>asks(reply -> client.client.bind(
-                new Client.BindingSpec("amq.topic", "s", false, "t", Map.of()), reply)).result();
+                new BrokerSession.BindingSpec("amq.topic", "s", false, "t", Map.of()), reply)).result();
         publish("amq.topic", "t", 3);
         advance(TimeUnit.SECONDS.toNanos(40));
-        broker = broker.crashesAndReopens();
+        broker = broker.crashAndReopen();
         client = broker.connect(0);
         rules(new AddressSettings(List.of(), topics));
         assertThat(broker.counters().queues()).isEqualTo(1);
@@ -93,17 +93,17 @@ class SlowPagedConsumerTest {
     /** The cached head of one priority survives a read for another. */
     @Test
     void shouldKnowTheOldestAgeAcrossPagedPriorities() {
-        TopicRules topics =
-                new TopicRules(List.of(new TopicRule("t", rule(ConsumerPolicy.DELETE, NONE, 60_000, NONE))));
+        SlowConsumerTopicRules topics =
+                new SlowConsumerTopicRules(List.of(new TopicRule("t", rule(SlowConsumerPolicy.DELETE, NONE, 60_000, NONE))));
         client.declaresDurable("s", Map.of("x-max-priority", 5));
         client.<Void>asks(reply -> client.client.bind(
-                new Client.BindingSpec("amq.topic", "s", false, "t", Map.of()), reply)).result();
+                new BrokerSession.BindingSpec("amq.topic", "s", false, "t", Map.of()), reply)).result();
         for (int priority : new int[] {2, 0, 5}) {
             client.publishesConfirmed(TestBroker.message(
                     "amq.topic", "t", "of " + priority, true, priority, Message.NO_TTL)).result();
             advance(TimeUnit.SECONDS.toNanos(15));
         }
-        broker = broker.crashesAndReopens();
+        broker = broker.crashAndReopen();
         client = broker.connect(0);
         rules(new AddressSettings(List.of(), topics));
         for (int i = 0; i < 3; i++) {

@@ -1,18 +1,18 @@
 package io.sluicemq.broker.engine;
 
-import static io.sluicemq.broker.engine.RuledBroker.NONE;
-import static io.sluicemq.broker.engine.RuledBroker.acceptAll;
-import static io.sluicemq.broker.engine.RuledBroker.acceptsAtOnce;
-import static io.sluicemq.broker.engine.RuledBroker.count;
-import static io.sluicemq.broker.engine.RuledBroker.deletingDurable;
-import static io.sluicemq.broker.engine.RuledBroker.rule;
+import static io.sluicemq.broker.engine.SlowConsumerTestBroker.NONE;
+import static io.sluicemq.broker.engine.SlowConsumerTestBroker.acceptAll;
+import static io.sluicemq.broker.engine.SlowConsumerTestBroker.acceptsAtOnce;
+import static io.sluicemq.broker.engine.SlowConsumerTestBroker.count;
+import static io.sluicemq.broker.engine.SlowConsumerTestBroker.deletingDurable;
+import static io.sluicemq.broker.engine.SlowConsumerTestBroker.rule;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
-import io.sluicemq.api.Client;
-import io.sluicemq.api.Client.QueueSpec;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.BrokerSession.QueueSpec;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
-import io.sluicemq.broker.flow.ConsumerPolicy;
+import io.sluicemq.broker.flow.SlowConsumerPolicy;
 import io.sluicemq.testkit.LogCapture;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -20,21 +20,21 @@ import org.junit.jupiter.api.Test;
 /** The {@code delete} and {@code cycle} policies on slow and offline subscriptions. */
 class SlowSubscriptionTest {
 
-    private final RuledBroker at = new RuledBroker();
+    private final SlowConsumerTestBroker at = new SlowConsumerTestBroker();
 
     @Test
     void shouldDeleteATransientSubscriptionAfterNotifyingItsClient() {
-        at.topicRule("stocks.us.*", count(ConsumerPolicy.DELETE, 10));
+        at.topicRule("stocks.us.*", count(SlowConsumerPolicy.DELETE, 10));
         String queue = at.subscription(at.client, "stocks.us.*");
         String other = at.subscription(at.client, "stocks.eu.*");
         boolean[] thereWhenTold = new boolean[1];
-        TestConsumer consumer = at.obedient(at.client, queue, 5);
+        TestConsumer consumer = at.closingConsumer(at.client, queue, 5);
         Runnable obeys = consumer.onTooSlow;
         consumer.onTooSlow = () -> {
             thereWhenTold[0] = at.broker.engine.context(0).queues.stream().anyMatch(each -> each.name().equals(queue));
             obeys.run();
         };
-        TestConsumer elsewhere = at.obedient(at.client, other, 5);
+        TestConsumer elsewhere = at.closingConsumer(at.client, other, 5);
         at.publish("amq.topic", "stocks.us.ibm", 20);
         at.publish("amq.topic", "stocks.eu.sap", 20);
         at.periods(2);
@@ -51,17 +51,17 @@ class SlowSubscriptionTest {
 
     @Test
     void shouldKeepADurableSubscriptionByDefault() {
-        at.topicRule("stocks.#", count(ConsumerPolicy.DELETE, 10));
+        at.topicRule("stocks.#", count(SlowConsumerPolicy.DELETE, 10));
         at.client.declaresDurable("s", Map.of());
         at.bind("s", "stocks.*");
-        TestConsumer consumer = at.obedient(at.client, "s", 5);
+        TestConsumer consumer = at.closingConsumer(at.client, "s", 5);
         at.publish("amq.topic", "stocks.ibm", 20);
         at.periods(2);
         assertThat(consumer.tooSlow).isNotNull();
         assertThat(at.client.depth("s")).isEqualTo(20);
 
-        at.topicRule("stocks.#", deletingDurable(count(ConsumerPolicy.DELETE, 10)));
-        TestConsumer again = at.obedient(at.client, "s", 5);
+        at.topicRule("stocks.#", deletingDurable(count(SlowConsumerPolicy.DELETE, 10)));
+        TestConsumer again = at.closingConsumer(at.client, "s", 5);
         at.period();
         assertThat(again.tooSlow).as("no action on a new one").isNull();
         at.period();
@@ -71,7 +71,7 @@ class SlowSubscriptionTest {
 
     @Test
     void shouldApplyThePolicyToAnOfflineDurableSubscription() {
-        at.topicRule("stocks.#", count(ConsumerPolicy.DELETE, 10));
+        at.topicRule("stocks.#", count(SlowConsumerPolicy.DELETE, 10));
         at.client.declaresDurable("s", Map.of());
         at.bind("s", "stocks.*");
         at.publish("amq.topic", "stocks.ibm", 11);
@@ -79,7 +79,7 @@ class SlowSubscriptionTest {
         assertThat(at.exists("s")).isTrue();
         assertThat(at.broker.counters().slowConsumersFound()).isEqualTo(1);
 
-        at.topicRule("stocks.#", deletingDurable(count(ConsumerPolicy.DELETE, 10)));
+        at.topicRule("stocks.#", deletingDurable(count(SlowConsumerPolicy.DELETE, 10)));
         at.periods(2);
         assertThat(at.exists("s")).isFalse();
         assertThat(at.broker.counters().slowConsumers()).isZero();
@@ -87,7 +87,7 @@ class SlowSubscriptionTest {
 
     @Test
     void shouldIgnoreAnOrdinaryQueueWithoutConsumers() {
-        at.queueUnder(count(ConsumerPolicy.DELETE, 1));
+        at.queueWith(count(SlowConsumerPolicy.DELETE, 1));
         at.publish("q", 100);
         at.periods(3);
         assertThat(at.broker.counters().slowConsumersFound()).isZero();
@@ -96,13 +96,13 @@ class SlowSubscriptionTest {
 
     @Test
     void shouldDeleteASharedSubscriptionOnlyWithTheLastOfItsConsumers() {
-        at.topicRule("t", count(ConsumerPolicy.DELETE, 10));
-        String queue = at.client.<Client.QueueStatus>asks(reply -> at.client.client.declareQueue(
+        at.topicRule("t", count(SlowConsumerPolicy.DELETE, 10));
+        String queue = at.client.<BrokerSession.QueueStatus>asks(reply -> at.client.client.declareQueue(
                 new QueueSpec("shared", false, false, false, Map.of("x-expires", 60_000)), reply)).result().name();
         at.bind(queue, "t");
-        TestConsumer slow = at.obedient(at.client, queue, 12);
+        TestConsumer slow = at.closingConsumer(at.client, queue, 12);
         at.publish("amq.topic", "t", 12);
-        TestConsumer fast = at.obedient(at.client, queue, 1);
+        TestConsumer fast = at.closingConsumer(at.client, queue, 1);
         acceptsAtOnce(fast);
         at.periods(2);
         assertThat(slow.tooSlow).isNotNull();
@@ -112,7 +112,7 @@ class SlowSubscriptionTest {
 
     @Test
     void shouldCycleAtTheThresholds() {
-        at.topicRule("t", count(ConsumerPolicy.CYCLE, 10));
+        at.topicRule("t", count(SlowConsumerPolicy.CYCLE, 10));
         String queue = at.subscription(at.client, "t");
         at.publish("amq.topic", "t", 25);
         assertThat(at.client.depth(queue)).isEqualTo(10);
@@ -123,7 +123,7 @@ class SlowSubscriptionTest {
 
     @Test
     void shouldLogCycleDropsPeriodically() {
-        at.topicRule("t", count(ConsumerPolicy.CYCLE, 10));
+        at.topicRule("t", count(SlowConsumerPolicy.CYCLE, 10));
         String queue = at.subscription(at.client, "t");
         try (LogCapture log = new LogCapture()) {
             at.publish("amq.topic", "t", 25);
@@ -138,10 +138,10 @@ class SlowSubscriptionTest {
 
     @Test
     void shouldLogADisconnectAndItsBacklogAsOneEpisode() {
-        at.topicRule("t", count(ConsumerPolicy.DELETE, 10));
+        at.topicRule("t", count(SlowConsumerPolicy.DELETE, 10));
         at.client.declaresDurable("s", Map.of());
         at.bind("s", "t");
-        TestConsumer consumer = at.obedient(at.client, "s", 5);
+        TestConsumer consumer = at.closingConsumer(at.client, "s", 5);
         at.publish("amq.topic", "t", 20);
         try (LogCapture log = new LogCapture()) {
             at.periods(2);
@@ -155,7 +155,7 @@ class SlowSubscriptionTest {
             assertThat(at.broker.counters().slowConsumers()).as("nobody has come for it").isEqualTo(1);
             assertThat(log.messages(Level.INFO)).hasSize(1);
 
-            acceptsAtOnce(at.obedient(at.client, "s", 5));
+            acceptsAtOnce(at.closingConsumer(at.client, "s", 5));
             assertThat(log.messages(Level.INFO)).hasSize(2).last().asString()
                     .contains("Slow consumer cleared: offline subscription")
                     .endsWith("a consumer attached");
@@ -165,10 +165,10 @@ class SlowSubscriptionTest {
 
     @Test
     void shouldLogAnAbandonedSubscriptionAsANewEpisode() {
-        at.topicRule("t", count(ConsumerPolicy.NOTIFY, 10));
+        at.topicRule("t", count(SlowConsumerPolicy.NOTIFY, 10));
         at.client.declaresDurable("s", Map.of());
         at.bind("s", "t");
-        TestConsumer consumer = at.obedient(at.client, "s", 5);
+        TestConsumer consumer = at.closingConsumer(at.client, "s", 5);
         at.publish("amq.topic", "t", 20);
         at.periods(2);
         at.client.<Void>asks(consumer.port::cancel).result();
@@ -180,10 +180,10 @@ class SlowSubscriptionTest {
 
     @Test
     void shouldEndTheEpisodeWhenADisconnectLeavesASmallBacklog() {
-        at.topicRule("t", rule(ConsumerPolicy.DELETE, NONE, NONE, NONE, 10));
+        at.topicRule("t", rule(SlowConsumerPolicy.DELETE, NONE, NONE, NONE, 10));
         at.client.declaresDurable("s", Map.of());
         at.bind("s", "t");
-        TestConsumer consumer = at.obedient(at.client, "s", 5);
+        TestConsumer consumer = at.closingConsumer(at.client, "s", 5);
         at.publish("amq.topic", "t", 20);
         at.periods(2);
         assertThat(consumer.tooSlow).as("by the rate").isNotNull();

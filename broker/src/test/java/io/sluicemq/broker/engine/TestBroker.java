@@ -1,22 +1,22 @@
 package io.sluicemq.broker.engine;
 
-import io.sluicemq.api.Access;
-import io.sluicemq.api.Broker.ClientSpec;
+import io.sluicemq.api.UserAccess;
+import io.sluicemq.api.Broker.SessionSpec;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Client;
-import io.sluicemq.api.Client.QueueSpec;
-import io.sluicemq.api.ClientEvents;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.BrokerSession.QueueSpec;
+import io.sluicemq.api.SessionListener;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.ConsumerSink;
+import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.ConsumerSpec;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFormat;
-import io.sluicemq.api.Principal;
-import io.sluicemq.api.Reply;
-import io.sluicemq.store.LogState;
+import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.Callback;
+import io.sluicemq.store.JournalState;
 import io.sluicemq.testkit.ManualLoop;
-import io.sluicemq.testkit.ManualLoops;
+import io.sluicemq.testkit.ManualLoopGroup;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
@@ -29,7 +29,7 @@ import java.util.random.RandomGenerator;
 /** The real engine on manually driven loops, with clients whose calls return once all loops are idle. */
 class TestBroker {
 
-    final ManualLoops loops;
+    final ManualLoopGroup loops;
     final BrokerEngine engine;
     /** Randomises the loop schedule; null for round-robin. */
     RandomGenerator schedule;
@@ -41,17 +41,17 @@ class TestBroker {
     }
 
     TestBroker(int loopCount, long memoryBudgetBytes) {
-        loops = new ManualLoops(loopCount);
+        loops = new ManualLoopGroup(loopCount);
         engine = new BrokerEngine(
                 new BrokerConfig(List.of("/"), memoryBudgetBytes, () -> "name-" + names++), all(loops));
     }
 
-    TestBroker(ManualLoops loops, BrokerConfig config, BrokerStore store, Consumer<LogState> storeWatch) {
+    TestBroker(ManualLoopGroup loops, BrokerConfig config, BrokerStore store, Consumer<JournalState> storeWatch) {
         this.loops = loops;
         engine = new BrokerEngine(config, all(loops), store, storeWatch);
     }
 
-    private static List<ManualLoop> all(ManualLoops loops) {
+    private static List<ManualLoop> all(ManualLoopGroup loops) {
         List<ManualLoop> all = new ArrayList<>();
         for (int i = 0; i < loops.size(); i++) {
             all.add(loops.get(i));
@@ -82,33 +82,33 @@ class TestBroker {
     }
 
     TestClient connect(int loop, String virtualHost, String identity) {
-        return connect(loop, virtualHost, identity, Principal.named("guest", Access.ALL));
+        return connect(loop, virtualHost, identity, UserPrincipal.named("guest", UserAccess.ALL));
     }
 
-    TestClient connect(int loop, Principal user) {
+    TestClient connect(int loop, UserPrincipal user) {
         return connect(loop, "/", "", user);
     }
 
-    private TestClient connect(int loop, String virtualHost, String identity, Principal user) {
+    private TestClient connect(int loop, String virtualHost, String identity, UserPrincipal user) {
         TestClient client = new TestClient(this, loops.get(loop));
         client.client = connecting(client, virtualHost, identity, user).result();
         return client;
     }
 
-    Answer<Client> connecting(TestClient client, String virtualHost, String identity, Principal user) {
+    RecordingCallback<BrokerSession> connecting(TestClient client, String virtualHost, String identity, UserPrincipal user) {
         return client.asks(reply -> engine.connect(
-                new ClientSpec(virtualHost, user, "test", "test", "test", identity, false, client), client.loop,
+                new SessionSpec(virtualHost, user, "test", "test", "test", identity, false, client), client.loop,
                 reply));
     }
 
     /** Records the result of an asynchronous call. */
-    static class Answer<T> implements Reply<T> {
+    static class RecordingCallback<T> implements Callback<T> {
         boolean done;
         T result;
         BrokerError error;
 
         @Override
-        public void done(T value) {
+        public void onSuccess(T value) {
             if (done) {
                 throw new IllegalStateException("answered twice");
             }
@@ -117,8 +117,8 @@ class TestBroker {
         }
 
         @Override
-        public void failed(BrokerError why) {
-            done(null);
+        public void onFailure(BrokerError why) {
+            onSuccess(null);
             error = why;
         }
 
@@ -185,7 +185,7 @@ class TestBroker {
         }
 
         @Override
-        public List<io.sluicemq.api.Death> claimedDeaths(Message message) {
+        public List<io.sluicemq.api.DeadLetterEvent> senderSuppliedDeaths(Message message) {
             return List.of();
         }
 
@@ -202,10 +202,10 @@ class TestBroker {
     }
 
     /** One client; its calls drive the loops until all are idle. */
-    static final class TestClient implements ClientEvents {
+    static final class TestClient implements SessionListener {
         final TestBroker broker;
         final ManualLoop loop;
-        Client client;
+        BrokerSession client;
         int lowCalls;
         int recoveredCalls;
         String lowReason;
@@ -218,15 +218,15 @@ class TestBroker {
             this.loop = loop;
         }
 
-        <T> Answer<T> asks(Consumer<Reply<T>> request) {
-            Answer<T> answer = asksLater(request);
+        <T> RecordingCallback<T> asks(Consumer<Callback<T>> request) {
+            RecordingCallback<T> answer = asksLater(request);
             broker.settle();
             return answer;
         }
 
         /** Like {@link #asks}, without running the loops. */
-        <T> Answer<T> asksLater(Consumer<Reply<T>> request) {
-            Answer<T> answer = new Answer<>();
+        <T> RecordingCallback<T> asksLater(Consumer<Callback<T>> request) {
+            RecordingCallback<T> answer = new RecordingCallback<>();
             loop.execute(() -> request.accept(answer));
             return answer;
         }
@@ -237,23 +237,23 @@ class TestBroker {
         }
 
         String declares(String queue, Map<String, Object> arguments) {
-            return this.<Client.QueueStatus>asks(
+            return this.<BrokerSession.QueueStatus>asks(
                     reply -> client.declareQueue(new QueueSpec(queue, false, false, false, arguments), reply))
                     .result()
                     .name();
         }
 
         void declaresDurable(String queue, Map<String, Object> arguments) {
-            this.<Client.QueueStatus>asks(reply -> declareDurable(queue, arguments, reply)).result();
+            this.<BrokerSession.QueueStatus>asks(reply -> declareDurable(queue, arguments, reply)).result();
         }
 
-        void declareDurable(String queue, Map<String, Object> arguments, Reply<Client.QueueStatus> reply) {
+        void declareDurable(String queue, Map<String, Object> arguments, Callback<BrokerSession.QueueStatus> reply) {
             client.declareQueue(new QueueSpec(queue, true, false, false, arguments), reply);
         }
 
         void binds(String exchange, String queue) {
             this.<Void>asks(reply -> client.bind(
-                    new Client.BindingSpec(exchange, queue, false, "", Map.of()), reply)).result();
+                    new BrokerSession.BindingSpec(exchange, queue, false, "", Map.of()), reply)).result();
         }
 
         int publishes(Message message) {
@@ -263,46 +263,46 @@ class TestBroker {
         }
 
         /** Publishes and returns the result; {@code error} is null if all queues accepted the message. */
-        Answer<Void> publishesConfirmed(Message message) {
+        RecordingCallback<Void> publishesConfirmed(Message message) {
             return asks(reply -> publish(message, reply));
         }
 
         /** Publishes from the client's loop and passes the result to the callback. */
-        void publish(Message message, Reply<Void> reply) {
+        void publish(Message message, Callback<Void> reply) {
             Completion completion = completion(reply);
             client.publish(message, completion);
-            completion.handedOut();
+            completion.seal();
         }
 
         /** Creates a completion that invokes the callback on this client's loop. */
-        Completion completion(Reply<Void> reply) {
+        Completion completion(Callback<Void> reply) {
             return new Completion(loop) {
                 @Override
                 protected void complete(BrokerError refusal) {
                     loop.assertCurrent();
                     if (refusal == null) {
-                        reply.done(null);
+                        reply.onSuccess(null);
                     } else {
-                        reply.failed(refusal);
+                        reply.onFailure(refusal);
                     }
                 }
             };
         }
 
         /** Settles one delivery; the result arrives when the settlement is final. */
-        Answer<Void> settles(Delivery delivery, Delivery.Outcome outcome) {
+        RecordingCallback<Void> settles(Delivery delivery, Delivery.Outcome outcome) {
             return settlesAll(List.of(delivery), outcome);
         }
 
         /** Settles deliveries with one completion for all. */
-        Answer<Void> settlesAll(List<Delivery> deliveries, Delivery.Outcome outcome) {
+        RecordingCallback<Void> settlesAll(List<Delivery> deliveries, Delivery.Outcome outcome) {
             return asks(reply -> {
                 Completion completion = completion(reply);
                 for (Delivery delivery : deliveries) {
-                    completion.hold();
+                    completion.addPending();
                     delivery.settle(outcome, completion);
                 }
-                completion.handedOut();
+                completion.seal();
             });
         }
 
@@ -316,10 +316,10 @@ class TestBroker {
 
         /** Subscribes the consumer; its handle is set before the first delivery. */
         TestConsumer subscribes(ConsumerSpec spec, TestConsumer consumer) {
-            Answer<io.sluicemq.api.Consumer> answer = new Answer<>() {
+            RecordingCallback<io.sluicemq.api.ConsumerHandle> answer = new RecordingCallback<>() {
                 @Override
-                public void done(io.sluicemq.api.Consumer port) {
-                    super.done(port);
+                public void onSuccess(io.sluicemq.api.ConsumerHandle port) {
+                    super.onSuccess(port);
                     consumer.port = port;
                 }
             };
@@ -329,7 +329,7 @@ class TestBroker {
         }
 
         long depth(String queue) {
-            return this.<Client.QueueStatus>asks(reply -> client.findQueue(queue, reply)).result().readyMessages();
+            return this.<BrokerSession.QueueStatus>asks(reply -> client.findQueue(queue, reply)).result().readyMessages();
         }
 
         Delivery gets(String queue) {
@@ -341,7 +341,7 @@ class TestBroker {
         }
 
         @Override
-        public void closeRequested(String reason) {
+        public void onCloseRequested(String reason) {
             if (!mayBeClosed) {
                 throw new AssertionError("asked to close: " + reason);
             }
@@ -349,27 +349,27 @@ class TestBroker {
         }
 
         @Override
-        public void resourcesLow(String reason) {
+        public void onResourceAlarm(String reason) {
             lowCalls++;
             lowReason = reason;
         }
 
         @Override
-        public void resourcesRecovered() {
+        public void onResourceAlarmCleared() {
             recoveredCalls++;
         }
     }
 
     /** A consumer that records its deliveries. */
-    static class TestConsumer implements ConsumerSink {
+    static class TestConsumer implements ConsumerTarget {
         final TestClient client;
         final List<Delivery> deliveries = new ArrayList<>();
-        io.sluicemq.api.Consumer port;
+        io.sluicemq.api.ConsumerHandle port;
         int creditWanted;
         int creditReturned;
         String cancelledFor;
         /** The scope of its slow-consumer disconnect; null if none was requested. */
-        Cut tooSlow;
+        DisconnectScope tooSlow;
         /** Runs when it is reported as slow. */
         Runnable onTooSlow = () -> {};
         long sentBytes;
@@ -398,12 +398,12 @@ class TestBroker {
         }
 
         @Override
-        public void cancelled(String reason) {
+        public void onCancelled(String reason) {
             cancelledFor = reason;
         }
 
         @Override
-        public void tooSlow(Cut cut) {
+        public void disconnectSlowConsumer(DisconnectScope cut) {
             tooSlow = cut;
             onTooSlow.run();
         }
@@ -414,12 +414,12 @@ class TestBroker {
         }
 
         @Override
-        public void creditWanted() {
+        public void onCreditNeeded() {
             creditWanted++;
         }
 
         @Override
-        public void creditReturned(int messages) {
+        public void onCreditReturned(int messages) {
             creditReturned += messages;
         }
     }

@@ -22,15 +22,15 @@ final class TestProducer extends Producer {
     }
 
     @Override
-    protected void parkedChanged() {
+    protected void onParkedChanged() {
         parkedChanges++;
     }
 
     @Override
-    public void refused(BrokerError error) {
+    public void onRejected(BrokerError error) {
         refusals.add(error);
     }
 
     @Override
-    protected void paced(boolean hold) {}
+    protected void onThrottleChanged(boolean hold) {}
 }

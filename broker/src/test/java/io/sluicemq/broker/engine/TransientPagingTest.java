@@ -3,8 +3,8 @@ package io.sluicemq.broker.engine;
 import static io.sluicemq.broker.engine.TestBroker.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.Client;
-import io.sluicemq.api.Client.QueueSpec;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.BrokerSession.QueueSpec;
 import io.sluicemq.api.ConsumerSpec;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
@@ -12,7 +12,7 @@ import io.sluicemq.api.Message;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.store.LogState;
+import io.sluicemq.store.JournalState;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -30,21 +30,21 @@ import org.junit.jupiter.params.provider.ValueSource;
 class TransientPagingTest {
 
     private static final int BUDGET = 1 << 20;
-    private static final StoredTestBroker.Setup SMALL_MEMORY = new StoredTestBroker.Setup(2).withMemory(BUDGET);
-    private static final StoredTestBroker.Setup MUCH_MEMORY = new StoredTestBroker.Setup(2);
+    private static final JournaledTestBroker.Setup SMALL_MEMORY = new JournaledTestBroker.Setup(2).withMemory(BUDGET);
+    private static final JournaledTestBroker.Setup MUCH_MEMORY = new JournaledTestBroker.Setup(2);
     private static final String PADDING = " " + "x".repeat(300);
 
-    private StoredTestBroker broker = StoredTestBroker.open(SMALL_MEMORY);
+    private JournaledTestBroker broker = JournaledTestBroker.open(SMALL_MEMORY);
     private TestClient producer = broker.connect(0);
     private TestClient taker = broker.connect(1);
 
-    private void open(StoredTestBroker.Setup setup) {
-        broker = StoredTestBroker.open(setup);
+    private void open(JournaledTestBroker.Setup setup) {
+        broker = JournaledTestBroker.open(setup);
         producer = broker.connect(0);
         taker = broker.connect(1);
     }
 
-    private void reopened(StoredTestBroker again) {
+    private void reopened(JournaledTestBroker again) {
         broker = again;
         producer = broker.connect(0);
         taker = broker.connect(1);
@@ -120,7 +120,7 @@ class TransientPagingTest {
     void shouldNotBlockPublishersWithoutConsumers(Kind kind) {
         QueueSpec spec = new QueueSpec(
                 "q", kind == Kind.DURABLE_QUEUE, kind == Kind.QUEUE_OF_ONE_CONNECTION, false, Map.of());
-        taker.<Client.QueueStatus>asks(reply -> taker.client.declareQueue(spec, reply)).result();
+        taker.<BrokerSession.QueueStatus>asks(reply -> taker.client.declareQueue(spec, reply)).result();
         boolean persistent = kind == Kind.PERSISTENT_IN_A_QUEUE_IN_MEMORY;
         for (int i = 0; i < 20_000; i += 400) {
             publish("q", i, i + 400, persistent, 0, Message.NO_TTL);
@@ -218,7 +218,7 @@ class TransientPagingTest {
 
     @Test
     void shouldKeepMessagesTooLargeForTheJournalInMemory() {
-        open(new StoredTestBroker.Setup(2, StoredTestBroker.SMALL.withMaxRecordBytes(4096)).withMemory(BUDGET));
+        open(new JournaledTestBroker.Setup(2, JournaledTestBroker.SMALL.withMaxRecordBytes(4096)).withMemory(BUDGET));
         producer.declares("q", Map.of());
         String tooLong = "x".repeat(5000);
         producer.does(() -> {
@@ -339,8 +339,8 @@ class TransientPagingTest {
         publish("q", 0, 10_000);
         Queue queue = broker.queue("q");
         queue.loop().execute(() -> queue.pageLimits(-1, 10));
-        broker.loops.get(queue.loop().index()).runTurn();
-        broker.loops.get(queue.loop().index()).runTurn();
+        broker.loops.get(queue.loop().index()).runIteration();
+        broker.loops.get(queue.loop().index()).runIteration();
         assertThat(queue.residentMessages()).isBetween(1000, 9900);
         int before = queue.residentMessages();
         queue.loop().execute(() -> queue.pageLimits(-1, -1));
@@ -372,10 +372,10 @@ class TransientPagingTest {
 
     /** Pauses the disk so that a page-out stalls on full buffers. */
     private Queue stoppedInTheMiddle() {
-        open(new StoredTestBroker.Setup(2, StoredTestBroker.SMALL.withBuffers(2, 16 << 10)));
+        open(new JournaledTestBroker.Setup(2, JournaledTestBroker.SMALL.withBuffers(2, 16 << 10)));
         producer.declares("q", Map.of());
         publish("q", 0, 3000);
-        broker.holdDisk();
+        broker.pauseDisk();
         limits("q", -1, 10);
         Queue queue = broker.queue("q");
         assertThat(queue.residentMessages()).isBetween(1000, 2990);
@@ -388,7 +388,7 @@ class TransientPagingTest {
         assertThat(producer.<Long>asks(reply -> producer.client.purgeQueue("q", reply)).result()).isEqualTo(3000);
         assertThat(queue.residentMessages()).isZero();
         publish("q", 3000, 3100);
-        broker.letDiskGo();
+        broker.resumeDisk();
         assertThat(queue.residentMessages()).isEqualTo(10);
         assertThat(drains(taker, "q", 0).texts()).isEqualTo(texts(3000, 3100));
         assertNothingIsLeft();
@@ -399,7 +399,7 @@ class TransientPagingTest {
         stoppedInTheMiddle();
         assertThat(producer.<Long>asks(reply -> producer.client.deleteQueue("q", false, false, reply)).result())
                 .isEqualTo(3000);
-        broker.letDiskGo();
+        broker.resumeDisk();
         assertNothingIsLeft();
         assertThat(broker.counters().messageBytes()).isZero();
         producer.declares("q", Map.of());
@@ -412,7 +412,7 @@ class TransientPagingTest {
         stoppedInTheMiddle();
         TestConsumer consumer = drains(taker, "q", 0);
         assertThat(consumer.deliveries.size()).isBetween(1000, 2990);
-        broker.letDiskGo();
+        broker.resumeDisk();
         assertThat(consumer.texts()).isEqualTo(texts(0, 3000));
         assertNothingIsLeft();
     }
@@ -424,17 +424,17 @@ class TransientPagingTest {
         producer.declares("q", Map.of());
         limits("q", -1, 10);
         publish("q", 0, 1000);
-        broker.holdDisk();
+        broker.pauseDisk();
         TestConsumer consumer = drains(taker, "q", 1);
         assertThat(consumer.texts()).isEqualTo(texts(0, 10));
         if (purge) {
             assertThat(producer.<Long>asks(reply -> producer.client.purgeQueue("q", reply)).result()).isEqualTo(990);
             publish("q", 1000, 1100);
-            broker.letDiskGo();
+            broker.resumeDisk();
             assertThat(consumer.texts().subList(10, 110)).isEqualTo(texts(1000, 1100));
         } else {
             producer.<Long>asks(reply -> producer.client.deleteQueue("q", false, false, reply)).result();
-            broker.letDiskGo();
+            broker.resumeDisk();
             assertThat(consumer.cancelledFor).contains("deleted");
         }
         assertNothingIsLeft();
@@ -442,7 +442,7 @@ class TransientPagingTest {
 
     @Test
     void shouldBlockPublishersWhileTheDiskIsFullAndResume() {
-        open(new StoredTestBroker.Setup(2, StoredTestBroker.SMALL.withFreeSpaceFloorBytes(8 << 10))
+        open(new JournaledTestBroker.Setup(2, JournaledTestBroker.SMALL.withDiskFreeLimitBytes(8 << 10))
                 .withMemory(BUDGET));
         producer.declares("q", Map.of());
         broker.disk.setCapacityBytes(broker.disk.usedBytes() + (64 << 10));
@@ -450,9 +450,9 @@ class TransientPagingTest {
         while (sent < 6000) {
             publish("q", sent, sent + 500);
             sent += 500;
-            broker.passMillis(600);
+            broker.advanceMillis(600);
         }
-        assertThat(broker.states.getLast().kind()).isEqualTo(LogState.Kind.FULL);
+        assertThat(broker.states.getLast().kind()).isEqualTo(JournalState.Kind.FULL);
         assertThat(producer.lowCalls).isGreaterThan(producer.recoveredCalls);
         assertThat(broker.messageBytes()).isGreaterThan(BUDGET);
         assertThat(producer.depth("q")).isEqualTo(sent);
@@ -461,7 +461,7 @@ class TransientPagingTest {
         assertThat(TestBroker.text(first)).isEqualTo("m0" + PADDING);
         taker.settles(first, Outcome.ACCEPTED);
         broker.disk.setCapacityBytes(Long.MAX_VALUE);
-        broker.passMillis(2000);
+        broker.advanceMillis(2000);
         assertThat(producer.recoveredCalls).isEqualTo(producer.lowCalls);
         assertThat(broker.messageBytes()).isLessThan(BUDGET);
         assertThat(drains(taker, "q", 5).texts()).isEqualTo(texts(1, sent));
@@ -471,14 +471,14 @@ class TransientPagingTest {
     /** The messages were pinned among paged ones because the disk was full. */
     @Test
     void shouldPageOutPinnedMessagesLater() {
-        open(new StoredTestBroker.Setup(2, StoredTestBroker.SMALL.withBuffers(2, 16 << 10)));
+        open(new JournaledTestBroker.Setup(2, JournaledTestBroker.SMALL.withBuffers(2, 16 << 10)));
         producer.declares("q", Map.of());
         limits("q", -1, 10);
         publish("q", 0, 20);
-        broker.holdDisk();
+        broker.pauseDisk();
         publish("q", 20, 1000);
         assertThat(broker.queue("q").residentMessages()).isBetween(500, 990);
-        broker.letDiskGo();
+        broker.resumeDisk();
         assertThat(broker.queue("q").residentMessages()).isEqualTo(10);
         assertThat(broker.retainedRecords()).isEqualTo(990);
         assertThat(drains(taker, "q", 5).texts()).isEqualTo(texts(0, 1000));
@@ -488,14 +488,14 @@ class TransientPagingTest {
     /** Pinned messages are paged out while their batch is being read. */
     @Test
     void shouldReadMessagesPagedOutDuringTheRead() {
-        open(new StoredTestBroker.Setup(2, StoredTestBroker.SMALL.withBuffers(2, 16 << 10)));
+        open(new JournaledTestBroker.Setup(2, JournaledTestBroker.SMALL.withBuffers(2, 16 << 10)));
         producer.declares("q", Map.of());
         limits("q", -1, 10);
         publish("q", 0, 20);
-        broker.holdDisk();
+        broker.pauseDisk();
         publish("q", 20, 1000);
         TestConsumer consumer = drains(taker, "q", 1);
-        broker.letDiskGo();
+        broker.resumeDisk();
         assertThat(consumer.texts()).isEqualTo(texts(0, 1000));
         assertNothingIsLeft();
     }
@@ -537,9 +537,9 @@ class TransientPagingTest {
         publish("q", 1000, 1100);
         publish("q", 1100, 2000, false, 0, 1000);
         assertThat(broker.retainedRecords()).isEqualTo(1990);
-        broker.passMillis(900);
+        broker.advanceMillis(900);
         assertThat(producer.depth("q")).isEqualTo(2000);
-        broker.passMillis(400);
+        broker.advanceMillis(400);
         assertThat(producer.depth("q")).isEqualTo(100);
         assertThat(producer.depth("dead")).isEqualTo(deadLetters ? 1900 : 0);
         assertThat(broker.retainedRecords()).isBetween(90L, 100L);
@@ -579,9 +579,9 @@ class TransientPagingTest {
         taker.settlesAll(held, Outcome.REQUEUED);
         // Exhaust memory twice, so that requeued messages are paged out too.
         for (int i = 0; i < 2; i++) {
-            producer.does(() -> producer.client.holds(2 * BUDGET));
+            producer.does(() -> producer.client.addBufferedBytes(2 * BUDGET));
             assertThat(broker.queue("q").residentMessages()).isLessThan(300);
-            producer.does(() -> producer.client.holds(-2 * BUDGET));
+            producer.does(() -> producer.client.addBufferedBytes(-2 * BUDGET));
         }
         assertThat(producer.recoveredCalls).isEqualTo(producer.lowCalls);
         for (int i = 0; i < 6000; i++) {
@@ -621,7 +621,7 @@ class TransientPagingTest {
         assertThat(broker.retainedRecords()).isGreaterThan(5900);
         long lastId = broker.queue("gone").id();
         broker.checkpoint();
-        reopened(orderly ? broker.stopsAndReopens() : broker.crashesAndReopens());
+        reopened(orderly ? broker.stopAndReopen() : broker.crashAndReopen());
         assertThat(broker.retainedRecords()).isEqualTo(300);
         assertThat(producer.depth("q")).isEqualTo(300);
         producer.declares("new", Map.of());
@@ -630,7 +630,7 @@ class TransientPagingTest {
         for (int i = 0; i < 3; i++) {
             producer.publishes(message("", "q", "late", true, 0, Message.NO_TTL));
             broker.checkpoint();
-            broker.passMillis(6000);
+            broker.advanceMillis(6000);
         }
         assertThat(broker.disk.usedBytes()).isLessThan(used / 2);
         assertNothingIsLeft();
@@ -643,8 +643,8 @@ class TransientPagingTest {
         limits("gone", -1, 0);
         publish("gone", 0, 10);
         long lastId = broker.queue("gone").id();
-        broker.passMillis(100);
-        reopened(broker.crashesAndReopens());
+        broker.advanceMillis(100);
+        reopened(broker.crashAndReopen());
         producer.declares("new", Map.of());
         assertThat(broker.queue("new").id()).isGreaterThan(lastId);
     }
@@ -656,15 +656,15 @@ class TransientPagingTest {
         long used = broker.disk.usedBytes();
         assertThat(used).isGreaterThan(5_000_000);
         drains(taker, "q", 100);
-        broker.passMillis(20_000);
+        broker.advanceMillis(20_000);
         assertThat(broker.disk.usedBytes()).isLessThan(1_000_000);
     }
 
     /** Compaction moves the records between their expiry and their read. */
     @Test
     void shouldDeadLetterMessagesMovedByCompaction() {
-        open(new StoredTestBroker.Setup(
-                2, StoredTestBroker.SMALL.withSegmentBytes(16 << 10).withBuffers(4, 4096)
+        open(new JournaledTestBroker.Setup(
+                2, JournaledTestBroker.SMALL.withSegmentBytes(16 << 10).withBuffers(4, 4096)
                         .withCompaction(0.5, 1 << 30)));
         producer.declares("dead", Map.of());
         producer.declares("stays", Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", "dead"));
@@ -675,20 +675,20 @@ class TransientPagingTest {
             publish("stays", i / 20, i / 20 + 1, false, 0, 1000);
             publish("goes", i, i + 19);
         }
-        long first = broker.log().segmentUse().getFirst().start();
+        long first = broker.log().segmentUsage().getFirst().start();
         broker.disk.failReads(true);
-        broker.passMillis(1200);
+        broker.advanceMillis(1200);
         assertThat(producer.depth("stays")).isZero();
         assertThat(producer.depth("dead")).isLessThan(50);
         broker.disk.failReads(false);
         producer.<Long>asks(reply -> producer.client.purgeQueue("goes", reply)).result();
         for (int i = 0; i < 3; i++) {
             broker.checkpoint();
-            broker.passMillis(1000);
+            broker.advanceMillis(1000);
         }
-        assertThat(broker.log().segmentUse().getFirst().start()).isGreaterThan(first);
+        assertThat(broker.log().segmentUsage().getFirst().start()).isGreaterThan(first);
         assertThat(producer.depth("dead")).isLessThan(50);
-        broker.passMillis(5000);
+        broker.advanceMillis(5000);
         assertThat(drains(taker, "dead", 0).texts()).hasSize(50).containsAll(texts(0, 50));
         assertNothingIsLeft();
     }
@@ -697,8 +697,8 @@ class TransientPagingTest {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void shouldFindMessagesMovedByCompaction(boolean expire) {
-        open(new StoredTestBroker.Setup(
-                2, StoredTestBroker.SMALL.withSegmentBytes(16 << 10).withBuffers(4, 4096)
+        open(new JournaledTestBroker.Setup(
+                2, JournaledTestBroker.SMALL.withSegmentBytes(16 << 10).withBuffers(4, 4096)
                         .withCompaction(0.5, 1 << 30)));
         producer.declares("stays", Map.of());
         producer.declares("goes", Map.of());
@@ -708,17 +708,17 @@ class TransientPagingTest {
             publish("stays", i / 20, i / 20 + 1, false, 0, expire ? 60_000 : Message.NO_TTL);
             publish("goes", i, i + 19);
         }
-        long first = broker.log().segmentUse().getFirst().start();
+        long first = broker.log().segmentUsage().getFirst().start();
         producer.<Long>asks(reply -> producer.client.purgeQueue("goes", reply)).result();
         for (int i = 0; i < 3; i++) {
             broker.checkpoint();
-            broker.passMillis(2000);
+            broker.advanceMillis(2000);
         }
-        assertThat(broker.log().segmentUse().getFirst().start()).isGreaterThan(first);
-        assertThat(broker.log().segmentUse()).hasSizeLessThan(6);
+        assertThat(broker.log().segmentUsage().getFirst().start()).isGreaterThan(first);
+        assertThat(broker.log().segmentUsage()).hasSizeLessThan(6);
         assertThat(broker.retainedRecords()).isEqualTo(99);
         if (expire) {
-            broker.passMillis(60_000);
+            broker.advanceMillis(60_000);
             assertThat(producer.depth("stays")).isZero();
         } else {
             assertThat(drains(taker, "stays", 1).texts()).isEqualTo(texts(0, 100));

@@ -116,7 +116,7 @@ class AddressSettingsProperties {
                 .ofMinSize(1)
                 .ofMaxSize(5)
                 .map(words -> String.join(".", words))
-                .filter(text -> AddressPattern.mistakeIn(text).isEmpty());
+                .filter(text -> AddressPattern.validate(text).isEmpty());
     }
 
     @Provide

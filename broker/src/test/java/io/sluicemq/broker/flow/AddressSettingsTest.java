@@ -3,7 +3,7 @@ package io.sluicemq.broker.flow;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.api.Undeliverable;
+import io.sluicemq.api.DeadLetterSettings;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -81,16 +81,16 @@ class AddressSettingsTest {
     @Test
     void shouldMergeSettingsPerKey() {
         AddressSettings settings = new AddressSettings(List.of(
-                new AddressSettings.Rule("#", 100L, 10L, FullPolicy.BLOCK, 50, 1000L, 7L, true),
+                new AddressSettings.Rule("#", 100L, 10L, AddressFullPolicy.BLOCK, 50, 1000L, 7L, true),
                 new AddressSettings.Rule("a.#", null, 20L, null, null, null, null, null),
-                new AddressSettings.Rule("a.b", AddressLimits.NONE, null, FullPolicy.RING, null, null, null, false)));
+                new AddressSettings.Rule("a.b", AddressLimits.NONE, null, AddressFullPolicy.RING, null, null, null, false)));
 
         assertThat(settings.limitsOf("x")).isEqualTo(
-                new AddressLimits(100, 10, FullPolicy.BLOCK, 50, 1000, 7, true));
+                new AddressLimits(100, 10, AddressFullPolicy.BLOCK, 50, 1000, 7, true));
         assertThat(settings.limitsOf("a.x")).isEqualTo(
-                new AddressLimits(100, 20, FullPolicy.BLOCK, 50, 1000, 7, true));
+                new AddressLimits(100, 20, AddressFullPolicy.BLOCK, 50, 1000, 7, true));
         assertThat(settings.limitsOf("a.b")).isEqualTo(
-                new AddressLimits(AddressLimits.NONE, 20, FullPolicy.RING, 50, 1000, 7, false));
+                new AddressLimits(AddressLimits.NONE, 20, AddressFullPolicy.RING, 50, 1000, 7, false));
     }
 
     @Test
@@ -98,12 +98,12 @@ class AddressSettingsTest {
         AddressSettings settings = new AddressSettings(List.of(
                 failed("#", 10, "DLQ", null),
                 failed("a.#", null, "a.failed", "a.expired"),
-                failed("a.b", Undeliverable.UNLIMITED, AddressSettings.NO_ADDRESS, null)));
+                failed("a.b", DeadLetterSettings.UNLIMITED, AddressSettings.NO_ADDRESS, null)));
 
-        assertThat(settings.undeliverableOf("x")).isEqualTo(new Undeliverable(10, "DLQ", null));
-        assertThat(settings.undeliverableOf("a.x")).isEqualTo(new Undeliverable(10, "a.failed", "a.expired"));
-        assertThat(settings.undeliverableOf("a.b")).isEqualTo(new Undeliverable(0, null, "a.expired"));
-        assertThat(AddressSettings.NONE.undeliverableOf("x")).isEqualTo(Undeliverable.DROPPED);
+        assertThat(settings.deadLetterSettingsOf("x")).isEqualTo(new DeadLetterSettings(10, "DLQ", null));
+        assertThat(settings.deadLetterSettingsOf("a.x")).isEqualTo(new DeadLetterSettings(10, "a.failed", "a.expired"));
+        assertThat(settings.deadLetterSettingsOf("a.b")).isEqualTo(new DeadLetterSettings(0, null, "a.expired"));
+        assertThat(AddressSettings.NONE.deadLetterSettingsOf("x")).isEqualTo(DeadLetterSettings.NONE);
         assertThat(settings.limitsOf("a.b")).isEqualTo(AddressLimits.UNLIMITED);
     }
 

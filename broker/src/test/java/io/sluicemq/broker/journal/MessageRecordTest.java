@@ -3,7 +3,7 @@ package io.sluicemq.broker.journal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.api.Death;
+import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -17,7 +17,7 @@ class MessageRecordTest {
 
     private static Message message(long ttlMillis, List<String> extraKeys) {
         return new Message(
-                NamedFormat.AMQP, "ex", "kéy", extraKeys, bytes("HEAD"), bytes("body"), true, 200, ttlMillis, null);
+                StubMessageFormat.AMQP, "ex", "kéy", extraKeys, bytes("HEAD"), bytes("body"), true, 200, ttlMillis, null);
     }
 
     private static byte[] bytes(String text) {
@@ -46,26 +46,26 @@ class MessageRecordTest {
     }
 
     @Test
-    void shouldFlagTransientMessages() throws BadRecord {
+    void shouldFlagTransientMessages() throws MalformedRecordException {
         ByteBuffer payload = encoded(new Message(
-                NamedFormat.AMQP, "ex", "key", List.of(), bytes("HEAD"), bytes("body"), false, 0, Message.NO_TTL, null),
+                StubMessageFormat.AMQP, "ex", "key", List.of(), bytes("HEAD"), bytes("body"), false, 0, Message.NO_TTL, null),
                 7);
         assertThat(hex(payload)).startsWith("04" + "00" + "0100" + "04000000");
-        assertThat(MessageRecord.decode(payload, NamedFormat::find).durable()).isFalse();
-        assertThat(RecordText.of(RecordType.PAGED, payload))
+        assertThat(MessageRecord.decode(payload, StubMessageFormat::find).durable()).isFalse();
+        assertThat(JournalRecordFormatter.of(JournalRecordType.PAGED, payload))
                 .isEqualTo("paged-out message, discarded on restart, queue 7, body 4 bytes");
     }
 
     @Test
     void shouldEncodeExtraKeysAndDeadLetterHistory() {
         Message dead = message(5, List.of())
-                .afterDeath(
+                .deadLettered(
                         "dlx",
                         "k",
                         List.of("a", ""),
                         List.of(
-                                new Death("q", Death.Reason.EXPIRED, 300, 1, "ex", List.of("k", "l"), "5", false),
-                                new Death("p", Death.Reason.REJECTED, 1, 2, "", List.of(), null, true)));
+                                new DeadLetterEvent("q", DeadLetterEvent.Reason.EXPIRED, 300, 1, "ex", List.of("k", "l"), "5", false),
+                                new DeadLetterEvent("p", DeadLetterEvent.Reason.REJECTED, 1, 2, "", List.of(), null, true)));
         assertThat(hex(encoded(dead)))
                 .isEqualTo("03" + "c8" + "0000" + "04000000" + "0068e5cf8b010000" + "ffffffffffffffff"
                         + "0a616d71702d302d392d31" + "03646c78" + "016b"
@@ -78,7 +78,7 @@ class MessageRecordTest {
     }
 
     @Test
-    void shouldReadFixedFieldsAtAnyBufferPosition() throws BadRecord {
+    void shouldReadFixedFieldsAtAnyBufferPosition() throws MalformedRecordException {
         ByteBuffer payload = encoded(message(60_000, List.of("x")), 7, -2);
         ByteBuffer within = ByteBuffer.allocateDirect(payload.remaining() + 13);
         within.position(13).put(payload).flip().position(13);
@@ -90,7 +90,7 @@ class MessageRecordTest {
         assertThat(MessageRecord.priority(within)).isEqualTo(200);
         assertThat(MessageRecord.publishedMillis(within)).isEqualTo(PUBLISHED);
         assertThat(MessageRecord.ttlMillis(within)).isEqualTo(60_000);
-        Message read = MessageRecord.decode(within, NamedFormat::find);
+        Message read = MessageRecord.decode(within, StubMessageFormat::find);
         assertThat(read.body()).isEqualTo(bytes("body"));
         assertThat(read.durable()).isTrue();
         assertThat(read.publisher()).isNull();
@@ -98,16 +98,16 @@ class MessageRecordTest {
     }
 
     @Test
-    void shouldFlagGroupedMessages() throws BadRecord {
+    void shouldFlagGroupedMessages() throws MalformedRecordException {
         ByteBuffer payload = encoded(message(60_000, List.of()).group("g"), 7);
         assertThat(hex(payload)).startsWith("08" + "c8" + "0100" + "04000000");
         assertThat(MessageRecord.headerBytes(payload)).isEqualTo(4);
-        assertThat(MessageRecord.decode(payload, NamedFormat::find).group()).isEqualTo("HEAD");
-        assertThat(MessageRecord.decode(encoded(message(60_000, List.of()), 7), NamedFormat::find).group()).isNull();
+        assertThat(MessageRecord.decode(payload, StubMessageFormat::find).group()).isEqualTo("HEAD");
+        assertThat(MessageRecord.decode(encoded(message(60_000, List.of()), 7), StubMessageFormat::find).group()).isNull();
     }
 
     @Test
-    void shouldEncodeTheDeliveryTime() throws BadRecord {
+    void shouldEncodeTheDeliveryTime() throws MalformedRecordException {
         ByteBuffer payload = encoded(message(60_000, List.of()).notBefore(PUBLISHED + 1), 7);
         assertThat(hex(payload))
                 .isEqualTo("10" + "c8" + "0100" + "04000000" + "0068e5cf8b010000" + "60ea000000000000"
@@ -117,9 +117,9 @@ class MessageRecordTest {
         MessageRecord.check(payload);
         assertThat(MessageRecord.notBeforeMillis(payload)).isEqualTo(PUBLISHED + 1);
         assertThat(MessageRecord.headerBytes(payload)).isEqualTo(4);
-        Message read = MessageRecord.decode(payload, NamedFormat::find);
+        Message read = MessageRecord.decode(payload, StubMessageFormat::find);
         assertThat(read.notBeforeMillis()).isEqualTo(PUBLISHED + 1);
-        assertThat(RecordText.of(RecordType.MESSAGE, payload))
+        assertThat(JournalRecordFormatter.of(JournalRecordType.MESSAGE, payload))
                 .isEqualTo("message, queue 7, body 4 bytes, not before 2023-11-14T22:13:20.001Z");
         assertThat(read.body()).isEqualTo(bytes("body"));
         assertThat(MessageRecord.notBeforeMillis(encoded(message(60_000, List.of()), 7))).isZero();
@@ -129,7 +129,7 @@ class MessageRecordTest {
     void shouldRefuseAnUnknownFormat() {
         ByteBuffer payload = encoded(message(Message.NO_TTL, List.of()));
         assertThatThrownBy(() -> MessageRecord.decode(payload, name -> null))
-                .isInstanceOf(BadRecord.class)
+                .isInstanceOf(MalformedRecordException.class)
                 .hasMessage("unknown message format 'amqp-0-9-1'");
         assertThat(payload.position()).isZero();
     }
@@ -138,8 +138,8 @@ class MessageRecordTest {
     void shouldRefuseNamesThatAreNotUtf8() {
         ByteBuffer payload = encoded(message(Message.NO_TTL, List.of()));
         payload.put(24 + 11 + 1, (byte) 0xFF);
-        assertThatThrownBy(() -> MessageRecord.decode(payload, NamedFormat::find))
-                .isInstanceOf(BadRecord.class)
+        assertThatThrownBy(() -> MessageRecord.decode(payload, StubMessageFormat::find))
+                .isInstanceOf(MalformedRecordException.class)
                 .hasMessageContaining("invalid UTF-8");
     }
 
@@ -147,8 +147,8 @@ class MessageRecordTest {
     void shouldRejectABodyLengthMismatch() {
         ByteBuffer payload = encoded(message(Message.NO_TTL, List.of()));
         payload.put(4, (byte) 3);
-        assertThatThrownBy(() -> MessageRecord.decode(payload, NamedFormat::find))
-                .isInstanceOf(BadRecord.class)
+        assertThatThrownBy(() -> MessageRecord.decode(payload, StubMessageFormat::find))
+                .isInstanceOf(MalformedRecordException.class)
                 .hasMessage("invalid message body size 3; 4 bytes remain");
     }
 

@@ -54,7 +54,7 @@ class TopologyRecordTest {
 
     @ParameterizedTest
     @MethodSource("formats")
-    void shouldEncodeTheExpectedBytes(TopologyRecord record, String hex) throws BadRecord {
+    void shouldEncodeTheExpectedBytes(TopologyRecord record, String hex) throws MalformedRecordException {
         assertThat(HexFormat.of().formatHex(record.encode())).isEqualTo(hex);
         assertThat(TopologyRecord.decode(ByteBuffer.wrap(HexFormat.of().parseHex(hex)))).isEqualTo(record);
     }
@@ -89,7 +89,7 @@ class TopologyRecordTest {
 
     @ParameterizedTest
     @MethodSource("values")
-    void shouldRoundTripEveryArgumentType(Object value, String hex) throws BadRecord {
+    void shouldRoundTripEveryArgumentType(Object value, String hex) throws MalformedRecordException {
         Map<String, Object> arguments = new LinkedHashMap<>();
         arguments.put("v", value);
         byte[] bytes = new TopologyRecord.Bound("", "", "", false, "", arguments).encode();
@@ -109,14 +109,14 @@ class TopologyRecordTest {
     }
 
     @Test
-    void shouldNestSixtyFourDeepAndNoDeeper() throws BadRecord {
+    void shouldNestSixtyFourDeepAndNoDeeper() throws MalformedRecordException {
         TopologyRecord deepest = new TopologyRecord.Bound("", "", "", false, "", Map.of("k", nested(63)));
         assertThat(TopologyRecord.decode(ByteBuffer.wrap(deepest.encode()))).isEqualTo(deepest);
         TopologyRecord tooDeep = new TopologyRecord.Bound("", "", "", false, "", Map.of("k", nested(64)));
         assertThatThrownBy(tooDeep::encode).isInstanceOf(IllegalArgumentException.class);
         byte[] bytes = HexFormat.of().parseHex("05" + "00" + "00000000" + "01" + "00" + "0d01".repeat(64) + "00");
         assertThatThrownBy(() -> TopologyRecord.decode(ByteBuffer.wrap(bytes)))
-                .isInstanceOf(BadRecord.class)
+                .isInstanceOf(MalformedRecordException.class)
                 .hasMessage("arguments are nested deeper than 64");
     }
 
@@ -132,7 +132,7 @@ class TopologyRecordTest {
     void shouldRejectTrailingBytes() {
         byte[] bytes = Arrays.copyOf(new TopologyRecord.QueueDeleted(1).encode(), 10);
         assertThatThrownBy(() -> TopologyRecord.decode(ByteBuffer.wrap(bytes)))
-                .isInstanceOf(BadRecord.class)
+                .isInstanceOf(MalformedRecordException.class)
                 .hasMessage("1 trailing bytes in topology record");
     }
 }

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 /** 0-9-1 §3.1.3.4 */
 class HeadersRoutingTest {
 
-    private final TableBuilder to = new TableBuilder();
+    private final RoutingTableBuilder to = new RoutingTableBuilder();
 
     private void binding(String queue, Map<String, Object> arguments) {
         to.queues(queue).bind("amq.headers", queue, arguments);
@@ -25,7 +25,7 @@ class HeadersRoutingTest {
     @Test
     void shouldMatchAllOrAnyWithoutRegardForTheArgumentsOfTheExchange() {
         to.exchange(new ExchangeSpec(
-                "e", ExchangeType.HEADERS, false, false, false, null, Arguments.of(Map.of("a", 9, "x-match", "any"))));
+                "e", ExchangeType.HEADERS, false, false, false, null, RoutingArguments.of(Map.of("a", 9, "x-match", "any"))));
         to.queues("q", "r", "s");
         to.bind("e", "q", Map.of("x-match", "all", "a", 1, "b", 2));
         to.bind("e", "r", Map.of("x-match", "any", "a", 1, "b", 2));
@@ -118,21 +118,21 @@ class HeadersRoutingTest {
         to.queues("q");
         for (Object match : List.of("ALL", "some", 1, true)) {
             assertThat(to.table()
-                    .bind(Binding.toQueue("amq.headers", "q", "", Arguments.of(Map.of("x-match", match)))))
-                    .isEqualTo(new Outcome.Refused<>(new Refusal.InvalidArgument(
+                    .bind(Binding.toQueue("amq.headers", "q", "", RoutingArguments.of(Map.of("x-match", match)))))
+                    .isEqualTo(new RoutingChangeResult.Rejected<>(new RoutingChangeError.InvalidArgument(
                             "x-match", match, "all, any, all-with-x or any-with-x")));
         }
         assertThat(to.table()
                 .bind(Binding.toQueue(
-                        "amq.headers", "q", "", Arguments.of(Collections.singletonMap("x-match", null)))))
-                .isInstanceOf(Outcome.Refused.class);
+                        "amq.headers", "q", "", RoutingArguments.of(Collections.singletonMap("x-match", null)))))
+                .isInstanceOf(RoutingChangeResult.Rejected.class);
         // Other exchange types do not interpret x-match.
         to.bind("amq.direct", "q", Map.of("x-match", "some"));
     }
 
     @Test
     void shouldDistinguishBindingsByRoutingKey() {
-        Arguments criteria = Arguments.of(Map.of("a", 1));
+        RoutingArguments criteria = RoutingArguments.of(Map.of("a", 1));
         to.queues("q");
         to.bind(Binding.toQueue("amq.headers", "q", "k1", criteria));
         to.bind(Binding.toQueue("amq.headers", "q", "k2", criteria));
@@ -146,8 +146,8 @@ class HeadersRoutingTest {
     @Test
     void shouldRouteToExchanges() {
         to.queues("q").bind("amq.fanout", "q", "");
-        to.bind(Binding.toExchange("amq.headers", "amq.fanout", "", Arguments.of(Map.of("a", 1))));
-        to.bind(Binding.toExchange("amq.match", "amq.fanout", "", Arguments.NONE));
+        to.bind(Binding.toExchange("amq.headers", "amq.fanout", "", RoutingArguments.of(Map.of("a", 1))));
+        to.bind(Binding.toExchange("amq.match", "amq.fanout", "", RoutingArguments.NONE));
         assertMatches(Map.of("a", 1), "q");
         assertMatches(Map.of("a", 2));
         assertThat(to.route("amq.match", Map.of())).containsExactly("q");
@@ -160,7 +160,7 @@ class HeadersRoutingTest {
             throw new AssertionError("headers were asked for");
         };
         for (String exchange : List.of("", "amq.direct", "amq.fanout", "amq.topic")) {
-            TableBuilder.route(to.table(), exchange, "k", forbidden);
+            RoutingTableBuilder.route(to.table(), exchange, "k", forbidden);
         }
         assertThat(to.route("amq.direct", "k")).containsExactly("q");
     }

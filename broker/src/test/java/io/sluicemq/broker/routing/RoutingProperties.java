@@ -74,7 +74,7 @@ class RoutingProperties {
     private static RoutingTable<TestQueue> apply(Action action, RoutingTable<TestQueue> table, NaiveRouter rules) {
         NaiveRouter before = rules.copy();
         boolean changes;
-        Outcome<TestQueue> outcome;
+        RoutingChangeResult<TestQueue> outcome;
         switch (action) {
             case Action.Declare(ExchangeSpec spec) -> {
                 changes = rules.declare(spec);
@@ -111,16 +111,16 @@ class RoutingProperties {
             }
         }
         return switch (outcome) {
-            case Outcome.Applied<TestQueue> applied -> {
+            case RoutingChangeResult.Applied<TestQueue> applied -> {
                 assertThat(changes).as("%s changes something", action).isTrue();
                 assertReported(applied, before, rules);
                 yield applied.table();
             }
-            case Outcome.Unchanged<TestQueue> unchanged -> {
+            case RoutingChangeResult.Unchanged<TestQueue> unchanged -> {
                 assertThat(changes).as("%s changes something", action).isFalse();
                 yield unchanged.table();
             }
-            case Outcome.Refused<TestQueue> refused -> {
+            case RoutingChangeResult.Rejected<TestQueue> refused -> {
                 assertThat(changes).as("%s changes something", action).isFalse();
                 assertThat(refused.reason()).isNotNull();
                 yield table;
@@ -128,7 +128,7 @@ class RoutingProperties {
         };
     }
 
-    private static void assertReported(Outcome.Applied<TestQueue> applied, NaiveRouter before, NaiveRouter after) {
+    private static void assertReported(RoutingChangeResult.Applied<TestQueue> applied, NaiveRouter before, NaiveRouter after) {
         Set<String> gone = new HashSet<>(before.exchanges.keySet());
         gone.removeAll(after.exchanges.keySet());
         assertThat(applied.deletedExchanges())
@@ -197,7 +197,7 @@ class RoutingProperties {
                 probe.keys.subList(1, probe.keys.size()),
                 () -> probe.headers,
                 out);
-        return TableBuilder.names(out);
+        return RoutingTableBuilder.names(out);
     }
 
     /** Declares most exchanges and queues first, so that bindings usually succeed. */
@@ -235,13 +235,13 @@ class RoutingProperties {
                 Arbitraries.of(true, false),
                 Arbitraries.of("", "e0", "e1", "e2", "amq.topic", "absent").injectNull(0.6))
                 .as((type, autoDelete, alternate) -> new Action.Declare(
-                        new ExchangeSpec(name, type, false, autoDelete, false, alternate, Arguments.NONE)));
+                        new ExchangeSpec(name, type, false, autoDelete, false, alternate, RoutingArguments.NONE)));
     }
 
     private static Arbitrary<Binding> bindings() {
-        Arbitrary<Arguments> arguments = Arbitraries.frequencyOf(
-                Tuple.of(2, Arbitraries.just(Arguments.NONE)),
-                Tuple.of(1, criteria().map(Arguments::of)));
+        Arbitrary<RoutingArguments> arguments = Arbitraries.frequencyOf(
+                Tuple.of(2, Arbitraries.just(RoutingArguments.NONE)),
+                Tuple.of(1, criteria().map(RoutingArguments::of)));
         return Combinators.combine(
                 Arbitraries.of(EXCHANGES),
                 Arbitraries.frequency(Tuple.of(3, true), Tuple.of(1, false)),
@@ -301,7 +301,7 @@ class RoutingProperties {
     void shouldMatchTopicsLikeTheReferenceRouter(
             @ForAll("patterns") Set<String> patterns, @ForAll("patterns") Set<String> removed,
             @ForAll("key") String key) {
-        TableBuilder to = new TableBuilder();
+        RoutingTableBuilder to = new RoutingTableBuilder();
         Set<String> all = new HashSet<>(patterns);
         all.addAll(removed);
         for (String pattern : all) {

@@ -25,7 +25,7 @@ class RoutingScaleTest {
 
     @BeforeAll
     static void bindMany() {
-        TableBuilder to = new TableBuilder();
+        RoutingTableBuilder to = new RoutingTableBuilder();
         for (int i = 0; i < 10; i++) {
             to.queues("q" + i);
         }
@@ -65,8 +65,8 @@ class RoutingScaleTest {
     private static long steps(String key, String... queues) {
         RouteSet<TestQueue> out = new RouteSet<>();
         large.route(large.exchange("amq.topic"), key, HeaderSource.NONE, out);
-        assertThat(TableBuilder.names(out)).containsExactlyInAnyOrder(queues);
-        return out.topicWalk().steps();
+        assertThat(RoutingTableBuilder.names(out)).containsExactlyInAnyOrder(queues);
+        return out.topicMatcher().steps();
     }
 
     @Test
@@ -77,12 +77,12 @@ class RoutingScaleTest {
     @Test
     void shouldRemoveAQueueAtTheCostOfItsOwnBindings() {
         TestQueue queue = new TestQueue("extra");
-        RoutingTable<TestQueue> table = TableBuilder.applied(large.addQueue("extra", queue)).table();
+        RoutingTable<TestQueue> table = RoutingTableBuilder.applied(large.addQueue("extra", queue)).table();
         for (String key : List.of("x.#", "*.5.temperature", "device.500.#")) {
-            table = TableBuilder.applied(table.bind(Binding.toQueue("amq.topic", "extra", key))).table();
+            table = RoutingTableBuilder.applied(table.bind(Binding.toQueue("amq.topic", "extra", key))).table();
         }
         long before = allocated();
-        RoutingTable<TestQueue> removed = TableBuilder.applied(table.removeQueue("extra")).table();
+        RoutingTable<TestQueue> removed = RoutingTableBuilder.applied(table.removeQueue("extra")).table();
         assertThat(allocated() - before).isLessThan(1_000_000);
         assertThat(removed.exchange("amq.topic").bindingCount()).isEqualTo(BINDINGS);
     }
@@ -90,7 +90,7 @@ class RoutingScaleTest {
     @Test
     void shouldFanOutToManyQueuesEachOnce() {
         int queues = 10_000;
-        TableBuilder to = new TableBuilder();
+        RoutingTableBuilder to = new RoutingTableBuilder();
         long before = allocated();
         for (int i = 0; i < queues; i++) {
             String name = "q" + i;
@@ -103,7 +103,7 @@ class RoutingScaleTest {
         for (int round = 0; round < 3; round++) {
             out.clear();
             to.table().route(to.table().exchange("amq.fanout"), "k", HeaderSource.NONE, out);
-            assertThat(TableBuilder.names(out)).hasSize(queues).doesNotHaveDuplicates();
+            assertThat(RoutingTableBuilder.names(out)).hasSize(queues).doesNotHaveDuplicates();
         }
         for (int i = 0; i < queues; i++) {
             to.removeQueue("q" + i);
@@ -116,7 +116,7 @@ class RoutingScaleTest {
     @Test
     void shouldFindHeadersBindingsWithoutALinearScan() {
         int tenants = 10_000;
-        TableBuilder to = new TableBuilder();
+        RoutingTableBuilder to = new RoutingTableBuilder();
         for (int i = 0; i < tenants; i++) {
             String queue = "q" + i;
             // The common header sorts first but must not be chosen as the index key.
@@ -125,7 +125,7 @@ class RoutingScaleTest {
         CountingHeaders headers = new CountingHeaders(Map.of("event", "created", "tenant", 77, "note", "x"));
         RouteSet<TestQueue> out = new RouteSet<>();
         to.table().route(to.table().exchange("amq.headers"), "", () -> headers, out);
-        assertThat(TableBuilder.names(out)).containsExactly("q77");
+        assertThat(RoutingTableBuilder.names(out)).containsExactly("q77");
         assertThat(headers.lookUps).isLessThan(20);
     }
 
@@ -149,7 +149,7 @@ class RoutingScaleTest {
 
     @Test
     void shouldAllocateNothingForARoute() {
-        TableBuilder to = new TableBuilder();
+        RoutingTableBuilder to = new RoutingTableBuilder();
         to.exchange("entry", ExchangeType.FANOUT).withAlternate("lossless", ExchangeType.DIRECT, "amq.fanout");
         for (int i = 0; i < 100; i++) {
             to.queues("q" + i).bind("amq.direct", "q" + i, "k").bind("amq.fanout", "q" + i, "");

@@ -1,6 +1,6 @@
 package io.sluicemq.broker.routing;
 
-import static io.sluicemq.broker.routing.TableBuilder.applied;
+import static io.sluicemq.broker.routing.RoutingTableBuilder.applied;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
@@ -10,15 +10,15 @@ import org.junit.jupiter.api.Test;
 
 class RoutingTableTest {
 
-    private final TableBuilder to = new TableBuilder();
+    private final RoutingTableBuilder to = new RoutingTableBuilder();
 
-    private static Refusal refusal(Outcome<TestQueue> outcome) {
-        assertThat(outcome).isInstanceOf(Outcome.Refused.class);
-        return ((Outcome.Refused<TestQueue>) outcome).reason();
+    private static RoutingChangeError refusal(RoutingChangeResult<TestQueue> outcome) {
+        assertThat(outcome).isInstanceOf(RoutingChangeResult.Rejected.class);
+        return ((RoutingChangeResult.Rejected<TestQueue>) outcome).reason();
     }
 
-    private void assertUnchanged(Outcome<TestQueue> outcome) {
-        assertThat(outcome).isEqualTo(new Outcome.Unchanged<>(to.table()));
+    private void assertUnchanged(RoutingChangeResult<TestQueue> outcome) {
+        assertThat(outcome).isEqualTo(new RoutingChangeResult.Unchanged<>(to.table()));
     }
 
     // Predeclared exchanges
@@ -53,13 +53,13 @@ class RoutingTableTest {
                 table.unbind(Binding.toQueue("", "q", "q")),
                 table.bind(Binding.toExchange("amq.direct", "", "k")),
                 table.unbind(Binding.toExchange("amq.direct", "", "k"))))
-                .allSatisfy(outcome -> assertThat(refusal(outcome)).isEqualTo(new Refusal.DefaultExchange()));
+                .allSatisfy(outcome -> assertThat(refusal(outcome)).isEqualTo(new RoutingChangeError.DefaultExchange()));
     }
 
     @Test
     void shouldRefuseToDeleteAPredeclaredExchange() {
         assertThat(refusal(to.table().deleteExchange("amq.match", false)))
-                .isEqualTo(new Refusal.Predeclared("amq.match"));
+                .isEqualTo(new RoutingChangeError.Predeclared("amq.match"));
     }
 
     // Declaring and deleting
@@ -67,31 +67,31 @@ class RoutingTableTest {
     @Test
     void shouldAcceptAnEquivalentRedeclaration() {
         ExchangeSpec spec = new ExchangeSpec(
-                "e", ExchangeType.TOPIC, true, false, true, "ae", Arguments.of(Map.of("note", 1)));
+                "e", ExchangeType.TOPIC, true, false, true, "ae", RoutingArguments.of(Map.of("note", 1)));
         to.exchange(spec);
         assertUnchanged(to.table().declareExchange(spec));
         assertUnchanged(to.table()
                 .declareExchange(
-                        new ExchangeSpec("e", ExchangeType.TOPIC, true, false, true, "ae", Arguments.NONE)));
+                        new ExchangeSpec("e", ExchangeType.TOPIC, true, false, true, "ae", RoutingArguments.NONE)));
         assertThat(to.table().exchange("e").spec()).isEqualTo(spec);
     }
 
     @Test
     void shouldNameTheDifferenceInARedeclaration() {
-        to.exchange(new ExchangeSpec("e", ExchangeType.TOPIC, true, false, false, null, Arguments.NONE));
-        assertThat(differenceTo(new ExchangeSpec("e", ExchangeType.FANOUT, false, true, true, "a", Arguments.NONE)))
-                .isEqualTo(new Refusal.Inequivalent("e", "type", "topic", "fanout"));
-        assertThat(differenceTo(new ExchangeSpec("e", ExchangeType.TOPIC, false, true, true, "a", Arguments.NONE)))
-                .isEqualTo(new Refusal.Inequivalent("e", "durable", true, false));
-        assertThat(differenceTo(new ExchangeSpec("e", ExchangeType.TOPIC, true, true, true, "a", Arguments.NONE)))
-                .isEqualTo(new Refusal.Inequivalent("e", "auto_delete", false, true));
-        assertThat(differenceTo(new ExchangeSpec("e", ExchangeType.TOPIC, true, false, true, "a", Arguments.NONE)))
-                .isEqualTo(new Refusal.Inequivalent("e", "internal", false, true));
-        assertThat(differenceTo(new ExchangeSpec("e", ExchangeType.TOPIC, true, false, false, "a", Arguments.NONE)))
-                .isEqualTo(new Refusal.Inequivalent("e", "alternate-exchange", null, "a"));
+        to.exchange(new ExchangeSpec("e", ExchangeType.TOPIC, true, false, false, null, RoutingArguments.NONE));
+        assertThat(differenceTo(new ExchangeSpec("e", ExchangeType.FANOUT, false, true, true, "a", RoutingArguments.NONE)))
+                .isEqualTo(new RoutingChangeError.Inequivalent("e", "type", "topic", "fanout"));
+        assertThat(differenceTo(new ExchangeSpec("e", ExchangeType.TOPIC, false, true, true, "a", RoutingArguments.NONE)))
+                .isEqualTo(new RoutingChangeError.Inequivalent("e", "durable", true, false));
+        assertThat(differenceTo(new ExchangeSpec("e", ExchangeType.TOPIC, true, true, true, "a", RoutingArguments.NONE)))
+                .isEqualTo(new RoutingChangeError.Inequivalent("e", "auto_delete", false, true));
+        assertThat(differenceTo(new ExchangeSpec("e", ExchangeType.TOPIC, true, false, true, "a", RoutingArguments.NONE)))
+                .isEqualTo(new RoutingChangeError.Inequivalent("e", "internal", false, true));
+        assertThat(differenceTo(new ExchangeSpec("e", ExchangeType.TOPIC, true, false, false, "a", RoutingArguments.NONE)))
+                .isEqualTo(new RoutingChangeError.Inequivalent("e", "alternate-exchange", null, "a"));
     }
 
-    private Refusal differenceTo(ExchangeSpec spec) {
+    private RoutingChangeError differenceTo(ExchangeSpec spec) {
         return refusal(to.table().declareExchange(spec));
     }
 
@@ -115,7 +115,7 @@ class RoutingTableTest {
     @Test
     void shouldDeleteOnlyIfUnusedWhenAsked() {
         to.exchange("e", ExchangeType.DIRECT).queues("q").bind("e", "q", "k");
-        assertThat(refusal(to.table().deleteExchange("e", true))).isEqualTo(new Refusal.InUse("e"));
+        assertThat(refusal(to.table().deleteExchange("e", true))).isEqualTo(new RoutingChangeError.InUse("e"));
         to.unbind(Binding.toQueue("e", "q", "k"));
         assertThat(applied(to.table().deleteExchange("e", true)).table().exchange("e")).isNull();
     }
@@ -141,7 +141,7 @@ class RoutingTableTest {
         to.queues("q");
         TestQueue queue = to.table().queue("q");
         assertUnchanged(to.table().addQueue("q", queue));
-        assertThat(refusal(to.table().addQueue("q", new TestQueue("q")))).isEqualTo(new Refusal.QueueNameTaken("q"));
+        assertThat(refusal(to.table().addQueue("q", new TestQueue("q")))).isEqualTo(new RoutingChangeError.QueueNameTaken("q"));
     }
 
     // Binding
@@ -151,11 +151,11 @@ class RoutingTableTest {
         to.queues("q");
         RoutingTable<TestQueue> table = to.table();
         assertThat(refusal(table.bind(Binding.toQueue("absent", "q", "k"))))
-                .isEqualTo(new Refusal.NoSuchExchange("absent"));
+                .isEqualTo(new RoutingChangeError.NoSuchExchange("absent"));
         assertThat(refusal(table.bind(Binding.toQueue("amq.direct", "absent", "k"))))
-                .isEqualTo(new Refusal.NoSuchQueue("absent"));
+                .isEqualTo(new RoutingChangeError.NoSuchQueue("absent"));
         assertThat(refusal(table.bind(Binding.toExchange("amq.direct", "absent", "k"))))
-                .isEqualTo(new Refusal.NoSuchExchange("absent"));
+                .isEqualTo(new RoutingChangeError.NoSuchExchange("absent"));
     }
 
     @Test
@@ -168,9 +168,9 @@ class RoutingTableTest {
 
     @Test
     void shouldTellBindingsApartByArgumentsButNotByIntegerWidth() {
-        Binding asInt = Binding.toQueue("amq.direct", "q", "k", Arguments.of(Map.of("n", 60_000)));
-        Binding asLong = Binding.toQueue("amq.direct", "q", "k", Arguments.of(Map.of("n", 60_000L)));
-        Binding asText = Binding.toQueue("amq.direct", "q", "k", Arguments.of(Map.of("n", "60000")));
+        Binding asInt = Binding.toQueue("amq.direct", "q", "k", RoutingArguments.of(Map.of("n", 60_000)));
+        Binding asLong = Binding.toQueue("amq.direct", "q", "k", RoutingArguments.of(Map.of("n", 60_000L)));
+        Binding asText = Binding.toQueue("amq.direct", "q", "k", RoutingArguments.of(Map.of("n", "60000")));
         to.queues("q").bind(asInt);
         assertUnchanged(to.table().bind(asLong));
         to.bind(asText);
@@ -201,7 +201,7 @@ class RoutingTableTest {
         assertThat(removed.table().queue("q")).isNull();
         assertThat(removed.table().bindingsToQueue("q")).isEmpty();
         assertThat(removed.table().exchange("amq.topic").bindingCount()).isZero();
-        assertThat(TableBuilder.route(removed.table(), "amq.direct", "k", HeaderSource.NONE)).containsExactly("r");
+        assertThat(RoutingTableBuilder.route(removed.table(), "amq.direct", "k", HeaderSource.NONE)).containsExactly("r");
     }
 
     // Auto-delete
@@ -341,7 +341,7 @@ class RoutingTableTest {
     private List<String> route(String exchange, String key, String... extraKeys) {
         RouteSet<TestQueue> out = new RouteSet<>();
         to.table().route(to.table().exchange(exchange), key, List.of(extraKeys), HeaderSource.NONE, out);
-        return TableBuilder.names(out);
+        return RoutingTableBuilder.names(out);
     }
 
     @Test
@@ -350,11 +350,11 @@ class RoutingTableTest {
         RouteSet<TestQueue> out = new RouteSet<>();
         to.table().route(to.table().exchange("amq.direct"), "k", HeaderSource.NONE, out);
         to.table().route(to.table().exchange("amq.fanout"), "k", HeaderSource.NONE, out);
-        assertThat(TableBuilder.names(out)).containsExactlyInAnyOrder("q", "r");
+        assertThat(RoutingTableBuilder.names(out)).containsExactlyInAnyOrder("q", "r");
         out.clear();
         assertThat(out.isEmpty()).isTrue();
         to.table().route(to.table().exchange("amq.direct"), "k", HeaderSource.NONE, out);
-        assertThat(TableBuilder.names(out)).containsExactly("q");
+        assertThat(RoutingTableBuilder.names(out)).containsExactly("q");
     }
 
     @Test
@@ -370,7 +370,7 @@ class RoutingTableTest {
                 .hasMessage("damaged");
         out.clear();
         to.table().route(to.table().exchange("amq.fanout"), "k", () -> Map.of("a", 1), out);
-        assertThat(TableBuilder.names(out)).containsExactlyInAnyOrder("q", "r");
+        assertThat(RoutingTableBuilder.names(out)).containsExactlyInAnyOrder("q", "r");
     }
 
     // Snapshots and stamps
@@ -380,8 +380,8 @@ class RoutingTableTest {
         to.queues("q").bind("amq.direct", "q", "k");
         RoutingTable<TestQueue> before = to.table();
         to.removeQueue("q");
-        assertThat(TableBuilder.route(before, "amq.direct", "k", HeaderSource.NONE)).containsExactly("q");
-        assertThat(TableBuilder.route(before, "", "q", HeaderSource.NONE)).containsExactly("q");
+        assertThat(RoutingTableBuilder.route(before, "amq.direct", "k", HeaderSource.NONE)).containsExactly("q");
+        assertThat(RoutingTableBuilder.route(before, "", "q", HeaderSource.NONE)).containsExactly("q");
         assertThat(before.bindingsToQueue("q")).hasSize(1);
     }
 
@@ -470,9 +470,9 @@ class RoutingTableTest {
     @Test
     void shouldLookUpTypesByLabel() {
         for (ExchangeType type : ExchangeType.values()) {
-            assertThat(ExchangeType.labelled(type.label())).isEqualTo(type);
+            assertThat(ExchangeType.fromLabel(type.label())).isEqualTo(type);
         }
-        assertThat(ExchangeType.labelled("x-unknown")).isNull();
-        assertThat(ExchangeType.labelled("TOPIC")).isNull();
+        assertThat(ExchangeType.fromLabel("x-unknown")).isNull();
+        assertThat(ExchangeType.fromLabel("TOPIC")).isNull();
     }
 }

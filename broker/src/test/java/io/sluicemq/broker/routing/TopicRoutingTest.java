@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 /** 0-9-1 §3.1.3.3 */
 class TopicRoutingTest {
 
-    private final TableBuilder to = new TableBuilder();
+    private final RoutingTableBuilder to = new RoutingTableBuilder();
 
     private void patterns(String... patterns) {
         for (String pattern : patterns) {
@@ -93,7 +93,7 @@ class TopicRoutingTest {
 
     @Test
     void shouldFindChildrenInSmallAndLargeNodes() {
-        int words = 3 * TopicNode.FEW;
+        int words = 3 * TopicTrieNode.MAX_LINEAR;
         for (int i = 0; i < words; i++) {
             patterns("w." + i);
             for (int j = 0; j <= i; j++) {
@@ -123,7 +123,7 @@ class TopicRoutingTest {
         to.table().route(to.table().exchange("amq.topic"), key, HeaderSource.NONE, out);
         assertThat(out.isEmpty()).isTrue();
         // 127 words times at most 240 nodes, each counted on entry and on exit.
-        assertThat(out.topicWalk().steps()).isLessThan(127 * 240 * 2);
+        assertThat(out.topicMatcher().steps()).isLessThan(127 * 240 * 2);
         assertMatches(key + ".end", "q", "r", "s");
     }
 
@@ -136,7 +136,7 @@ class TopicRoutingTest {
         RouteSet<TestQueue> out = new RouteSet<>();
         to.table().route(to.table().exchange("amq.topic"), "x" + ".x".repeat(100), HeaderSource.NONE, out);
         assertThat(out.size()).isEqualTo(queues);
-        assertThat(out.topicWalk().steps()).isLessThan(queues + 10 * 101);
+        assertThat(out.topicMatcher().steps()).isLessThan(queues + 10 * 101);
     }
 
     @Test

@@ -1,14 +1,14 @@
 package io.sluicemq.cli.admin;
 
-import io.sluicemq.broker.engine.Shortage;
+import io.sluicemq.broker.engine.ResourceAlarm;
 import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.AddressState;
-import io.sluicemq.broker.flow.AddressState.ConsumerMeasure;
+import io.sluicemq.broker.flow.AddressState.ConsumerLag;
 import io.sluicemq.broker.flow.AddressState.ConsumerState;
 import io.sluicemq.broker.flow.AddressState.QueueState;
-import io.sluicemq.broker.flow.ConsumerPolicy;
-import io.sluicemq.broker.flow.ConsumerRule;
-import io.sluicemq.broker.flow.FullPolicy;
+import io.sluicemq.broker.flow.SlowConsumerPolicy;
+import io.sluicemq.broker.flow.SlowConsumerSettings;
+import io.sluicemq.broker.flow.AddressFullPolicy;
 import java.util.List;
 import java.util.Locale;
 import tools.jackson.databind.JsonNode;
@@ -19,22 +19,22 @@ import tools.jackson.databind.JsonNode;
  * @param leftOff how many more there are than an answer may have
  * @param shortage what every publish waits for; null if that is nothing
  */
-public record AddressAnswer(List<AddressState> addresses, int leftOff, Shortage shortage) {
+public record AddressAnswer(List<AddressState> addresses, int leftOff, ResourceAlarm shortage) {
 
     /** The only low-water mark, period and cut that HTTP doesn't tell, and nothing is said of. */
     private static final int UNTOLD = 0;
 
-    static AddressAnswer of(JsonNode answer) {
-        return BrokerQuestion.JSON.treeToValue(answer, AddressAnswer.class);
+    static AddressAnswer of(JsonNode response) {
+        return AdminSocketOptions.JSON.treeToValue(response, AddressAnswer.class);
     }
 
     /** What {@code /api/why} answers. */
-    public static AddressAnswer overHttp(JsonNode answer) {
-        JsonNode shortage = answer.path("shortage");
+    public static AddressAnswer overHttp(JsonNode response) {
+        JsonNode shortage = response.path("shortage");
         return new AddressAnswer(
-                answer.path("addresses").valueStream().map(AddressAnswer::address).toList(), 0,
+                response.path("addresses").valueStream().map(AddressAnswer::address).toList(), 0,
                 shortage.isObject()
-                        ? new Shortage(shortage.path("reason").asString(), shortage.path("since_ms").asLong())
+                        ? new ResourceAlarm(shortage.path("reason").asString(), shortage.path("since_ms").asLong())
                         : null);
     }
 
@@ -49,7 +49,7 @@ public record AddressAnswer(List<AddressState> addresses, int leftOff, Shortage 
                 json.path("vhost").asString(), json.path("address").asString(), json.path("kind").asString(),
                 new AddressLimits(
                         limit(limits, "max_size_bytes"), limit(limits, "max_messages"),
-                        FullPolicy.valueOf(upper(limits.path("policy"))), UNTOLD, limit(limits, "page_limit_bytes"),
+                        AddressFullPolicy.valueOf(upper(limits.path("policy"))), UNTOLD, limit(limits, "page_limit_bytes"),
                         AddressLimits.NONE, false),
                 json.path("used_bytes").asLong(), json.path("used_messages").asLong(),
                 json.path("highest_bytes").asLong(), json.path("credit_bytes").asLong(),
@@ -59,8 +59,8 @@ public record AddressAnswer(List<AddressState> addresses, int leftOff, Shortage 
                 json.path("queues").valueStream().map(AddressAnswer::queue).toList());
     }
 
-    private static AddressState.Waiting waiting(JsonNode json) {
-        return new AddressState.Waiting(
+    private static AddressState.BlockedProducer waiting(JsonNode json) {
+        return new AddressState.BlockedProducer(
                 json.path("connection").asString(), json.path("producer").asString(), json.path("limit").asString(),
                 json.path("waiting_ms").asLong(), json.path("position").asInt(), json.path("parked_messages").asInt(),
                 json.path("parked_bytes").asLong());
@@ -72,10 +72,10 @@ public record AddressAnswer(List<AddressState> addresses, int leftOff, Shortage 
                 json.path("name").asString(), json.path("messages_ready").asLong(),
                 json.path("messages_delayed").asLong(), json.path("messages_unacknowledged").asLong(),
                 rule.isObject()
-                        ? new ConsumerRule(
+                        ? new SlowConsumerSettings(
                                 limit(rule, "depth_bytes"), limit(rule, "message_count"), limit(rule, "message_age_ms"),
                                 limit(rule, "messages_per_second"), UNTOLD,
-                                ConsumerPolicy.valueOf(upper(rule.path("policy"))), false, null)
+                                SlowConsumerPolicy.valueOf(upper(rule.path("policy"))), false, null)
                         : null,
                 json.path("consumers").valueStream().map(AddressAnswer::consumer).toList(),
                 json.path("paused").asBoolean(false));
@@ -87,7 +87,7 @@ public record AddressAnswer(List<AddressState> addresses, int leftOff, Shortage 
                 json.path("connection").asString(), json.path("consumer_tag").asString(),
                 json.path("messages_unacknowledged").asLong(), json.path("acknowledged_per_second").asDouble(),
                 measure.isObject()
-                        ? new ConsumerMeasure(
+                        ? new ConsumerLag(
                                 measure.path("messages").asLong(), measure.path("bytes").asLong(),
                                 measure.path("oldest_ms").asLong(),
                                 measure.path("messages_per_second").asDouble(-1), limit(json, "slow_ms"))

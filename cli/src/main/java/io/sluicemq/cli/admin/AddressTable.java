@@ -2,10 +2,10 @@ package io.sluicemq.cli.admin;
 
 import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.AddressState;
-import io.sluicemq.broker.flow.FullPolicy;
-import io.sluicemq.cli.text.Table;
-import io.sluicemq.cli.text.Table.Column;
-import io.sluicemq.cli.text.Units;
+import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.cli.text.TextTable;
+import io.sluicemq.cli.text.TextTable.Column;
+import io.sluicemq.cli.text.UnitFormat;
 import java.util.List;
 import java.util.Locale;
 
@@ -19,15 +19,15 @@ final class AddressTable {
 
     private AddressTable() {}
 
-    static List<String> lines(AddressAnswer answer) {
-        if (answer.addresses().isEmpty()) {
+    static List<String> lines(AddressAnswer response) {
+        if (response.addresses().isEmpty()) {
             return List.of("There are no addresses.");
         }
-        Table table = new Table(COLUMNS);
-        answer.addresses().forEach(state -> table.add(row(state)));
+        TextTable table = new TextTable(COLUMNS);
+        response.addresses().forEach(state -> table.add(row(state)));
         List<String> lines = table.lines();
-        if (answer.leftOff() > 0) {
-            lines.add("… and " + answer.leftOff() + " more");
+        if (response.leftOff() > 0) {
+            lines.add("… and " + response.leftOff() + " more");
         }
         return lines;
     }
@@ -35,15 +35,15 @@ final class AddressTable {
     private static List<String> row(AddressState state) {
         AddressLimits limits = state.limits();
         // As in what `why` says: with page the others limit what is in memory, and the address may hold more.
-        boolean pages = limits.policy() == FullPolicy.PAGE;
+        boolean pages = limits.policy() == AddressFullPolicy.PAGE;
         return List.of(
                 state.virtualHost(),
                 state.address(),
                 state.kind(),
-                Units.bytes(state.usedBytes()),
-                Units.limitBytes(pages ? limits.pageLimitBytes() : limits.maxBytes()),
+                UnitFormat.bytes(state.usedBytes()),
+                UnitFormat.limitBytes(pages ? limits.pageLimitBytes() : limits.maxBytes()),
                 Long.toString(state.usedMessages()),
-                Units.limitCount(pages ? AddressLimits.NONE : limits.maxMessages()),
+                UnitFormat.limitCount(pages ? AddressLimits.NONE : limits.maxMessages()),
                 limits.policy().name().toLowerCase(Locale.ROOT),
                 Integer.toString(state.waiting().size()),
                 Long.toString(state.droppedMessages()),

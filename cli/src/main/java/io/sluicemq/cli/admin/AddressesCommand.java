@@ -25,12 +25,12 @@ public final class AddressesCommand implements Callable<Integer> {
     private CommandSpec spec;
 
     @Mixin
-    private BrokerQuestion broker;
+    private AdminSocketOptions broker;
 
     @Override
     public Integer call() {
-        return broker.ask(BrokerQuestion.command("addresses"), answer -> {
-            AddressTable.lines(AddressAnswer.of(answer)).forEach(spec.commandLine().getOut()::println);
+        return broker.run(AdminSocketOptions.command("addresses"), response -> {
+            AddressTable.lines(AddressAnswer.of(response)).forEach(spec.commandLine().getOut()::println);
             return 0;
         });
     }

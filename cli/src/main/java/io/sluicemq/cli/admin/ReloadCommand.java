@@ -32,33 +32,33 @@ public final class ReloadCommand implements Callable<Integer> {
     private CommandSpec spec;
 
     @Mixin
-    private BrokerQuestion broker;
+    private AdminSocketOptions broker;
 
     @Override
     public Integer call() {
-        return broker.ask(BrokerQuestion.command("reload"), this::print);
+        return broker.run(AdminSocketOptions.command("reload"), this::print);
     }
 
-    private int print(JsonNode answer) {
+    private int print(JsonNode response) {
         PrintWriter out = spec.commandLine().getOut();
         PrintWriter err = spec.commandLine().getErr();
-        if (answer.has("problems")) {
-            texts(answer, "problems").forEach(err::println);
+        if (response.has("problems")) {
+            texts(response, "problems").forEach(err::println);
             err.println(spec.qualifiedName() + ": invalid configuration; no changes were applied");
             err.flush();
             return spec.exitCodeOnInvalidInput();
         }
-        List<String> applied = texts(answer, "applied");
-        out.println("Reloaded " + answer.path("file").asString() + ": "
+        List<String> applied = texts(response, "applied");
+        out.println("Reloaded " + response.path("file").asString() + ": "
                 + (applied.isEmpty() ? "no changes applied." : "changed " + String.join(", ", applied) + "."));
-        List<String> needRestart = texts(answer, "needRestart");
+        List<String> needRestart = texts(response, "needRestart");
         if (!needRestart.isEmpty()) {
             out.println("Restart required for: " + String.join(", ", needRestart) + ".");
         }
         return 0;
     }
 
-    private static List<String> texts(JsonNode answer, String key) {
-        return answer.path(key).valueStream().map(JsonNode::asString).toList();
+    private static List<String> texts(JsonNode response, String key) {
+        return response.path(key).valueStream().map(JsonNode::asString).toList();
     }
 }

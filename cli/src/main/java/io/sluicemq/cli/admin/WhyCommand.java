@@ -1,7 +1,7 @@
 package io.sluicemq.cli.admin;
 
-import io.sluicemq.cli.http.Api;
-import io.sluicemq.cli.http.BrokerAccess;
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.http.BrokerConnectionOptions;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -42,39 +42,39 @@ public final class WhyCommand implements Callable<Integer> {
     private String subject;
 
     @Mixin
-    private BrokerQuestion socket;
+    private AdminSocketOptions socket;
 
     @Mixin
-    private BrokerAccess broker;
+    private BrokerConnectionOptions broker;
 
     @Override
     public Integer call() {
-        if (socket.isSaid() && broker.isSaid()) {
+        if (socket.isSpecified() && broker.isSpecified()) {
             throw new ParameterException(spec.commandLine(), "--data and --url cannot be combined");
         }
-        return socket.isSaid() || !broker.isSaid() && socket.isThere() ? bySocket() : broker.ask(this::overHttp);
+        return socket.isSpecified() || !broker.isSpecified() && socket.socketExists() ? bySocket() : broker.run(this::overHttp);
     }
 
     private int bySocket() {
-        ObjectNode request = BrokerQuestion.command("why");
+        ObjectNode request = AdminSocketOptions.command("why");
         if (subject != null) {
             request.put("subject", subject);
         }
-        return socket.ask(request, answer -> print(AddressAnswer.of(answer)));
+        return socket.run(request, response -> print(AddressAnswer.of(response)));
     }
 
-    private int overHttp(Api api) {
-        AddressAnswer answer = AddressAnswer.overHttp(
-                api.get(Api.path("why"), subject == null ? Map.of() : Map.of("subject", subject)));
-        if (socket.isForPrograms()) {
-            socket.print(answer);
+    private int overHttp(HttpApiClient api) {
+        AddressAnswer response = AddressAnswer.overHttp(
+                api.get(HttpApiClient.path("why"), subject == null ? Map.of() : Map.of("subject", subject)));
+        if (socket.isJson()) {
+            socket.print(response);
             return 0;
         }
-        return print(answer);
+        return print(response);
     }
 
-    private int print(AddressAnswer answer) {
-        WhyText.lines(answer, subject).forEach(spec.commandLine().getOut()::println);
+    private int print(AddressAnswer response) {
+        BlockedProducerReport.lines(response, subject).forEach(spec.commandLine().getOut()::println);
         return 0;
     }
 }

@@ -16,7 +16,7 @@ public final class ConfirmWindow {
     private final int window;
     private final int mask;
     private final long[] sentNanos;
-    private final boolean[] answered;
+    private final boolean[] confirmed;
     private final SingleWriterRecorder latencyMicros;
     private final AtomicLong lowest = new AtomicLong(1);
     private final AtomicLong acked = new AtomicLong();
@@ -30,12 +30,12 @@ public final class ConfirmWindow {
         this.window = window;
         this.mask = ring - 1;
         this.sentNanos = new long[ring];
-        this.answered = new boolean[ring];
+        this.confirmed = new boolean[ring];
         this.latencyMicros = latencyMicros;
     }
 
     /** Blocks the producer thread until the next tag fits the window; returns false after {@link #stop}. */
-    public boolean awaitRoom() {
+    public boolean awaitCapacity() {
         if (next - lowest.get() >= window) {
             waiting = Thread.currentThread();
             while (next - lowest.get() >= window && !stopped) {
@@ -53,35 +53,35 @@ public final class ConfirmWindow {
     }
 
     /** Called by the producer thread before each send. */
-    public void sending(long nanos) {
+    public void onSend(long nanos) {
         sentNanos[(int) next & mask] = nanos;
         next++;
     }
 
     /** Called by the connection thread. */
     public void ack(long tag, boolean multiple, long nowNanos) {
-        acked.setRelease(acked.getPlain() + answer(tag, multiple, nowNanos));
+        acked.setRelease(acked.getPlain() + confirm(tag, multiple, nowNanos));
     }
 
     /** Called by the connection thread. */
     public void nack(long tag, boolean multiple, long nowNanos) {
-        nacked.setRelease(nacked.getPlain() + answer(tag, multiple, nowNanos));
+        nacked.setRelease(nacked.getPlain() + confirm(tag, multiple, nowNanos));
     }
 
-    private long answer(long tag, boolean multiple, long nowNanos) {
+    private long confirm(long tag, boolean multiple, long nowNanos) {
         long from = lowest.getPlain();
         long count = 0;
         for (long each = multiple ? from : Math.max(from, tag); each <= tag && each - from <= mask; each++) {
             int slot = (int) each & mask;
-            if (!answered[slot]) {
-                answered[slot] = true;
-                latencyMicros.recordValue(Latency.micros(nowNanos - sentNanos[slot]));
+            if (!confirmed[slot]) {
+                confirmed[slot] = true;
+                latencyMicros.recordValue(LatencyHistogramFactory.micros(nowNanos - sentNanos[slot]));
                 count++;
             }
         }
         long to = from;
-        while (to - from <= mask && answered[(int) to & mask]) {
-            answered[(int) to & mask] = false;
+        while (to - from <= mask && confirmed[(int) to & mask]) {
+            confirmed[(int) to & mask] = false;
             to++;
         }
         if (to != from) {

@@ -4,13 +4,13 @@ import java.io.IOException;
 
 /**
  * Adapts a client library to the load generator. The runner thread calls all methods except {@link Sender#send}.
- * Failures on library threads are reported to the {@link FirstFailure} passed to the factory.
+ * Failures on library threads are reported to the {@link FirstFailureRecorder} passed to the factory.
  */
 public interface LoadClient extends AutoCloseable {
 
     @FunctionalInterface
-    interface Opener {
-        LoadClient open(BenchPlan plan, FirstFailure failure) throws BenchFailure;
+    interface Factory {
+        LoadClient open(BenchmarkConfig plan, FirstFailureRecorder failure) throws BenchmarkException;
     }
 
     /** One producer's channel or session. */
@@ -19,17 +19,17 @@ public interface LoadClient extends AutoCloseable {
         /**
          * Publishes a message on the producer thread. May block only on the socket.
          *
-         * @param target an index into {@link BenchPlan#targetsOf}
+         * @param target an index into {@link BenchmarkConfig#targetsOf}
          * @param body reused by the caller as soon as this method returns
          */
         void send(int target, byte[] body) throws IOException;
     }
 
     /** Creates uniquely named queues for the run. */
-    void declare() throws BenchFailure;
+    void declare() throws BenchmarkException;
 
     /** Deletes the declared resources. On failure, the exception names those left behind. */
-    void delete() throws BenchFailure;
+    void delete() throws BenchmarkException;
 
     /**
      * Creates a producer.
@@ -37,13 +37,13 @@ public interface LoadClient extends AutoCloseable {
      * @param confirms receives confirms, numbered from 1 in send order; null if confirms are disabled
      * @param returned called for each message returned as unroutable
      */
-    Sender sender(int producer, ConfirmWindow confirms, Runnable returned) throws BenchFailure;
+    Sender sender(int producer, ConfirmWindow confirms, Runnable returned) throws BenchmarkException;
 
     /** Starts a consumer. Calls to {@code subscriber} must be serialized. */
-    void receive(int consumer, Subscriber subscriber) throws BenchFailure;
+    void receive(int consumer, BenchmarkConsumer subscriber) throws BenchmarkException;
 
     /** Stops treating closed connections and channels as failures. */
-    void expectEnd();
+    void beginShutdown();
 
     /** Returns the number of {@code connection.blocked} notifications received. */
     long blockedEvents();

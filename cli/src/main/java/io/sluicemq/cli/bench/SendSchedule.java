@@ -26,7 +26,7 @@ final class SendSchedule {
 
     /** Returns the send time of this producer's message {@code n}, from 0. Producers are evenly interleaved. */
     long dueNanos(long n) {
-        long turn = n * producers + producer;
-        return startNanos + turn / ratePerSecond * NANOS + turn % ratePerSecond * NANOS / ratePerSecond;
+        long slot = n * producers + producer;
+        return startNanos + slot / ratePerSecond * NANOS + slot % ratePerSecond * NANOS / ratePerSecond;
     }
 }

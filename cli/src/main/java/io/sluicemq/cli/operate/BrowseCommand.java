@@ -1,11 +1,11 @@
 package io.sluicemq.cli.operate;
 
-import io.sluicemq.cli.http.Api;
-import io.sluicemq.cli.http.BrokerAccess;
-import io.sluicemq.cli.text.Structured;
-import io.sluicemq.cli.text.Table;
-import io.sluicemq.cli.text.Table.Column;
-import io.sluicemq.cli.text.Units;
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.http.BrokerConnectionOptions;
+import io.sluicemq.cli.text.JsonYamlCodec;
+import io.sluicemq.cli.text.TextTable;
+import io.sluicemq.cli.text.TextTable.Column;
+import io.sluicemq.cli.text.UnitFormat;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -33,7 +33,7 @@ import tools.jackson.databind.JsonNode;
         })
 public final class BrowseCommand implements Callable<Integer> {
 
-    private static final int SHOWN = 60;
+    private static final int MAX_BODY_CHARS = 60;
 
     @Spec
     private CommandSpec spec;
@@ -50,10 +50,10 @@ public final class BrowseCommand implements Callable<Integer> {
     private int bodySize;
 
     @Mixin
-    private OutputForm output;
+    private OutputFormatOption output;
 
     @Mixin
-    private BrokerAccess broker;
+    private BrokerConnectionOptions broker;
 
     @Override
     public Integer call() {
@@ -63,10 +63,10 @@ public final class BrowseCommand implements Callable<Integer> {
         if (bodySize < 0 || bodySize > 1 << 20) {
             throw new ParameterException(spec.commandLine(), "--body-size is " + bodySize + ": expected 0 to 1048576");
         }
-        return broker.ask(api -> {
+        return broker.run(api -> {
             JsonNode messages = api.post(
-                    Api.path("queues", api.virtualHost(), queue, "browse"),
-                    Structured.object().put("count", count).put("truncate", bodySize));
+                    HttpApiClient.path("queues", api.virtualHost(), queue, "browse"),
+                    JsonYamlCodec.object().put("count", count).put("truncate", bodySize));
             output.print(messages, table(messages));
             if (messages.isEmpty() && !output.isStructured()) {
                 spec.commandLine().getErr().println("No ready messages.");
@@ -75,7 +75,7 @@ public final class BrowseCommand implements Callable<Integer> {
         });
     }
 
-    private Table table(JsonNode messages) {
+    private TextTable table(JsonNode messages) {
         List<Column> columns = new ArrayList<>(List.of(
                 Column.number("#"), Column.text("PUBLISHED"), Column.text("EXCHANGE"), Column.text("KEY"),
                 Column.number("BYTES")));
@@ -83,17 +83,17 @@ public final class BrowseCommand implements Callable<Integer> {
             columns.addAll(List.of(Column.number("DELIVERED"), Column.text("FORMAT"), Column.text("PROPERTIES")));
         }
         columns.add(Column.text("BODY"));
-        Table table = new Table(columns);
+        TextTable table = new TextTable(columns);
         int number = 0;
         for (JsonNode message : messages) {
             List<String> row = new ArrayList<>(List.of(
-                    Integer.toString(++number), Cell.time("published").apply(message),
-                    Cell.text("exchange").apply(message), Cell.text("routing_key").apply(message),
-                    Units.bytes(message.path("payload_bytes").asLong())));
+                    Integer.toString(++number), CellFormat.time("published").apply(message),
+                    CellFormat.text("exchange").apply(message), CellFormat.text("routing_key").apply(message),
+                    UnitFormat.bytes(message.path("payload_bytes").asLong())));
             if (output.isWide()) {
-                row.add(Cell.text("delivery_count").apply(message));
-                row.add(Cell.text("format").apply(message));
-                row.add(Cell.text("properties").apply(message));
+                row.add(CellFormat.text("delivery_count").apply(message));
+                row.add(CellFormat.text("format").apply(message));
+                row.add(CellFormat.text("properties").apply(message));
             }
             row.add(body(message));
             table.add(row);
@@ -106,8 +106,8 @@ public final class BrowseCommand implements Callable<Integer> {
             return "(binary)";
         }
         String text = message.path("payload").asString();
-        return text.codePointCount(0, text.length()) > SHOWN
-                ? text.substring(0, text.offsetByCodePoints(0, SHOWN)) + "…"
+        return text.codePointCount(0, text.length()) > MAX_BODY_CHARS
+                ? text.substring(0, text.offsetByCodePoints(0, MAX_BODY_CHARS)) + "…"
                 : text;
     }
 }

@@ -1,8 +1,8 @@
 package io.sluicemq.cli.operate;
 
-import io.sluicemq.cli.http.Api;
-import io.sluicemq.cli.http.BrokerAccess;
-import io.sluicemq.cli.text.Printable;
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.http.BrokerConnectionOptions;
+import io.sluicemq.cli.text.TerminalEscaper;
 import java.util.Map;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -40,15 +40,15 @@ public final class CloseCommand implements Runnable {
     int connection(
             @Parameters(paramLabel = "NAME", description = "Connection name, or a unique part of it.") String name,
             @Option(names = "--reason", paramLabel = "TEXT", description = "Reason sent to the client.") String reason,
-            @Mixin BrokerAccess broker) {
+            @Mixin BrokerConnectionOptions broker) {
         if (reason != null && !reason.matches("[\\x20-\\x7e]{1,200}")) {
             throw new ParameterException(
                     spec.subcommands().get("connection"), "--reason: expected 1 to 200 ASCII characters");
         }
-        return broker.ask(api -> {
-            String full = ConnectionName.find(api, name).path("name").asString();
-            api.delete(Api.path("connections", full), Map.of(), reason == null ? Map.of() : Map.of("X-Reason", reason));
-            spec.commandLine().getErr().println(Printable.text("connection " + full + " closed"));
+        return broker.run(api -> {
+            String full = ConnectionLookup.find(api, name).path("name").asString();
+            api.delete(HttpApiClient.path("connections", full), Map.of(), reason == null ? Map.of() : Map.of("X-Reason", reason));
+            spec.commandLine().getErr().println(TerminalEscaper.escape("connection " + full + " closed"));
             return 0;
         });
     }

@@ -1,11 +1,11 @@
 package io.sluicemq.cli.operate;
 
-import io.sluicemq.base.option.Nearest;
-import io.sluicemq.cli.http.Api;
-import io.sluicemq.cli.http.ApiRefused;
-import io.sluicemq.cli.http.BrokerAccess;
-import io.sluicemq.cli.text.Printable;
-import io.sluicemq.cli.text.Structured;
+import io.sluicemq.base.option.SpellingSuggester;
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.http.RequestFailedException;
+import io.sluicemq.cli.http.BrokerConnectionOptions;
+import io.sluicemq.cli.text.TerminalEscaper;
+import io.sluicemq.cli.text.JsonYamlCodec;
 import java.util.List;
 import java.util.Map;
 import picocli.CommandLine.Command;
@@ -53,16 +53,16 @@ public final class DeclareCommand implements Runnable {
             })
     int queue(
             @Parameters(paramLabel = "NAME", description = "Queue name.") String name,
-            @Option(names = "--transient", description = "Do not keep the queue across restarts.") boolean goes,
+            @Option(names = "--transient", description = "Do not keep the queue across restarts.") boolean nonDurable,
             @Option(names = "--auto-delete", description = "Delete when the last consumer leaves.") boolean autoDelete,
             @Option(names = {"-a", "--argument"}, paramLabel = "NAME=VALUE", description = ARGUMENT) Map<String,
                     String> arguments,
-            @Mixin BrokerAccess broker) {
-        return broker.ask(api -> {
-            ObjectNode body = Structured.object().put("durable", !goes).put("auto_delete", autoDelete);
-            body.set("arguments", TypedValue.object(arguments));
-            boolean made = api.make(Api.path("queues", api.virtualHost(), name), body);
-            return say("queue " + name + (made ? " created" : " already exists"));
+            @Mixin BrokerConnectionOptions broker) {
+        return broker.run(api -> {
+            ObjectNode body = JsonYamlCodec.object().put("durable", !nonDurable).put("auto_delete", autoDelete);
+            body.set("arguments", ArgumentValueParser.object(arguments));
+            boolean created = api.create(HttpApiClient.path("queues", api.virtualHost(), name), body);
+            return report("queue " + name + (created ? " created" : " already exists"));
         });
     }
 
@@ -73,29 +73,29 @@ public final class DeclareCommand implements Runnable {
             @Parameters(paramLabel = "NAME", description = "Exchange name.") String name,
             @Option(names = "--type", defaultValue = "direct", paramLabel = "TYPE",
                     description = "direct, fanout, topic or headers (default: ${DEFAULT-VALUE}).") String type,
-            @Option(names = "--transient", description = "Do not keep the exchange across restarts.") boolean goes,
+            @Option(names = "--transient", description = "Do not keep the exchange across restarts.") boolean nonDurable,
             @Option(names = "--auto-delete", description = "Delete with the last binding.") boolean autoDelete,
             @Option(names = "--internal", description = "Accept messages only from other exchanges.") boolean internal,
             @Option(names = {"-a", "--argument"}, paramLabel = "NAME=VALUE", description = ARGUMENT) Map<String,
                     String> arguments,
-            @Mixin BrokerAccess broker) {
-        return broker.ask(api -> {
-            ObjectNode body = Structured.object()
+            @Mixin BrokerConnectionOptions broker) {
+        return broker.run(api -> {
+            ObjectNode body = JsonYamlCodec.object()
                     .put("type", type)
-                    .put("durable", !goes)
+                    .put("durable", !nonDurable)
                     .put("auto_delete", autoDelete)
                     .put("internal", internal);
-            body.set("arguments", TypedValue.object(arguments));
-            boolean made;
+            body.set("arguments", ArgumentValueParser.object(arguments));
+            boolean created;
             try {
-                made = api.make(Api.path("exchanges", api.virtualHost(), name), body);
-            } catch (ApiRefused e) {
+                created = api.create(HttpApiClient.path("exchanges", api.virtualHost(), name), body);
+            } catch (RequestFailedException e) {
                 throw e.getMessage().startsWith("unknown exchange type")
-                        ? new ApiRefused(e.status(), e.getMessage() + ": expected one of " + String.join(", ", TYPES)
-                                + Nearest.of(type, TYPES).map(nearest -> ", did you mean " + nearest + "?").orElse(""))
+                        ? new RequestFailedException(e.status(), e.getMessage() + ": expected one of " + String.join(", ", TYPES)
+                                + SpellingSuggester.suggest(type, TYPES).map(nearest -> ", did you mean " + nearest + "?").orElse(""))
                         : e;
             }
-            return say("exchange " + name + (made ? " created" : " already exists"));
+            return report("exchange " + name + (created ? " created" : " already exists"));
         });
     }
 
@@ -114,17 +114,17 @@ public final class DeclareCommand implements Runnable {
                     @Option(names = "--to-exchange", description = "The destination is an exchange.") boolean toExchange,
             @Option(names = {"-a", "--argument"}, paramLabel = "NAME=VALUE", description = ARGUMENT) Map<String,
                     String> arguments,
-            @Mixin BrokerAccess broker) {
-        return broker.ask(api -> {
-            ObjectNode body = Structured.object().put("routing_key", key);
-            body.set("arguments", TypedValue.object(arguments));
-            api.post(Bindings.path(api, source, destination, toExchange), body);
-            return say("binding from " + source + " to " + destination + " declared");
+            @Mixin BrokerConnectionOptions broker) {
+        return broker.run(api -> {
+            ObjectNode body = JsonYamlCodec.object().put("routing_key", key);
+            body.set("arguments", ArgumentValueParser.object(arguments));
+            api.post(BindingApiPath.path(api, source, destination, toExchange), body);
+            return report("binding from " + source + " to " + destination + " declared");
         });
     }
 
-    private int say(String done) {
-        spec.commandLine().getErr().println(Printable.text(done));
+    private int report(String message) {
+        spec.commandLine().getErr().println(TerminalEscaper.escape(message));
         return 0;
     }
 }

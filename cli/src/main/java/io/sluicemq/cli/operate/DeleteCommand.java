@@ -1,9 +1,9 @@
 package io.sluicemq.cli.operate;
 
-import io.sluicemq.cli.http.Api;
-import io.sluicemq.cli.http.ApiRefused;
-import io.sluicemq.cli.http.BrokerAccess;
-import io.sluicemq.cli.text.Printable;
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.http.RequestFailedException;
+import io.sluicemq.cli.http.BrokerConnectionOptions;
+import io.sluicemq.cli.text.TerminalEscaper;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -47,8 +47,8 @@ public final class DeleteCommand implements Runnable {
             @Parameters(paramLabel = "NAME", description = "Queue name.") String name,
             @Option(names = "--if-empty", description = "Fail if the queue has messages.") boolean ifEmpty,
             @Option(names = "--if-unused", description = "Fail if the queue has consumers.") boolean ifUnused,
-            @Mixin BrokerAccess broker) {
-        return broker.ask(api -> {
+            @Mixin BrokerConnectionOptions broker) {
+        return broker.run(api -> {
             Map<String, String> query = new LinkedHashMap<>();
             if (ifEmpty) {
                 query.put("if-empty", "true");
@@ -56,8 +56,8 @@ public final class DeleteCommand implements Runnable {
             if (ifUnused) {
                 query.put("if-unused", "true");
             }
-            api.delete(Api.path("queues", api.virtualHost(), name), query, Map.of());
-            return say("queue " + name + " deleted");
+            api.delete(HttpApiClient.path("queues", api.virtualHost(), name), query, Map.of());
+            return report("queue " + name + " deleted");
         });
     }
 
@@ -67,12 +67,12 @@ public final class DeleteCommand implements Runnable {
     int exchange(
             @Parameters(paramLabel = "NAME", description = "Exchange name.") String name,
             @Option(names = "--if-unused", description = "Fail if it is the source of a binding.") boolean ifUnused,
-            @Mixin BrokerAccess broker) {
-        return broker.ask(api -> {
+            @Mixin BrokerConnectionOptions broker) {
+        return broker.run(api -> {
             api.delete(
-                    Api.path("exchanges", api.virtualHost(), name),
+                    HttpApiClient.path("exchanges", api.virtualHost(), name),
                     ifUnused ? Map.of("if-unused", "true") : Map.of(), Map.of());
-            return say("exchange " + name + " deleted");
+            return report("exchange " + name + " deleted");
         });
     }
 
@@ -88,27 +88,27 @@ public final class DeleteCommand implements Runnable {
             @Option(names = {"-a", "--argument"}, paramLabel = "NAME=VALUE",
                     description = "Selects among bindings with the same key. Repeatable.") Map<String,
                     String> arguments,
-            @Mixin BrokerAccess broker) {
-        return broker.ask(api -> {
-            String path = Bindings.path(api, source, destination, toExchange);
+            @Mixin BrokerConnectionOptions broker) {
+        return broker.run(api -> {
+            String path = BindingApiPath.path(api, source, destination, toExchange);
             List<JsonNode> found = api.get(path).valueStream()
                     .filter(each -> each.path("routing_key").asString().equals(key))
-                    .filter(each -> arguments == null || each.path("arguments").equals(TypedValue.object(arguments)))
+                    .filter(each -> arguments == null || each.path("arguments").equals(ArgumentValueParser.object(arguments)))
                     .toList();
             if (found.isEmpty()) {
-                throw new ApiRefused(404, "no such binding from '" + source + "' to '" + destination + "'");
+                throw new RequestFailedException(404, "no such binding from '" + source + "' to '" + destination + "'");
             }
             if (found.size() > 1) {
-                throw new ApiRefused(400, found.size() + " bindings have this key; select one with -a");
+                throw new RequestFailedException(400, found.size() + " bindings have this key; select one with -a");
             }
             String id = found.getFirst().path("properties_key").asString();
-            api.delete(path + Api.path(id).substring("/api".length()), Map.of(), Map.of());
-            return say("binding from " + source + " to " + destination + " deleted");
+            api.delete(path + HttpApiClient.path(id).substring("/api".length()), Map.of(), Map.of());
+            return report("binding from " + source + " to " + destination + " deleted");
         });
     }
 
-    private int say(String done) {
-        spec.commandLine().getErr().println(Printable.text(done));
+    private int report(String message) {
+        spec.commandLine().getErr().println(TerminalEscaper.escape(message));
         return 0;
     }
 }

@@ -1,7 +1,7 @@
 package io.sluicemq.cli.operate;
 
-import io.sluicemq.base.option.Nearest;
-import io.sluicemq.cli.http.BrokerAccess;
+import io.sluicemq.base.option.SpellingSuggester;
+import io.sluicemq.cli.http.BrokerConnectionOptions;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
@@ -29,60 +29,60 @@ import picocli.CommandLine.TypeConversionException;
 public final class DescribeCommand implements Callable<Integer> {
 
     /** Parses and completes the resource kinds that this command supports. */
-    static final class DescribedKind implements ITypeConverter<Kind>, Iterable<String> {
+    static final class KindConverter implements ITypeConverter<ResourceKind>, Iterable<String> {
 
-        private static final List<Kind> DESCRIBED =
-                List.of(Kind.QUEUES, Kind.EXCHANGES, Kind.CONNECTIONS, Kind.ADDRESSES);
+        private static final List<ResourceKind> SUPPORTED =
+                List.of(ResourceKind.QUEUES, ResourceKind.EXCHANGES, ResourceKind.CONNECTIONS, ResourceKind.ADDRESSES);
 
         @Override
-        public Kind convert(String word) {
-            Optional<Kind> kind = Kind.called(word);
+        public ResourceKind convert(String word) {
+            Optional<ResourceKind> kind = ResourceKind.parse(word);
             if (kind.isEmpty()) {
-                List<String> known = DESCRIBED.stream().map(Kind::one).toList();
+                List<String> known = SUPPORTED.stream().map(ResourceKind::singular).toList();
                 throw new TypeConversionException("unknown kind '" + word + "': expected " + EXPECTED
-                        + Nearest.of(word, known)
+                        + SpellingSuggester.suggest(word, known)
                                 .map(nearest -> ", did you mean " + nearest + "?")
                                 .orElse(", such as 'sluicemq describe queue " + word + "'"));
             }
-            if (!DESCRIBED.contains(kind.get())) {
-                String many = kind.get().many();
-                throw new TypeConversionException("cannot describe " + many + ": expected " + EXPECTED
-                        + "; use 'sluicemq get " + many + " -o yaml'");
+            if (!SUPPORTED.contains(kind.get())) {
+                String plural = kind.get().plural();
+                throw new TypeConversionException("cannot describe " + plural + ": expected " + EXPECTED
+                        + "; use 'sluicemq get " + plural + " -o yaml'");
             }
             return kind.get();
         }
 
         @Override
         public Iterator<String> iterator() {
-            return DESCRIBED.stream().map(Kind::one).iterator();
+            return SUPPORTED.stream().map(ResourceKind::singular).iterator();
         }
     }
 
     private static final String EXPECTED = "queue, exchange, connection or address";
 
-    @Parameters(index = "0", paramLabel = "KIND", converter = DescribedKind.class,
-            completionCandidates = DescribedKind.class, description = "${COMPLETION-CANDIDATES}.")
-    private Kind kind;
+    @Parameters(index = "0", paramLabel = "KIND", converter = KindConverter.class,
+            completionCandidates = KindConverter.class, description = "${COMPLETION-CANDIDATES}.")
+    private ResourceKind kind;
 
     @Parameters(index = "1", paramLabel = "NAME", description = "Resource name.")
     private String name;
 
     @Mixin
-    private OutputForm output;
+    private OutputFormatOption output;
 
     @Mixin
-    private BrokerAccess broker;
+    private BrokerConnectionOptions broker;
 
     @Override
     public Integer call() {
-        return broker.ask(api -> {
-            Description description = switch (kind) {
-                case QUEUES -> Description.queue(api, name);
-                case EXCHANGES -> Description.exchange(api, name);
-                case CONNECTIONS -> Description.connection(api, name);
-                case ADDRESSES -> Description.address(api, name);
+        return broker.run(api -> {
+            ResourceDescription description = switch (kind) {
+                case QUEUES -> ResourceDescription.queue(api, name);
+                case EXCHANGES -> ResourceDescription.exchange(api, name);
+                case CONNECTIONS -> ResourceDescription.connection(api, name);
+                case ADDRESSES -> ResourceDescription.address(api, name);
                 case BINDINGS, CHANNELS, CONSUMERS, VHOSTS, USERS, EVENTS ->
-                    throw new IllegalStateException("unsupported resource kind: " + kind.many());
+                    throw new IllegalStateException("unsupported resource kind: " + kind.plural());
             };
             output.print(description.json(), description::lines);
             return 0;

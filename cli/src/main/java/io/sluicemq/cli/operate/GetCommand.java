@@ -1,11 +1,11 @@
 package io.sluicemq.cli.operate;
 
-import io.sluicemq.base.option.Nearest;
-import io.sluicemq.cli.http.Api;
-import io.sluicemq.cli.http.ApiRefused;
-import io.sluicemq.cli.http.BrokerAccess;
-import io.sluicemq.cli.text.Structured;
-import io.sluicemq.cli.text.Table;
+import io.sluicemq.base.option.SpellingSuggester;
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.http.RequestFailedException;
+import io.sluicemq.cli.http.BrokerConnectionOptions;
+import io.sluicemq.cli.text.JsonYamlCodec;
+import io.sluicemq.cli.text.TextTable;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.Iterator;
@@ -47,7 +47,7 @@ public final class GetCommand implements Callable<Integer> {
             "reloaded", "act");
     private static final String EXPECTED = "expected one of ";
 
-    private static final Map<String, String> COLUMNS = Map.of(
+    private static final Map<String, String> SORT_ALIASES = Map.of(
             "depth", "messages",
             "bytes", "message_bytes",
             "age", "oldest_message_age_ms",
@@ -55,20 +55,20 @@ public final class GetCommand implements Callable<Integer> {
             "out", "message_stats.deliver_get_details.rate",
             "waiting", "waiting_producers");
 
-    static final class SortWords implements Iterable<String> {
+    static final class SortKeyCandidates implements Iterable<String> {
 
         @Override
         public Iterator<String> iterator() {
-            return Stream.concat(Stream.of("name"), COLUMNS.keySet().stream().sorted()).iterator();
+            return Stream.concat(Stream.of("name"), SORT_ALIASES.keySet().stream().sorted()).iterator();
         }
     }
 
     @Spec
     private CommandSpec spec;
 
-    @Parameters(index = "0", paramLabel = "KIND", converter = KindWord.class, completionCandidates = KindWord.class,
+    @Parameters(index = "0", paramLabel = "KIND", converter = ResourceKindConverter.class, completionCandidates = ResourceKindConverter.class,
             description = "${COMPLETION-CANDIDATES}.")
-    private Kind kind;
+    private ResourceKind kind;
 
     @Parameters(index = "1", arity = "0..1", paramLabel = "NAME",
             description = "Resource name; a queue name for bindings and consumers; an event kind for events.")
@@ -80,7 +80,7 @@ public final class GetCommand implements Callable<Integer> {
     @Option(names = "--regex", description = "Treat the filter as a regular expression (RE2 syntax).")
     private boolean regex;
 
-    @Option(names = "--sort", paramLabel = "COLUMN", completionCandidates = SortWords.class,
+    @Option(names = "--sort", paramLabel = "COLUMN", completionCandidates = SortKeyCandidates.class,
             description = "Sort by a JSON field, or by depth, bytes, age, in, out or waiting (blocked producers).")
     private String sort;
 
@@ -94,10 +94,10 @@ public final class GetCommand implements Callable<Integer> {
     private boolean allHosts;
 
     @Mixin
-    private OutputForm output;
+    private OutputFormatOption output;
 
     @Mixin
-    private BrokerAccess broker;
+    private BrokerConnectionOptions broker;
 
     @Override
     public Integer call() {
@@ -110,125 +110,125 @@ public final class GetCommand implements Callable<Integer> {
         if (reverse && sort == null && kind.isPaged()) {
             throw new ParameterException(spec.commandLine(), "--reverse requires --sort");
         }
-        return broker.ask(this::get);
+        return broker.run(this::get);
     }
 
-    private int get(Api api) {
+    private int get(HttpApiClient api) {
         if (name != null) {
             List<JsonNode> found = named(api);
             // Structured output is an object if the name identifies one resource, otherwise an array.
-            boolean single = kind != Kind.BINDINGS && kind != Kind.CONSUMERS && kind != Kind.EVENTS
-                    && kind != Kind.ADDRESSES;
+            boolean single = kind != ResourceKind.BINDINGS && kind != ResourceKind.CONSUMERS && kind != ResourceKind.EVENTS
+                    && kind != ResourceKind.ADDRESSES;
             output.print(single ? found.getFirst() : array(found), table(found));
             return 0;
         }
-        long most = limit == null ? Long.MAX_VALUE : limit;
-        Api.Listed found = kind.isPaged() ? paged(api, most) : few(api, most);
+        long max = limit == null ? Long.MAX_VALUE : limit;
+        HttpApiClient.ListResult found = kind.isPaged() ? paged(api, max) : unpaged(api, max);
         output.print(array(found.items()), table(found.items()));
-        if (found.all() > found.items().size()) {
+        if (found.total() > found.items().size()) {
             spec.commandLine().getErr().println(
-                    "Showing " + found.items().size() + " of " + found.all() + " " + kind.many() + ".");
+                    "Showing " + found.items().size() + " of " + found.total() + " " + kind.plural() + ".");
         } else if (found.items().isEmpty() && !output.isStructured()) {
-            spec.commandLine().getErr().println("No " + kind.many() + (filter == null ? " found" : " match the filter")
+            spec.commandLine().getErr().println("No " + kind.plural() + (filter == null ? " found" : " match the filter")
                     + (allHosts || !kind.isPaged() ? "." : " in virtual host " + api.virtualHost() + "."));
         }
         return 0;
     }
 
-    private Api.Listed paged(Api api, long most) {
+    private HttpApiClient.ListResult paged(HttpApiClient api, long max) {
         Map<String, String> query = new LinkedHashMap<>();
         if (filter != null) {
             query.put("name", filter);
             query.put("use_regex", Boolean.toString(regex));
         }
         if (sort != null) {
-            query.put("sort", COLUMNS.getOrDefault(sort, sort));
+            query.put("sort", SORT_ALIASES.getOrDefault(sort, sort));
         }
         if (reverse) {
             query.put("sort_reverse", "true");
         }
         try {
-            return api.list(allHosts ? kind.listPath() : kind.listPath(api.virtualHost()), query, most);
-        } catch (ApiRefused e) {
+            return api.list(allHosts ? kind.listPath() : kind.listPath(api.virtualHost()), query, max);
+        } catch (RequestFailedException e) {
             throw sort != null && e.getMessage().startsWith("sort is '") ? noSuchColumn(e) : e;
         }
     }
 
     /** Adds the sort aliases and a suggestion to the broker's error. */
-    private ApiRefused noSuchColumn(ApiRefused refused) {
+    private RequestFailedException noSuchColumn(RequestFailedException failure) {
         List<String> known =
-                new ArrayList<>(kind == Kind.QUEUES ? COLUMNS.keySet().stream().sorted().toList() : List.of());
-        String words = refused.getMessage();
-        int list = words.indexOf(EXPECTED);
+                new ArrayList<>(kind == ResourceKind.QUEUES ? SORT_ALIASES.keySet().stream().sorted().toList() : List.of());
+        String message = failure.getMessage();
+        int list = message.indexOf(EXPECTED);
         if (list >= 0) {
-            known.addAll(List.of(words.substring(list + EXPECTED.length()).split(", ")));
+            known.addAll(List.of(message.substring(list + EXPECTED.length()).split(", ")));
         }
-        return new ApiRefused(refused.status(), words
-                + (kind == Kind.QUEUES
-                        ? "; or " + COLUMNS.keySet().stream().sorted().collect(Collectors.joining(", "))
+        return new RequestFailedException(failure.status(), message
+                + (kind == ResourceKind.QUEUES
+                        ? "; or " + SORT_ALIASES.keySet().stream().sorted().collect(Collectors.joining(", "))
                         : "")
-                + Nearest.of(sort, known).map(nearest -> "; did you mean " + nearest + "?").orElse(""));
+                + SpellingSuggester.suggest(sort, known).map(nearest -> "; did you mean " + nearest + "?").orElse(""));
     }
 
-    private List<JsonNode> named(Api api) {
+    private List<JsonNode> named(HttpApiClient api) {
         try {
-            return kind.named(api, name);
-        } catch (ApiRefused e) {
-            if (kind != Kind.EVENTS || e.status() != 400) {
+            return kind.getByName(api, name);
+        } catch (RequestFailedException e) {
+            if (kind != ResourceKind.EVENTS || e.status() != 400) {
                 throw e;
             }
-            throw new ApiRefused(e.status(), e.getMessage() + ": expected one of " + String.join(", ", EVENTS)
-                    + Nearest.of(name, EVENTS).map(nearest -> ", did you mean " + nearest + "?").orElse(""));
+            throw new RequestFailedException(e.status(), e.getMessage() + ": expected one of " + String.join(", ", EVENTS)
+                    + SpellingSuggester.suggest(name, EVENTS).map(nearest -> ", did you mean " + nearest + "?").orElse(""));
         }
     }
 
     /** Filters and sorts locally, for kinds that the API does not paginate. */
-    private Api.Listed few(Api api, long most) {
+    private HttpApiClient.ListResult unpaged(HttpApiClient api, long max) {
         if (regex) {
-            throw new ParameterException(spec.commandLine(), "--regex is not supported for " + kind.many());
+            throw new ParameterException(spec.commandLine(), "--regex is not supported for " + kind.plural());
         }
-        Map<String, String> query = kind == Kind.EVENTS ? Map.of("count", "10000") : Map.of();
-        List<JsonNode> found = new ArrayList<>(Kind.list(api.get(kind.listPath(), query)));
+        Map<String, String> query = kind == ResourceKind.EVENTS ? Map.of("count", "10000") : Map.of();
+        List<JsonNode> found = new ArrayList<>(ResourceKind.list(api.get(kind.listPath(), query)));
         if (filter != null) {
-            String key = kind == Kind.EVENTS ? "subject" : "name";
+            String key = kind == ResourceKind.EVENTS ? "subject" : "name";
             found.removeIf(each -> !each.path(key).asString("").toLowerCase(Locale.ROOT)
                     .contains(filter.toLowerCase(Locale.ROOT)));
         }
         if (sort != null) {
-            String column = COLUMNS.getOrDefault(sort, sort);
-            if (!found.isEmpty() && found.stream().allMatch(each -> Cell.at(each, column).isMissingNode())) {
-                throw new ParameterException(spec.commandLine(), kind.many() + " have no column '" + sort + "'");
+            String column = SORT_ALIASES.getOrDefault(sort, sort);
+            if (!found.isEmpty() && found.stream().allMatch(each -> CellFormat.at(each, column).isMissingNode())) {
+                throw new ParameterException(spec.commandLine(), kind.plural() + " have no column '" + sort + "'");
             }
-            found.sort(Comparator.comparing(each -> Cell.at(each, column), GetCommand::compare));
+            found.sort(Comparator.comparing(each -> CellFormat.at(each, column), GetCommand::compare));
         }
         if (reverse) {
             found = found.reversed();
         }
         int all = found.size();
-        return new Api.Listed(found.subList(0, (int) Math.min(all, most)), all);
+        return new HttpApiClient.ListResult(found.subList(0, (int) Math.min(all, max)), all);
     }
 
     private static int compare(JsonNode a, JsonNode b) {
         return a.isNumber() && b.isNumber()
                 ? Double.compare(a.asDouble(), b.asDouble())
-                : Cell.text(a).compareTo(Cell.text(b));
+                : CellFormat.text(a).compareTo(CellFormat.text(b));
     }
 
     private static ArrayNode array(List<JsonNode> items) {
-        ArrayNode array = Structured.array();
+        ArrayNode array = JsonYamlCodec.array();
         items.forEach(array::add);
         return array;
     }
 
-    private Table table(List<JsonNode> items) {
-        List<Kind.Shown> shown = new ArrayList<>();
+    private TextTable table(List<JsonNode> items) {
+        List<ResourceKind.ColumnSpec> columns = new ArrayList<>();
         if (allHosts && kind.isPaged()) {
-            String host = kind == Kind.CONSUMERS ? "queue.vhost" : "vhost";
-            shown.add(new Kind.Shown(Table.Column.text("VHOST"), false, Cell.text(host)));
+            String host = kind == ResourceKind.CONSUMERS ? "queue.vhost" : "vhost";
+            columns.add(new ResourceKind.ColumnSpec(TextTable.Column.text("VHOST"), false, CellFormat.text(host)));
         }
-        shown.addAll(kind.shown(output.isWide()));
-        Table table = new Table(shown.stream().map(Kind.Shown::column).toList());
-        items.forEach(each -> table.add(shown.stream().map(column -> column.value().apply(each)).toList()));
+        columns.addAll(kind.columnSpecs(output.isWide()));
+        TextTable table = new TextTable(columns.stream().map(ResourceKind.ColumnSpec::column).toList());
+        items.forEach(each -> table.add(columns.stream().map(column -> column.value().apply(each)).toList()));
         return table;
     }
 }

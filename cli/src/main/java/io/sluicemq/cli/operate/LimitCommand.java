@@ -1,9 +1,9 @@
 package io.sluicemq.cli.operate;
 
-import io.sluicemq.cli.http.Api;
-import io.sluicemq.cli.http.BrokerAccess;
-import io.sluicemq.cli.text.Printable;
-import io.sluicemq.cli.text.Structured;
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.http.BrokerConnectionOptions;
+import io.sluicemq.cli.text.TerminalEscaper;
+import io.sluicemq.cli.text.JsonYamlCodec;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
@@ -39,15 +39,15 @@ public final class LimitCommand implements Callable<Integer> {
     private Map<String, String> limits;
 
     @Mixin
-    private BrokerAccess broker;
+    private BrokerConnectionOptions broker;
 
     @Override
     public Integer call() {
-        return broker.ask(api -> {
-            ObjectNode body = Structured.object();
+        return broker.run(api -> {
+            ObjectNode body = JsonYamlCodec.object();
             limits.forEach(body::put);
-            api.put(Api.path("address-settings", match), body);
-            spec.commandLine().getErr().println(Printable.text("limits set for " + match + ": " + limits.entrySet().stream()
+            api.put(HttpApiClient.path("address-settings", match), body);
+            spec.commandLine().getErr().println(TerminalEscaper.escape("limits set for " + match + ": " + limits.entrySet().stream()
                     .map(each -> each.getKey() + "=" + each.getValue())
                     .collect(Collectors.joining(" "))));
             return 0;

@@ -1,9 +1,9 @@
 package io.sluicemq.cli.operate;
 
-import io.sluicemq.cli.http.Api;
-import io.sluicemq.cli.http.ApiRefused;
-import io.sluicemq.cli.http.BrokerAccess;
-import io.sluicemq.cli.text.Structured;
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.http.RequestFailedException;
+import io.sluicemq.cli.http.BrokerConnectionOptions;
+import io.sluicemq.cli.text.JsonYamlCodec;
 import java.io.PrintWriter;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -52,10 +52,10 @@ public final class MoveCommand implements Callable<Integer> {
     private Long count;
 
     @Mixin
-    private OutputForm output;
+    private OutputFormatOption output;
 
     @Mixin
-    private BrokerAccess broker;
+    private BrokerConnectionOptions broker;
 
     @Override
     public Integer call() {
@@ -69,25 +69,25 @@ public final class MoveCommand implements Callable<Integer> {
         if (queue.equals(to)) {
             throw new ParameterException(spec.commandLine(), "source and destination are the same queue: " + to);
         }
-        return broker.ask(api -> {
-            ObjectNode body = Structured.object();
+        return broker.run(api -> {
+            ObjectNode body = JsonYamlCodec.object();
             if (to != null) {
-                api.get(Api.path("queues", api.virtualHost(), to)); // fails if the destination does not exist
+                api.get(HttpApiClient.path("queues", api.virtualHost(), to)); // fails if the destination does not exist
                 body.put("queue", to);
             } else {
                 body.put("exchange", exchange).put("routing_key", key == null ? "" : key);
             }
             PrintWriter err = spec.commandLine().getErr();
-            try (WaitWatch watch = new WaitWatch(api.access(), to, "", err, WaitWatch.PATIENCE)) {
-                watch.begin();
-                MovingRounds.Moved moved = MovingRounds.run(
-                        api, queue, Api.path("queues", api.virtualHost(), queue, "move"), body,
-                        count == null ? Long.MAX_VALUE : count, new Progress(err));
-                watch.end();
+            try (BlockedRequestMonitor monitor = new BlockedRequestMonitor(api.config(), to, "", err, BlockedRequestMonitor.NOTICE_DELAY)) {
+                monitor.begin();
+                BatchedMessageMover.Result moved = BatchedMessageMover.run(
+                        api, queue, HttpApiClient.path("queues", api.virtualHost(), queue, "move"), body,
+                        count == null ? Long.MAX_VALUE : count, new ProgressReporter(err));
+                monitor.end();
                 return moved.finish(spec, output, "moved");
-            } catch (ApiRefused e) {
+            } catch (RequestFailedException e) {
                 throw e.getMessage().contains(" capacity") || e.status() == TIMEOUT
-                        ? new ApiRefused(e.status(), e.getMessage()
+                        ? new RequestFailedException(e.status(), e.getMessage()
                                 + "; use --count N to move only as many messages as fit")
                         : e;
             }

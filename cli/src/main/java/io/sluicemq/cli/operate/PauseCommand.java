@@ -1,9 +1,9 @@
 package io.sluicemq.cli.operate;
 
-import io.sluicemq.cli.http.Api;
-import io.sluicemq.cli.http.BrokerAccess;
-import io.sluicemq.cli.text.Printable;
-import io.sluicemq.cli.text.Structured;
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.http.BrokerConnectionOptions;
+import io.sluicemq.cli.text.TerminalEscaper;
+import io.sluicemq.cli.text.JsonYamlCodec;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -32,13 +32,13 @@ public final class PauseCommand implements Callable<Integer> {
     private String queue;
 
     @Mixin
-    private BrokerAccess broker;
+    private BrokerConnectionOptions broker;
 
     @Override
     public Integer call() {
-        return broker.ask(api -> {
-            api.post(Api.path("queues", api.virtualHost(), queue, "pause"), Structured.object());
-            spec.commandLine().getErr().println(Printable.text("queue " + queue + " paused"));
+        return broker.run(api -> {
+            api.post(HttpApiClient.path("queues", api.virtualHost(), queue, "pause"), JsonYamlCodec.object());
+            spec.commandLine().getErr().println(TerminalEscaper.escape("queue " + queue + " paused"));
             return 0;
         });
     }

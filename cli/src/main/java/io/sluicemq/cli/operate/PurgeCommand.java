@@ -1,9 +1,9 @@
 package io.sluicemq.cli.operate;
 
-import io.sluicemq.cli.http.Api;
-import io.sluicemq.cli.http.BrokerAccess;
-import io.sluicemq.cli.text.Printable;
-import io.sluicemq.cli.text.Units;
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.http.BrokerConnectionOptions;
+import io.sluicemq.cli.text.TerminalEscaper;
+import io.sluicemq.cli.text.UnitFormat;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -33,16 +33,16 @@ public final class PurgeCommand implements Callable<Integer> {
     private String queue;
 
     @Mixin
-    private BrokerAccess broker;
+    private BrokerConnectionOptions broker;
 
     @Override
     public Integer call() {
-        return broker.ask(api -> {
-            String path = Api.path("queues", api.virtualHost(), queue);
+        return broker.run(api -> {
+            String path = HttpApiClient.path("queues", api.virtualHost(), queue);
             long ready = api.get(path).path("messages_ready").asLong();
             api.delete(path + "/contents", Map.of(), Map.of());
-            spec.commandLine().getErr().println(Printable.text(
-                    "queue " + queue + " purged; it had " + Units.count(ready, "ready message")));
+            spec.commandLine().getErr().println(TerminalEscaper.escape(
+                    "queue " + queue + " purged; it had " + UnitFormat.count(ready, "ready message")));
             return 0;
         });
     }

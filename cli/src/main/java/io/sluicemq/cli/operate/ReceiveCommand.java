@@ -6,14 +6,14 @@ import com.rabbitmq.client.DefaultConsumer;
 import com.rabbitmq.client.Envelope;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.ShutdownSignalException;
-import io.sluicemq.base.option.InvalidValue;
-import io.sluicemq.cli.http.Api;
-import io.sluicemq.cli.http.ApiRefused;
-import io.sluicemq.cli.http.ApiUnreachable;
-import io.sluicemq.cli.http.BrokerAccess;
-import io.sluicemq.cli.text.Printable;
-import io.sluicemq.cli.text.Structured;
-import io.sluicemq.cli.text.Units;
+import io.sluicemq.base.option.InvalidOptionValueException;
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.http.RequestFailedException;
+import io.sluicemq.cli.http.BrokerUnreachableException;
+import io.sluicemq.cli.http.BrokerConnectionOptions;
+import io.sluicemq.cli.text.TerminalEscaper;
+import io.sluicemq.cli.text.JsonYamlCodec;
+import io.sluicemq.cli.text.UnitFormat;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
@@ -53,10 +53,10 @@ import picocli.CommandLine.TypeConversionException;
         })
 public final class ReceiveCommand implements Callable<Integer> {
 
-    private static final int AHEAD = 100;
-    private static final int NOTHING = 1;
+    private static final int PREFETCH = 100;
+    private static final int EXIT_NO_MESSAGES = 1;
 
-    enum Fate {
+    enum Outcome {
         ACCEPT, REQUEUE, REJECT;
 
         @Override
@@ -65,7 +65,7 @@ public final class ReceiveCommand implements Callable<Integer> {
         }
     }
 
-    enum Form {
+    enum Format {
         BODY, JSON;
 
         @Override
@@ -74,15 +74,15 @@ public final class ReceiveCommand implements Callable<Integer> {
         }
     }
 
-    static final class ListenerWord implements ITypeConverter<AmqpListener> {
+    static final class EndpointConverter implements ITypeConverter<AmqpEndpoint> {
 
         @Override
-        public AmqpListener convert(String text) {
+        public AmqpEndpoint convert(String text) {
             try {
-                return AmqpListener.parse(text);
-            } catch (InvalidValue e) {
+                return AmqpEndpoint.parse(text);
+            } catch (InvalidOptionValueException e) {
                 throw new TypeConversionException(
-                        "'" + Printable.text(text) + "': expected HOST:PORT, amqp://HOST:PORT or amqps://HOST:PORT");
+                        "'" + TerminalEscaper.escape(text) + "': expected HOST:PORT, amqp://HOST:PORT or amqps://HOST:PORT");
             }
         }
     }
@@ -102,18 +102,18 @@ public final class ReceiveCommand implements Callable<Integer> {
 
     @Option(names = "--outcome", paramLabel = "OUTCOME", defaultValue = "accept",
     description = "How to settle messages: ${COMPLETION-CANDIDATES} (default: ${DEFAULT-VALUE}).")
-    private Fate outcome;
+    private Outcome outcome;
 
     @Option(names = {"-o", "--output"}, paramLabel = "FORMAT", defaultValue = "body",
             description = "${COMPLETION-CANDIDATES} (default: ${DEFAULT-VALUE}).")
-    private Form form;
+    private Format format;
 
-    @Option(names = "--amqp", paramLabel = "HOST:PORT", converter = ListenerWord.class,
+    @Option(names = "--amqp", paramLabel = "HOST:PORT", converter = EndpointConverter.class,
             description = "AMQP endpoint; amqps://HOST:PORT for TLS (default: discovered over HTTP).")
-    private AmqpListener amqp;
+    private AmqpEndpoint amqp;
 
     @Mixin
-    private BrokerAccess broker;
+    private BrokerConnectionOptions broker;
 
     private final OutputStream out;
 
@@ -130,53 +130,53 @@ public final class ReceiveCommand implements Callable<Integer> {
         if (count != null && count < 1) {
             throw new ParameterException(spec.commandLine(), "--count is " + count + ": expected at least 1");
         }
-        if (follow && outcome == Fate.REQUEUE) {
+        if (follow && outcome == Outcome.REQUEUE) {
             throw new ParameterException(
                     spec.commandLine(), "--follow with --outcome requeue would redeliver forever;"
                             + " use 'sluicemq browse' to view messages without consuming them");
         }
-        return broker.ask(this::receive);
+        return broker.run(this::receive);
     }
 
-    private int receive(Api api) {
-        AmqpListener listener = amqp == null ? AmqpListener.of(api) : amqp;
-        try (Connection connection = listener.connect(api.access(), "sluicemq receive")) {
+    private int receive(HttpApiClient api) {
+        AmqpEndpoint listener = amqp == null ? AmqpEndpoint.discover(api) : amqp;
+        try (Connection connection = listener.connect(api.config(), "sluicemq receive")) {
             Channel channel = connection.createChannel();
-            long received = follow ? follow(api, channel) : take(channel);
+            long received = follow ? follow(api, channel) : poll(channel);
             if (received == 0) {
-                sayNothing(api);
-                return NOTHING;
+                reportEmpty(api);
+                return EXIT_NO_MESSAGES;
             }
-            if (form == Form.BODY && System.console() != null) {
-                spec.commandLine().getErr().println(Units.count(received, "message") + " received");
+            if (format == Format.BODY && System.console() != null) {
+                spec.commandLine().getErr().println(UnitFormat.count(received, "message") + " received");
             }
             return 0;
         } catch (IOException | ShutdownSignalException e) {
-            throw listener.failure(api.access(), e);
+            throw listener.failure(api.config(), e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return 0;
         }
     }
 
-    private void sayNothing(Api api) {
-        spec.commandLine().getErr().println(Printable.text(isPaused(api)
+    private void reportEmpty(HttpApiClient api) {
+        spec.commandLine().getErr().println(TerminalEscaper.escape(isPaused(api)
                 ? queue + " is paused; run 'sluicemq resume " + queue + "' to resume delivery"
                         : "No messages available in " + queue + "."));
     }
 
-    private boolean isPaused(Api api) {
+    private boolean isPaused(HttpApiClient api) {
         try {
-            return api.get(Api.path("queues", api.virtualHost(), queue)).path("paused").asBoolean(false);
-        } catch (ApiRefused | ApiUnreachable e) {
+            return api.get(HttpApiClient.path("queues", api.virtualHost(), queue)).path("paused").asBoolean(false);
+        } catch (RequestFailedException | BrokerUnreachableException e) {
             return false; // with --amqp, neither HTTP nor a role is required
         }
     }
 
-    private long take(Channel channel) throws IOException {
-        long most = count == null ? 1 : count;
+    private long poll(Channel channel) throws IOException {
+        long max = count == null ? 1 : count;
         long received = 0;
-        while (received < most) {
+        while (received < max) {
             GetResponse message = channel.basicGet(queue, false);
             if (message == null) {
                 break;
@@ -185,7 +185,7 @@ public final class ReceiveCommand implements Callable<Integer> {
             received++;
             settle(channel, message.getEnvelope());
         }
-        if (outcome == Fate.REQUEUE && received > 0) {
+        if (outcome == Outcome.REQUEUE && received > 0) {
             channel.basicNack(0, true, true); // requeuing earlier would redeliver the same message
         }
         return received;
@@ -202,47 +202,47 @@ public final class ReceiveCommand implements Callable<Integer> {
     }
 
     /** A delivery passed from the client thread; a null envelope means that the consumer has ended. */
-    private record Given(
+    private record ConsumerEvent(
             Envelope envelope, com.rabbitmq.client.AMQP.BasicProperties properties, byte[] body,
             ShutdownSignalException closed) {}
 
-    private long follow(Api api, Channel channel) throws IOException, InterruptedException {
-        BlockingQueue<Given> given = new LinkedBlockingQueue<>();
-        long most = count == null ? Long.MAX_VALUE : count;
-        channel.basicQos((int) Math.min(AHEAD, most));
+    private long follow(HttpApiClient api, Channel channel) throws IOException, InterruptedException {
+        BlockingQueue<ConsumerEvent> events = new LinkedBlockingQueue<>();
+        long max = count == null ? Long.MAX_VALUE : count;
+        channel.basicQos((int) Math.min(PREFETCH, max));
         channel.basicConsume(queue, false, new DefaultConsumer(channel) {
             @Override
             public void handleDelivery(
                     String tag, Envelope envelope, com.rabbitmq.client.AMQP.BasicProperties properties, byte[] body) {
-                given.add(new Given(envelope, properties, body, null));
+                events.add(new ConsumerEvent(envelope, properties, body, null));
             }
 
             @Override
             public void handleCancel(String tag) {
-                given.add(new Given(null, null, null, null));
+                events.add(new ConsumerEvent(null, null, null, null));
             }
 
             @Override
             public void handleShutdownSignal(String tag, ShutdownSignalException closed) {
-                given.add(new Given(null, null, null, closed));
+                events.add(new ConsumerEvent(null, null, null, closed));
             }
         });
         long received = 0;
-        boolean wondered = false;
-        while (received < most) {
-            Given next = given.poll(1, TimeUnit.SECONDS);
+        boolean pauseChecked = false;
+        while (received < max) {
+            ConsumerEvent next = events.poll(1, TimeUnit.SECONDS);
             if (next == null) {
-                if (!wondered && isPaused(api)) {
-                    sayNothing(api);
+                if (!pauseChecked && isPaused(api)) {
+                    reportEmpty(api);
                 }
-                wondered = true;
+                pauseChecked = true;
                 continue;
             }
             if (next.envelope() == null) {
                 if (next.closed() != null) {
                     throw next.closed();
                 }
-                throw new ApiRefused(404, "queue '" + queue + "' was deleted");
+                throw new RequestFailedException(404, "queue '" + queue + "' was deleted");
             }
             write(next.envelope(), next.properties(), next.body());
             received++;
@@ -253,11 +253,11 @@ public final class ReceiveCommand implements Callable<Integer> {
 
     private void write(Envelope envelope, com.rabbitmq.client.AMQP.BasicProperties properties, byte[] body)
             throws IOException {
-        byte[] bytes = switch (form) {
-            case BODY -> Terminal.isThere()
-                    ? Printable.text(new String(body, StandardCharsets.UTF_8)).getBytes(StandardCharsets.UTF_8)
+        byte[] bytes = switch (format) {
+            case BODY -> InteractiveTerminal.isAttached()
+                    ? TerminalEscaper.escape(new String(body, StandardCharsets.UTF_8)).getBytes(StandardCharsets.UTF_8)
                     : body;
-            case JSON -> Structured.line(ReceivedMessage.json(envelope, properties, body))
+            case JSON -> JsonYamlCodec.line(ReceivedMessageJson.json(envelope, properties, body))
                     .getBytes(StandardCharsets.UTF_8);
         };
         out.write(bytes);

@@ -1,8 +1,8 @@
 package io.sluicemq.cli.operate;
 
-import io.sluicemq.cli.http.Api;
-import io.sluicemq.cli.http.BrokerAccess;
-import io.sluicemq.cli.text.Structured;
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.http.BrokerConnectionOptions;
+import io.sluicemq.cli.text.JsonYamlCodec;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -36,19 +36,19 @@ public final class RetryCommand implements Callable<Integer> {
     private Long count;
 
     @Mixin
-    private OutputForm output;
+    private OutputFormatOption output;
 
     @Mixin
-    private BrokerAccess broker;
+    private BrokerConnectionOptions broker;
 
     @Override
     public Integer call() {
         if (count != null && count < 1) {
             throw new ParameterException(spec.commandLine(), "--count is " + count + ": expected at least 1");
         }
-        return broker.ask(api -> MovingRounds.run(
-                api, queue, Api.path("queues", api.virtualHost(), queue, "retry"), Structured.object(),
-                count == null ? Long.MAX_VALUE : count, new Progress(spec.commandLine().getErr()))
+        return broker.run(api -> BatchedMessageMover.run(
+                api, queue, HttpApiClient.path("queues", api.virtualHost(), queue, "retry"), JsonYamlCodec.object(),
+                count == null ? Long.MAX_VALUE : count, new ProgressReporter(spec.commandLine().getErr()))
                 .finish(spec, output, "retried"));
     }
 }

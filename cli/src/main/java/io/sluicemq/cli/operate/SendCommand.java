@@ -1,13 +1,13 @@
 package io.sluicemq.cli.operate;
 
-import io.sluicemq.base.option.Nearest;
-import io.sluicemq.cli.http.Api;
-import io.sluicemq.cli.http.ApiRefused;
-import io.sluicemq.cli.http.BrokerAccess;
-import io.sluicemq.cli.text.FileFailure;
-import io.sluicemq.cli.text.Printable;
-import io.sluicemq.cli.text.Structured;
-import io.sluicemq.cli.text.Units;
+import io.sluicemq.base.option.SpellingSuggester;
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.http.RequestFailedException;
+import io.sluicemq.cli.http.BrokerConnectionOptions;
+import io.sluicemq.cli.text.FileErrorFormatter;
+import io.sluicemq.cli.text.TerminalEscaper;
+import io.sluicemq.cli.text.JsonYamlCodec;
+import io.sluicemq.cli.text.UnitFormat;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintWriter;
@@ -89,21 +89,21 @@ public final class SendCommand implements Callable<Integer> {
     private long count;
 
     @Mixin
-    private BrokerAccess broker;
+    private BrokerConnectionOptions broker;
 
     private final InputStream in;
-    private final boolean typed;
-    private final Duration patience;
+    private final boolean interactive;
+    private final Duration noticeDelay;
 
     public SendCommand() {
-        this(System.in, Terminal.isThere(), WaitWatch.PATIENCE);
+        this(System.in, InteractiveTerminal.isAttached(), BlockedRequestMonitor.NOTICE_DELAY);
     }
 
-    /** @param patience how long a publish may take before it is reported as blocked */
-    SendCommand(InputStream in, boolean typed, Duration patience) {
+    /** @param noticeDelay how long a publish may take before it is reported as blocked */
+    SendCommand(InputStream in, boolean interactive, Duration noticeDelay) {
         this.in = in;
-        this.typed = typed;
-        this.patience = patience;
+        this.interactive = interactive;
+        this.noticeDelay = noticeDelay;
     }
 
     @Override
@@ -117,7 +117,7 @@ public final class SendCommand implements Callable<Integer> {
         for (String name : properties.keySet()) {
             if (!PROPERTIES.contains(name)) {
                 throw new ParameterException(spec.commandLine(), "unknown message property " + name
-                        + Nearest.of(name, PROPERTIES)
+                        + SpellingSuggester.suggest(name, PROPERTIES)
                                 .map(nearest -> ", did you mean " + nearest + "?")
                                 .orElse(": expected one of " + String.join(", ", PROPERTIES)));
             }
@@ -127,14 +127,14 @@ public final class SendCommand implements Callable<Integer> {
             bodies = bodies();
         } catch (IOException e) {
             spec.commandLine().getErr().println(spec.qualifiedName() + ": cannot read the message body: "
-                    + Printable.text(FileFailure.words(e)));
-            return BrokerAccess.EXIT_REFUSED;
+                    + TerminalEscaper.escape(FileErrorFormatter.describe(e)));
+            return BrokerConnectionOptions.EXIT_FAILED;
         }
-        return broker.ask(api -> send(api, bodies));
+        return broker.run(api -> send(api, bodies));
     }
 
     private List<byte[]> bodies() throws IOException {
-        if (typed && text == null && file == null) {
+        if (interactive && text == null && file == null) {
             spec.commandLine().getErr().println(lines
                     ? "Enter one message per line; press Ctrl-D to finish."
                             : "Enter the message body; press Ctrl-D to finish.");
@@ -157,61 +157,61 @@ public final class SendCommand implements Callable<Integer> {
         return each;
     }
 
-    private int send(Api api, List<byte[]> bodies) {
+    private int send(HttpApiClient api, List<byte[]> bodies) {
         String path =
-                Api.path("exchanges", api.virtualHost(), exchange.isEmpty() ? "amq.default" : exchange, "publish");
-        ObjectNode message = Structured.object().put("routing_key", key);
-        ObjectNode said = message.putObject("properties").put("delivery_mode", persistent ? 2 : 1);
-        properties.forEach(said::put);
+                HttpApiClient.path("exchanges", api.virtualHost(), exchange.isEmpty() ? "amq.default" : exchange, "publish");
+        ObjectNode message = JsonYamlCodec.object().put("routing_key", key);
+        ObjectNode props = message.putObject("properties").put("delivery_mode", persistent ? 2 : 1);
+        properties.forEach(props::put);
         if (headers != null) {
-            said.set("headers", TypedValue.object(headers));
+            props.set("headers", ArgumentValueParser.object(headers));
         }
         PrintWriter err = spec.commandLine().getErr();
-        Progress progress = new Progress(err);
-        WaitWatch watch = new WaitWatch(
-                api.access(), isByQueue() ? key : null, "the broker has not accepted the message yet", err, patience);
-        long all = count * bodies.size();
+        ProgressReporter progress = new ProgressReporter(err);
+        BlockedRequestMonitor monitor = new BlockedRequestMonitor(
+                api.config(), usesDefaultExchange() ? key : null, "the broker has not accepted the message yet", err, noticeDelay);
+        long total = count * bodies.size();
         long sent = 0;
-        long lost = 0;
-        try (watch) {
+        long unrouted = 0;
+        try (monitor) {
             for (byte[] body : bodies) {
                 payload(message, body);
                 for (long i = 0; i < count; i++) {
-                    watch.begin();
+                    monitor.begin();
                     if (!api.post(path, message).path("routed").asBoolean()) {
-                        lost++;
+                        unrouted++;
                     }
-                    watch.end();
+                    monitor.end();
                     sent++;
-                    progress.at(sent, all, "messages");
+                    progress.update(sent, total, "messages");
                 }
             }
-        } catch (ApiRefused e) {
-            String full = e.status() == TIMEOUT ? watch.reason() : "";
-            throw new ApiRefused(e.status(), e.getMessage()
-                    + (sent == 0 ? "" : " (" + sent + " of " + all + " were sent)")
+        } catch (RequestFailedException e) {
+            String full = e.status() == TIMEOUT ? monitor.reason() : "";
+            throw new RequestFailedException(e.status(), e.getMessage()
+                    + (sent == 0 ? "" : " (" + sent + " of " + total + " were sent)")
                     + (full.isEmpty() ? "" : "; " + full + "; see 'sluicemq why'"));
         } finally {
-            progress.end();
+            progress.clear();
         }
-        err.println(Printable.text(lost == 0
-                ? Units.count(sent, "message") + " stored"
-                : lost + " of " + Units.count(sent, "message") + " unroutable" + (isByQueue() && isMissing(api)
+        err.println(TerminalEscaper.escape(unrouted == 0
+                ? UnitFormat.count(sent, "message") + " stored"
+                : unrouted + " of " + UnitFormat.count(sent, "message") + " unroutable" + (usesDefaultExchange() && isMissing(api)
                         ? ": no queue '" + key + "' in virtual host '" + api.virtualHost()
                         + "'; create it with 'sluicemq declare queue " + key + "'"
                         : "")));
-        return lost == 0 ? 0 : BrokerAccess.EXIT_REFUSED;
+        return unrouted == 0 ? 0 : BrokerConnectionOptions.EXIT_FAILED;
     }
 
-    private boolean isByQueue() {
+    private boolean usesDefaultExchange() {
         return exchange.isEmpty() || exchange.equals("amq.default");
     }
 
-    private boolean isMissing(Api api) {
+    private boolean isMissing(HttpApiClient api) {
         try {
-            api.get(Api.path("queues", api.virtualHost(), key));
+            api.get(HttpApiClient.path("queues", api.virtualHost(), key));
             return false;
-        } catch (ApiRefused e) {
+        } catch (RequestFailedException e) {
             return e.status() == NOT_FOUND; // the user may be allowed to publish but not to inspect
         }
     }

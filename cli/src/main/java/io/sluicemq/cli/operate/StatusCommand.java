@@ -1,10 +1,10 @@
 package io.sluicemq.cli.operate;
 
-import io.sluicemq.cli.http.Api;
-import io.sluicemq.cli.http.BrokerAccess;
-import io.sluicemq.cli.text.Printable;
-import io.sluicemq.cli.text.Structured;
-import io.sluicemq.cli.text.Units;
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.http.BrokerConnectionOptions;
+import io.sluicemq.cli.text.TerminalEscaper;
+import io.sluicemq.cli.text.JsonYamlCodec;
+import io.sluicemq.cli.text.UnitFormat;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -29,65 +29,65 @@ import tools.jackson.databind.node.ObjectNode;
         })
 public final class StatusCommand implements Callable<Integer> {
 
-    private static final String ALWAYS_THERE = "/";
-    private static final int UNWELL = 1;
+    private static final String DEFAULT_VHOST = "/";
+    private static final int EXIT_UNHEALTHY = 1;
 
     /** An event loop with more lag is reported as overloaded. */
-    private static final long MOST_LAG_NANOS = 1_000_000_000L;
+    private static final long MAX_LAG_NANOS = 1_000_000_000L;
 
     @Option(names = {"-q", "--quiet"}, description = "Report health only through the exit code.")
     private boolean quiet;
 
     @Mixin
-    private OutputForm output;
+    private OutputFormatOption output;
 
     @Mixin
-    private BrokerAccess broker;
+    private BrokerConnectionOptions broker;
 
     @Override
     public Integer call() {
-        return broker.ask(api -> {
-            List<String> wrong = new ArrayList<>();
-            JsonNode ready = api.state("/health/ready").orElseGet(Structured::object);
-            ready.path("reasons").forEach(reason -> wrong.add(reason.path("text").asString()));
+        return broker.run(api -> {
+            List<String> problems = new ArrayList<>();
+            JsonNode ready = api.health("/health/ready").orElseGet(JsonYamlCodec::object);
+            ready.path("reasons").forEach(reason -> problems.add(reason.path("text").asString()));
             // The overview request would time out if the event loops are stalled.
             boolean stuck = ready.path("reasons").valueStream()
                     .anyMatch(reason -> reason.path("reason").asString().equals("loops-stuck"));
-            JsonNode overview = stuck ? Structured.object() : api.get(Api.path("overview"));
-            if (!stuck && !api.virtualHost().equals(ALWAYS_THERE)) {
-                api.get(Api.path("vhosts", api.virtualHost())); // fails if the virtual host does not exist
+            JsonNode overview = stuck ? JsonYamlCodec.object() : api.get(HttpApiClient.path("overview"));
+            if (!stuck && !api.virtualHost().equals(DEFAULT_VHOST)) {
+                api.get(HttpApiClient.path("vhosts", api.virtualHost())); // fails if the virtual host does not exist
             }
-            addWrong(overview, wrong);
+            addProblems(overview, problems);
             if (!quiet) {
-                output.print(json(api, overview, wrong), () -> lines(api, overview, wrong));
+                output.print(json(api, overview, problems), () -> lines(api, overview, problems));
             }
-            return wrong.isEmpty() ? 0 : UNWELL;
+            return problems.isEmpty() ? 0 : EXIT_UNHEALTHY;
         });
     }
 
-    private static void addWrong(JsonNode overview, List<String> wrong) {
-        JsonNode shortage = overview.path("shortage");
-        if (shortage.isObject()) {
-            wrong.add("resource alarm: all producers blocked for "
-                    + Units.millis(shortage.path("sinceMillis").asLong()) + ": " + shortage.path("reason").asString());
+    private static void addProblems(JsonNode overview, List<String> problems) {
+        JsonNode alarm = overview.path("shortage");
+        if (alarm.isObject()) {
+            problems.add("resource alarm: all producers blocked for "
+                    + UnitFormat.millis(alarm.path("sinceMillis").asLong()) + ": " + alarm.path("reason").asString());
         }
         overview.path("loops").forEach(loop -> {
-            if (loop.path("lagNanos").asLong() > MOST_LAG_NANOS) {
-                wrong.add("event loop " + loop.path("index").asLong() + " is lagging by "
-                        + Units.millis(loop.path("lagNanos").asLong() / 1_000_000));
+            if (loop.path("lagNanos").asLong() > MAX_LAG_NANOS) {
+                problems.add("event loop " + loop.path("index").asLong() + " is lagging by "
+                        + UnitFormat.millis(loop.path("lagNanos").asLong() / 1_000_000));
             }
         });
         if (overview.path("counters").path("failedChecks").asLong() > 0) {
-            wrong.add("internal checks failed because of a broker bug; see the broker log");
+            problems.add("internal checks failed because of a broker bug; see the broker log");
         }
     }
 
-    private static ObjectNode json(Api api, JsonNode overview, List<String> wrong) {
-        ObjectNode json = Structured.object()
-                .put("healthy", wrong.isEmpty())
-                .put("url", api.access().url().toString())
+    private static ObjectNode json(HttpApiClient api, JsonNode overview, List<String> problems) {
+        ObjectNode json = JsonYamlCodec.object()
+                .put("healthy", problems.isEmpty())
+                .put("url", api.config().url().toString())
                 .put("version", overview.path("product_version").asString(""));
-        wrong.forEach(json.putArray("wrong")::add);
+        problems.forEach(json.putArray("wrong")::add);
         json.put("uptime_ms", overview.path("uptime").asLong());
         json.set("memory", overview.path("memory"));
         json.set("totals", overview.path("object_totals"));
@@ -97,36 +97,36 @@ public final class StatusCommand implements Callable<Integer> {
         return json;
     }
 
-    private static List<String> lines(Api api, JsonNode overview, List<String> wrong) {
+    private static List<String> lines(HttpApiClient api, JsonNode overview, List<String> problems) {
         List<String> lines = new ArrayList<>();
         JsonNode counters = overview.path("counters");
-        lines.add("SluiceMQ " + Cell.text("product_version").apply(overview) + " at " + api.access().url() + ": "
-                + (wrong.isEmpty() ? "healthy" : "unhealthy"));
-        wrong.forEach(each -> lines.add("  " + each));
+        lines.add("SluiceMQ " + CellFormat.text("product_version").apply(overview) + " at " + api.config().url() + ": "
+                + (problems.isEmpty() ? "healthy" : "unhealthy"));
+        problems.forEach(each -> lines.add("  " + each));
         if (overview.isEmpty()) {
-            return lines.stream().map(Printable::text).toList();
+            return lines.stream().map(TerminalEscaper::escape).toList();
         }
-        lines.add("  up for " + Units.millis(overview.path("uptime").asLong()));
-        lines.add("  " + Units.count(total(overview, "connections"), "connection") + ", "
-                + Units.count(total(overview, "channels"), "channel") + ", "
-                + Units.count(total(overview, "consumers"), "consumer"));
-        lines.add("  " + Units.count(total(overview, "queues"), "queue") + " with "
-                + Units.count(overview.path("queue_totals").path("messages_ready").asLong(), "ready message") + ", "
+        lines.add("  up for " + UnitFormat.millis(overview.path("uptime").asLong()));
+        lines.add("  " + UnitFormat.count(total(overview, "connections"), "connection") + ", "
+                + UnitFormat.count(total(overview, "channels"), "channel") + ", "
+                + UnitFormat.count(total(overview, "consumers"), "consumer"));
+        lines.add("  " + UnitFormat.count(total(overview, "queues"), "queue") + " with "
+                + UnitFormat.count(overview.path("queue_totals").path("messages_ready").asLong(), "ready message") + ", "
                 + overview.path("queue_totals").path("messages_unacknowledged").asLong() + " unacknowledged");
-        lines.add("  in " + Cell.rate("message_stats.publish_details.rate").apply(overview) + "/s, out "
-                + Cell.rate("message_stats.deliver_get_details.rate").apply(overview) + "/s");
-        lines.add("  message memory: " + Cell.bytes("memory.message_bytes").apply(overview) + " of "
-                + Cell.bytes("memory.message_limit_bytes").apply(overview));
+        lines.add("  in " + CellFormat.rate("message_stats.publish_details.rate").apply(overview) + "/s, out "
+                + CellFormat.rate("message_stats.deliver_get_details.rate").apply(overview) + "/s");
+        lines.add("  message memory: " + CellFormat.bytes("memory.message_bytes").apply(overview) + " of "
+                + CellFormat.bytes("memory.message_limit_bytes").apply(overview));
         long parked = counters.path("parkedMessages").asLong();
         if (parked > 0) {
-            lines.add("  " + Units.count(parked, "message") + " blocked by address limits; see 'sluicemq why'");
+            lines.add("  " + UnitFormat.count(parked, "message") + " blocked by address limits; see 'sluicemq why'");
         }
         long slow = counters.path("slowConsumers").asLong();
         if (slow > 0) {
-            lines.add("  " + Units.count(slow, "slow consumer")
+            lines.add("  " + UnitFormat.count(slow, "slow consumer")
                     + "; see 'sluicemq get consumers --sort slow_ms --reverse'");
         }
-        return lines.stream().map(Printable::text).toList();
+        return lines.stream().map(TerminalEscaper::escape).toList();
     }
 
     private static long total(JsonNode overview, String name) {

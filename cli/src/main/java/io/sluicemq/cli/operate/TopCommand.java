@@ -1,8 +1,8 @@
 package io.sluicemq.cli.operate;
 
-import io.sluicemq.cli.http.Api;
-import io.sluicemq.cli.http.ApiUnreachable;
-import io.sluicemq.cli.http.BrokerAccess;
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.http.BrokerUnreachableException;
+import io.sluicemq.cli.http.BrokerConnectionOptions;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintWriter;
@@ -62,40 +62,40 @@ public final class TopCommand implements Callable<Integer> {
     private boolean once;
 
     @Mixin
-    private BrokerAccess broker;
+    private BrokerConnectionOptions broker;
 
     @Override
     public Integer call() {
-        TopView view = switch (kind) {
-            case "queues", "queue", "q" -> TopView.queues(by);
-            case "connections", "connection", "conn" -> TopView.connections(by);
-            default -> throw wrong("unknown kind '" + kind + "': expected queues or connections");
+        TopCommandView view = switch (kind) {
+            case "queues", "queue", "q" -> TopCommandView.queues(by);
+            case "connections", "connection", "conn" -> TopCommandView.connections(by);
+            default -> throw usageError("unknown kind '" + kind + "': expected queues or connections");
         };
         if (view == null) {
-            throw wrong("--by is '" + by + "': expected in or out; for queues also depth, bytes, age, waiting");
+            throw usageError("--by is '" + by + "': expected in or out; for queues also depth, bytes, age, waiting");
         }
         if (!(interval >= 0.1 && interval <= 3600)) {
-            throw wrong("--interval is " + interval + ": expected 0.1 to 3600 seconds");
+            throw usageError("--interval is " + interval + ": expected 0.1 to 3600 seconds");
         }
         if (limit != null && (limit < 1 || limit > 500)) {
-            throw wrong("--limit is " + limit + ": expected 1 to 500");
+            throw usageError("--limit is " + limit + ": expected 1 to 500");
         }
-        return broker.ask(api -> once || !Terminal.isThere() ? plain(api, view) : live(api, view));
+        return broker.run(api -> once || !InteractiveTerminal.isAttached() ? plain(api, view) : live(api, view));
     }
 
-    private ParameterException wrong(String message) {
+    private ParameterException usageError(String message) {
         return new ParameterException(spec.commandLine(), message);
     }
 
-    private int plain(Api api, TopView view) {
+    private int plain(HttpApiClient api, TopCommandView view) {
         PrintWriter out = spec.commandLine().getOut();
         try {
-            if (once && view.needsTwoLooks()) {
-                view.look(api, rows(TopView.USUAL_ROWS));
+            if (once && view.needsTwoSamples()) {
+                view.refresh(api, rows(TopCommandView.DEFAULT_ROWS));
                 TimeUnit.MILLISECONDS.sleep(millis());
             }
             while (true) {
-                view.look(api, rows(TopView.USUAL_ROWS)).forEach(out::println);
+                view.refresh(api, rows(TopCommandView.DEFAULT_ROWS)).forEach(out::println);
                 out.flush();
                 if (once || out.checkError()) {
                     return 0; // done, or the pipe is closed
@@ -106,7 +106,7 @@ public final class TopCommand implements Callable<Integer> {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return 0;
-        } catch (ApiUnreachable e) {
+        } catch (BrokerUnreachableException e) {
             if (Thread.currentThread().isInterrupted()) {
                 return 0; // interrupted during a request
             }
@@ -118,24 +118,24 @@ public final class TopCommand implements Callable<Integer> {
         return Math.round(interval * 1000);
     }
 
-    private int rows(int room) {
-        return limit == null ? Math.max(1, room) : limit;
+    private int rows(int available) {
+        return limit == null ? Math.max(1, available) : limit;
     }
 
-    private int live(Api api, TopView view) {
+    private int live(HttpApiClient api, TopCommandView view) {
         PrintWriter out = spec.commandLine().getOut();
-        Style style = Style.ofTerminal();
+        AnsiStyle style = AnsiStyle.ofTerminal();
         SynchronousQueue<Integer> keys = new SynchronousQueue<>();
         Thread reader = new Thread(() -> read(System.in, keys), "sluicemq-keys");
         reader.setDaemon(true);
         Thread atEnd = new Thread(() -> leave(out), "sluicemq-screen");
         Runtime.getRuntime().addShutdownHook(atEnd);
-        Terminal terminal = Terminal.byKeys();
+        InteractiveTerminal terminal = InteractiveTerminal.byKeys();
         try {
             reader.start();
             out.print(ENTER);
             while (true) {
-                Terminal.Size size = Terminal.size();
+                InteractiveTerminal.Size size = InteractiveTerminal.size();
                 List<String> lines = frame(api, view, size);
                 out.print(HOME);
                 out.print(screen(lines, size, style));
@@ -158,22 +158,22 @@ public final class TopCommand implements Callable<Integer> {
     }
 
     /** Tolerates an unreachable broker, which may be restarting. */
-    private List<String> frame(Api api, TopView view, Terminal.Size size) {
+    private List<String> frame(HttpApiClient api, TopCommandView view, InteractiveTerminal.Size size) {
         try {
-            return view.look(api, rows(size.rows() - TopView.HEADING_LINES - 1));
-        } catch (ApiUnreachable e) {
+            return view.refresh(api, rows(size.rows() - TopCommandView.HEADING_LINES - 1));
+        } catch (BrokerUnreachableException e) {
             return List.of(e.getMessage(), "retrying; press q to quit");
         }
     }
 
     /** Clips the lines to the screen size. */
-    static String screen(List<String> lines, Terminal.Size size, Style style) {
+    static String screen(List<String> lines, InteractiveTerminal.Size size, AnsiStyle style) {
         StringBuilder screen = new StringBuilder();
         for (int i = 0; i < Math.min(lines.size(), size.rows() - 1); i++) {
             String line = lines.get(i);
             int points = line.codePointCount(0, line.length());
-            String cut = points > size.columns() ? line.substring(0, line.offsetByCodePoints(0, size.columns())) : line;
-            screen.append(i == 0 ? style.bold(cut) : i == TopView.HEADING_LINES - 1 ? style.reversed(cut) : cut)
+            String clipped = points > size.columns() ? line.substring(0, line.offsetByCodePoints(0, size.columns())) : line;
+            screen.append(i == 0 ? style.bold(clipped) : i == TopCommandView.HEADING_LINES - 1 ? style.reversed(clipped) : clipped)
                     .append(REST_OF_LINE)
                     .append("\n");
         }

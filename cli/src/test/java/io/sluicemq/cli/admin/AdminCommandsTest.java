@@ -2,12 +2,12 @@ package io.sluicemq.cli.admin;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.broker.engine.Shortage;
+import io.sluicemq.broker.engine.ResourceAlarm;
 import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.AddressState;
-import io.sluicemq.broker.flow.FullPolicy;
-import io.sluicemq.cli.OneLineErrors;
-import io.sluicemq.cli.text.Units;
+import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.cli.UsageErrorHandler;
+import io.sluicemq.cli.text.UnitFormat;
 import io.sluicemq.management.AdminSocket;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -35,19 +35,19 @@ class AdminCommandsTest {
     private static final JsonMapper JSON = JsonMapper.builder().build();
 
     @TempDir
-    Path folder;
+    Path directory;
 
     private final StringWriter out = new StringWriter();
     private final StringWriter err = new StringWriter();
-    private final List<ObjectNode> asked = new ArrayList<>();
-    private CompletableFuture<ObjectNode> answer = new CompletableFuture<>();
+    private final List<ObjectNode> requests = new ArrayList<>();
+    private CompletableFuture<ObjectNode> response = new CompletableFuture<>();
     private AdminSocket socket;
 
     @BeforeEach
     void open() throws IOException {
-        socket = AdminSocket.open(folder, request -> {
-            asked.add(request);
-            return answer;
+        socket = AdminSocket.open(directory, request -> {
+            requests.add(request);
+            return response;
         });
     }
 
@@ -58,17 +58,17 @@ class AdminCommandsTest {
 
     @Test
     void shouldReportBlockedProducersAndConsumers() {
-        answer(
+        respond(
                 new AddressState(
                         "/", "orders", "queue",
-                        new AddressLimits(1_000_000, -1, FullPolicy.BLOCK, 80, -1, -1, false),
+                        new AddressLimits(1_000_000, -1, AddressFullPolicy.BLOCK, 80, -1, -1, false),
                         993_280, 97, 993_280, 2_048, 2, 0, 3,
                         List.of(
-                                new AddressState.Waiting("10.0.0.1:5000 -> 10.0.0.2:5672", "channel 2",
+                                new AddressState.BlockedProducer("10.0.0.1:5000 -> 10.0.0.2:5672", "channel 2",
                                         "max-size-bytes 1000000", 4_230, 1, 12, 122_880),
-                                new AddressState.Waiting("10.0.0.3:6000 -> 10.0.0.2:5672", "channel 1",
+                                new AddressState.BlockedProducer("10.0.0.3:6000 -> 10.0.0.2:5672", "channel 1",
                                         "max-size-bytes 1000000", 200_000, 2, 1, 1_024),
-                                new AddressState.Waiting("10.0.0.5:6000 -> 10.0.0.2:5672", "credit of link 'l'",
+                                new AddressState.BlockedProducer("10.0.0.5:6000 -> 10.0.0.2:5672", "credit of link 'l'",
                                         "max-size-bytes 1000000", 1_000, 3, 0, 0)),
                         List.of(
                                 new AddressState.QueueState("orders", 90, 0, 7, List.of(
@@ -77,7 +77,7 @@ class AdminCommandsTest {
                                 new AddressState.QueueState("audit\u001b[31m", 97, 3, 0, List.of()))),
                 new AddressState(
                         "/", "news", "exchange",
-                        new AddressLimits(-1, 10, FullPolicy.RING, 80, -1, -1, false),
+                        new AddressLimits(-1, 10, AddressFullPolicy.RING, 80, -1, -1, false),
                         2_048, 10, 2_048, 0, 0, 1, 0, List.of(), List.of()));
 
         assertThat(run(new WhyCommand())).isZero();
@@ -100,12 +100,12 @@ class AdminCommandsTest {
                 "exchange news in virtual host /: no producers blocked",
                 "  usage: 2.0 KiB, 10 of 10 messages; policy ring",
                 "  1 message dropped so far");
-        assertThat(asked).containsExactly(BrokerQuestion.command("why"));
+        assertThat(requests).containsExactly(AdminSocketOptions.command("why"));
     }
 
     @Test
     void shouldReportNoBlockedProducers() {
-        answer();
+        respond();
 
         assertThat(run(new WhyCommand())).isZero();
         assertThat(run(new WhyCommand(), "orders")).isZero();
@@ -113,7 +113,7 @@ class AdminCommandsTest {
         assertThat(out.toString().lines()).containsExactly(
                 "No producer is blocked and no address is full.",
                 "No address or blocked connection matches 'orders'.");
-        assertThat(asked.getLast().get("subject").asString()).isEqualTo("orders");
+        assertThat(requests.getLast().get("subject").asString()).isEqualTo("orders");
     }
 
     @Test
@@ -121,8 +121,8 @@ class AdminCommandsTest {
         ObjectNode node = JSON.createObjectNode().put("leftOff", 0);
         node.withArray("addresses");
         node.set("shortage",
-                JSON.valueToTree(new Shortage("messages take more memory than the budget of 19 MiB", 4_230)));
-        answer.complete(node);
+                JSON.valueToTree(new ResourceAlarm("messages take more memory than the budget of 19 MiB", 4_230)));
+        response.complete(node);
 
         assertThat(run(new WhyCommand())).isZero();
         assertThat(run(new WhyCommand(), "orders")).isZero();
@@ -139,11 +139,11 @@ class AdminCommandsTest {
 
     @Test
     void shouldNotListMemoryLimitAsAddressLimit() {
-        answer(
-                new AddressState("/", "a", "queue", new AddressLimits(1 << 20, 5, FullPolicy.PAGE, 80, -1, -1, false),
+        respond(
+                new AddressState("/", "a", "queue", new AddressLimits(1 << 20, 5, AddressFullPolicy.PAGE, 80, -1, -1, false),
                         2 << 20, 10, 2 << 20, 0, 0, 0, 0, List.of(), List.of()),
                 new AddressState("/", "b", "queue",
-                        new AddressLimits(1 << 20, 5, FullPolicy.PAGE, 80, 1 << 30, -1, false),
+                        new AddressLimits(1 << 20, 5, AddressFullPolicy.PAGE, 80, 1 << 30, -1, false),
                         2 << 20, 10, 2 << 20, 0, 0, 0, 0, List.of(), List.of()));
 
         assertThat(run(new AddressesCommand())).isZero();
@@ -156,8 +156,8 @@ class AdminCommandsTest {
 
     @Test
     void shouldDistinguishMemoryLimitFromPageLimit() {
-        AddressLimits all = new AddressLimits(1 << 20, 5, FullPolicy.PAGE, 80, 1 << 30, -1, false);
-        answer(
+        AddressLimits all = new AddressLimits(1 << 20, 5, AddressFullPolicy.PAGE, 80, 1 << 30, -1, false);
+        respond(
                 new AddressState("/", "a", "queue", all, 2 << 20, 10, 2 << 20, 0, 0, 0, 0, List.of(), List.of()),
                 new AddressState(
                         "/", "b", "queue", AddressLimits.UNLIMITED, 2 << 20, 1, 2 << 20, 0, 0, 0, 0, List.of(),
@@ -175,12 +175,12 @@ class AdminCommandsTest {
 
     @Test
     void shouldTruncateLongLists() {
-        List<AddressState.Waiting> many = Stream.iterate(1, i -> i + 1)
+        List<AddressState.BlockedProducer> many = Stream.iterate(1, i -> i + 1)
                 .limit(50)
-                .map(i -> new AddressState.Waiting("c" + i, "channel 1", "max-messages 1", 5, i, 1, 10))
+                .map(i -> new AddressState.BlockedProducer("c" + i, "channel 1", "max-messages 1", 5, i, 1, 10))
                 .toList();
-        answer(new AddressState(
-                "orders", "orders", "virtual host", new AddressLimits(-1, 1, FullPolicy.BLOCK, 80, -1, -1, false),
+        respond(new AddressState(
+                "orders", "orders", "virtual host", new AddressLimits(-1, 1, AddressFullPolicy.BLOCK, 80, -1, -1, false),
                 10, 1, 10, 0, 0, 0, 0, many, List.of()));
 
         assertThat(run(new WhyCommand())).isZero();
@@ -194,7 +194,7 @@ class AdminCommandsTest {
 
     @Test
     void shouldPrintJson() {
-        answer(new AddressState(
+        respond(new AddressState(
                 "/", "a", "queue", AddressLimits.UNLIMITED, 5, 1, 5, 0, 0, 0, 0, List.of(), List.of()));
 
         assertThat(run(new WhyCommand(), "-o", "json")).isZero();
@@ -207,10 +207,10 @@ class AdminCommandsTest {
 
     @Test
     void shouldListAddresses() {
-        answer(
+        respond(
                 new AddressState("/", "a", "queue", AddressLimits.UNLIMITED, 5, 1, 5, 0, 0, 0, 0, List.of(), List.of()),
                 new AddressState("orders", "long.name", "exchange",
-                        new AddressLimits(20 << 20, 1000, FullPolicy.DROP, 80, -1, -1, false),
+                        new AddressLimits(20 << 20, 1000, AddressFullPolicy.DROP, 80, -1, -1, false),
                         10 << 20, 1000, 10 << 20, 0, 0, 12, 0, List.of(), List.of()));
 
         assertThat(run(new AddressesCommand())).isZero();
@@ -223,7 +223,7 @@ class AdminCommandsTest {
 
     @Test
     void shouldReportNoAddresses() {
-        answer();
+        respond();
 
         assertThat(run(new AddressesCommand())).isZero();
 
@@ -235,7 +235,7 @@ class AdminCommandsTest {
         ObjectNode node = JSON.createObjectNode().put("file", "a.yaml");
         node.putArray("applied").add("address-settings");
         node.putArray("needRestart").add("limits.heartbeat").add("users");
-        answer.complete(node);
+        response.complete(node);
 
         assertThat(run(new ReloadCommand())).isZero();
 
@@ -248,7 +248,7 @@ class AdminCommandsTest {
     void shouldExitWith2OnInvalidConfiguration() {
         ObjectNode node = JSON.createObjectNode();
         node.putArray("problems").add("a.yaml:1:1: unknown key 'x'").add("a.yaml:2:1: unknown key 'y'");
-        answer.complete(node);
+        response.complete(node);
 
         assertThat(run(new ReloadCommand())).isEqualTo(2);
 
@@ -262,16 +262,16 @@ class AdminCommandsTest {
 
     @Test
     void shouldExitWith1WhenRequestFailsOrBrokerIsDown() {
-        answer.completeExceptionally(new IllegalStateException("this broker was started without a configuration file"));
+        response.completeExceptionally(new IllegalStateException("this broker was started without a configuration file"));
         assertThat(run(new ReloadCommand())).isEqualTo(1);
         socket.close();
         assertThat(run(new WhyCommand())).isEqualTo(1);
-        assertThat(execute(new WhyCommand(), "--data", folder + "/none")).isEqualTo(1);
+        assertThat(execute(new WhyCommand(), "--data", directory + "/none")).isEqualTo(1);
 
         assertThat(err.toString().lines()).containsExactly(
                 "reload: this broker was started without a configuration file",
-                "why: no broker is running: " + folder.resolve("admin.sock") + " not found",
-                "why: data directory " + folder + "/none not found; set it with --data");
+                "why: no broker is running: " + directory.resolve("admin.sock") + " not found",
+                "why: data directory " + directory + "/none not found; set it with --data");
         assertThat(out.toString()).isEmpty();
     }
 
@@ -280,34 +280,34 @@ class AdminCommandsTest {
         assertThat(run(new WhyCommand(), "a", "b")).isEqualTo(2);
         assertThat(run(new WhyCommand(), "-o", "xml")).isEqualTo(2);
         assertThat(run(new AddressesCommand(), "--all")).isEqualTo(2);
-        assertThat(asked).isEmpty();
+        assertThat(requests).isEmpty();
     }
 
     @ParameterizedTest
     @CsvSource({"0, 0 B", "1023, 1023 B", "1024, 1.0 KiB", "1048523, 1023.9 KiB", "1048525, 1.0 MiB",
         "12897485, 12.3 MiB", "1610612736, 1.5 GiB", "9223372036854775807, 8388608.0 TiB"})
     void shouldFormatSizes(long bytes, String text) {
-        assertThat(Units.bytes(bytes)).isEqualTo(text);
+        assertThat(UnitFormat.bytes(bytes)).isEqualTo(text);
     }
 
     @ParameterizedTest
     @CsvSource({"0, 0 ms", "999, 999 ms", "4230, 4.2 s", "59949, 59.9 s", "59950, 1 min 0 s", "200000, 3 min 20 s",
         "3599499, 59 min 59 s", "3599500, 1 h 0 min", "7500000, 2 h 5 min"})
     void shouldFormatDurations(long millis, String text) {
-        assertThat(Units.millis(millis)).isEqualTo(text);
+        assertThat(UnitFormat.millis(millis)).isEqualTo(text);
     }
 
-    private void answer(AddressState... states) {
+    private void respond(AddressState... states) {
         ObjectNode node = JSON.createObjectNode().put("leftOff", 0);
         for (AddressState state : states) {
             node.withArray("addresses").add(JSON.valueToTree(state));
         }
         node.withArray("addresses");
-        answer.complete(node);
+        response.complete(node);
     }
 
     private int run(Callable<Integer> command, String... arguments) {
-        List<String> all = new ArrayList<>(List.of("--data", folder.toString()));
+        List<String> all = new ArrayList<>(List.of("--data", directory.toString()));
         all.addAll(List.of(arguments));
         return execute(command, all.toArray(String[]::new));
     }
@@ -316,7 +316,7 @@ class AdminCommandsTest {
         return new CommandLine(command)
                 .setOut(new PrintWriter(out, true))
                 .setErr(new PrintWriter(err, true))
-                .setParameterExceptionHandler(new OneLineErrors())
+                .setParameterExceptionHandler(new UsageErrorHandler())
                 .setCaseInsensitiveEnumValuesAllowed(true)
                 .execute(arguments);
     }

@@ -17,13 +17,13 @@ import org.junit.jupiter.api.Test;
 
 class ConfirmWindowTest {
 
-    private final SingleWriterRecorder latency = Latency.recorder();
+    private final SingleWriterRecorder latency = LatencyHistogramFactory.recorder();
 
     private ConfirmWindow filled(int window) {
         ConfirmWindow confirms = new ConfirmWindow(window, latency);
         for (int i = 0; i < window; i++) {
-            assertThat(confirms.awaitRoom()).isTrue();
-            confirms.sending(0);
+            assertThat(confirms.awaitCapacity()).isTrue();
+            confirms.onSend(0);
         }
         return confirms;
     }
@@ -46,7 +46,7 @@ class ConfirmWindowTest {
     @Test
     void shouldMeasureFromSendToConfirm() {
         ConfirmWindow confirms = new ConfirmWindow(2, latency);
-        confirms.sending(5_000);
+        confirms.onSend(5_000);
 
         confirms.ack(1, false, 25_000);
 
@@ -56,55 +56,55 @@ class ConfirmWindowTest {
     @Test
     void shouldBlockProducerUntilOldestIsConfirmed() throws Exception {
         ConfirmWindow confirms = filled(3);
-        CompletableFuture<Boolean> room = new CompletableFuture<>();
-        Thread producer = Thread.ofPlatform().daemon().start(() -> room.complete(confirms.awaitRoom()));
+        CompletableFuture<Boolean> capacity = new CompletableFuture<>();
+        Thread producer = Thread.ofPlatform().daemon().start(() -> capacity.complete(confirms.awaitCapacity()));
         await().until(() -> producer.getState() == Thread.State.WAITING);
 
         confirms.ack(2, false, 0);
-        await().during(50, TimeUnit.MILLISECONDS).until(() -> !room.isDone());
+        await().during(50, TimeUnit.MILLISECONDS).until(() -> !capacity.isDone());
         confirms.ack(1, false, 0);
 
-        assertThat(room.get(10, TimeUnit.SECONDS)).isTrue();
+        assertThat(capacity.get(10, TimeUnit.SECONDS)).isTrue();
     }
 
     @Test
     void shouldUnblockProducerOnStop() throws Exception {
         ConfirmWindow confirms = filled(1);
-        CompletableFuture<Boolean> room = new CompletableFuture<>();
-        Thread producer = Thread.ofPlatform().daemon().start(() -> room.complete(confirms.awaitRoom()));
+        CompletableFuture<Boolean> capacity = new CompletableFuture<>();
+        Thread producer = Thread.ofPlatform().daemon().start(() -> capacity.complete(confirms.awaitCapacity()));
         await().until(() -> producer.getState() == Thread.State.WAITING);
 
         confirms.stop();
 
-        assertThat(room.get(10, TimeUnit.SECONDS)).isFalse();
+        assertThat(capacity.get(10, TimeUnit.SECONDS)).isFalse();
     }
 
     @Property(tries = 200)
     void shouldCountConfirmsInAnyOrder(
             @ForAll @IntRange(min = 1, max = 70) int window, @ForAll @LongRange(min = 1) long seed) {
-        ConfirmWindow confirms = new ConfirmWindow(window, Latency.recorder());
+        ConfirmWindow confirms = new ConfirmWindow(window, LatencyHistogramFactory.recorder());
         Random random = new Random(seed);
         List<Long> open = new ArrayList<>();
         long next = 1;
-        long answered = 0;
+        long confirmed = 0;
         while (next < 500 || !open.isEmpty()) {
-            boolean room = open.isEmpty() || next - open.getFirst() < window;
-            if (next < 500 && room && random.nextInt(3) > 0) {
-                assertThat(confirms.awaitRoom()).isTrue();
-                confirms.sending(0);
+            boolean capacity = open.isEmpty() || next - open.getFirst() < window;
+            if (next < 500 && capacity && random.nextInt(3) > 0) {
+                assertThat(confirms.awaitCapacity()).isTrue();
+                confirms.onSend(0);
                 open.add(next++);
             } else if (!open.isEmpty()) {
                 long tag = open.get(random.nextInt(open.size()));
                 boolean multiple = random.nextInt(4) == 0;
                 if (multiple) {
-                    answered += open.stream().filter(each -> each <= tag).count();
+                    confirmed += open.stream().filter(each -> each <= tag).count();
                     open.removeIf(each -> each <= tag);
                 } else {
-                    answered++;
+                    confirmed++;
                     open.remove(tag);
                 }
                 confirms.ack(tag, multiple, 0);
-                assertThat(confirms.acked()).isEqualTo(answered);
+                assertThat(confirms.acked()).isEqualTo(confirmed);
             }
         }
 

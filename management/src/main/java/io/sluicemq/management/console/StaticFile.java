@@ -11,9 +11,9 @@ import java.util.Base64;
 /**
  * A console resource held in memory. The bytes must not be modified.
  *
- * @param tag the content-derived entity tag (RFC 9110 §8.8.3)
+ * @param etag the content-derived entity tag (RFC 9110 §8.8.3)
  */
-record StaticFile(String contentType, byte[] bytes, String tag) {
+record StaticFile(String contentType, byte[] bytes, String etag) {
 
     /** @throws IllegalStateException if the resource is missing from the build */
     static StaticFile read(String name) {
@@ -22,7 +22,7 @@ record StaticFile(String contentType, byte[] bytes, String tag) {
                 throw new IllegalStateException("web console resource " + name + " is missing");
             }
             byte[] bytes = in.readAllBytes();
-            return new StaticFile(contentType(name), bytes, tag(bytes));
+            return new StaticFile(contentType(name), bytes, etag(bytes));
         } catch (IOException e) {
             throw new UncheckedIOException("cannot read web console resource " + name, e);
         }
@@ -38,7 +38,7 @@ record StaticFile(String contentType, byte[] bytes, String tag) {
         };
     }
 
-    private static String tag(byte[] bytes) {
+    private static String etag(byte[] bytes) {
         try {
             byte[] digest = MessageDigest.getInstance("SHA-256").digest(bytes);
             return '"' + Base64.getUrlEncoder().withoutPadding().encodeToString(Arrays.copyOf(digest, 12)) + '"';
@@ -48,9 +48,9 @@ record StaticFile(String contentType, byte[] bytes, String tag) {
     }
 
     /** Evaluates {@code If-None-Match} with weak comparison (RFC 9110 §13.1.2). */
-    boolean isNamedBy(String list) {
+    boolean matches(String list) {
         return list != null && Arrays.stream(list.split(","))
                 .map(String::strip)
-                .anyMatch(each -> each.equals("*") || each.equals(tag) || each.equals("W/" + tag));
+                .anyMatch(each -> each.equals("*") || each.equals(etag) || each.equals("W/" + etag));
     }
 }

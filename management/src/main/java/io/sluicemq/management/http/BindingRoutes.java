@@ -1,8 +1,8 @@
 package io.sluicemq.management.http;
 
-import io.sluicemq.api.Client.BindingSpec;
-import io.sluicemq.api.operate.Operations;
-import io.sluicemq.api.users.Role;
+import io.sluicemq.api.BrokerSession.BindingSpec;
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.users.AdminRole;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
@@ -23,58 +23,58 @@ final class BindingRoutes {
     private static final String TO_EXCHANGE = "/api/bindings/{vhost}/e/{source}/e/{destination}";
     private static final String BODY = "`routing_key`, `arguments`";
 
-    private final Operations broker;
+    private final BrokerAdmin broker;
 
     /** The source is empty for an implicit binding of the default exchange. */
-    private record Placed(String virtualHost, BindingSpec binding) {}
+    private record VhostBinding(String virtualHost, BindingSpec binding) {}
 
-    private final Listing<Placed> listing = new Listing<Placed>(
-            placed -> placed.binding().destination(),
-            Comparator.comparing(Placed::virtualHost)
-                    .thenComparing(placed -> placed.binding().source())
-                    .thenComparing(placed -> placed.binding().destination())
-                    .thenComparing(placed -> placed.binding().toExchange())
-                    .thenComparing(placed -> propertiesKey(placed.binding())))
-            .key("vhost", Placed::virtualHost)
-            .key("source", placed -> placed.binding().source())
-            .key("destination", placed -> placed.binding().destination())
-            .key("destination_type", placed -> placed.binding().toExchange() ? "exchange" : "queue")
-            .key("routing_key", placed -> placed.binding().routingKey());
+    private final ListPaginator<VhostBinding> listing = new ListPaginator<VhostBinding>(
+            entry -> entry.binding().destination(),
+            Comparator.comparing(VhostBinding::virtualHost)
+                    .thenComparing(entry -> entry.binding().source())
+                    .thenComparing(entry -> entry.binding().destination())
+                    .thenComparing(entry -> entry.binding().toExchange())
+                    .thenComparing(entry -> propertiesKey(entry.binding())))
+            .key("vhost", VhostBinding::virtualHost)
+            .key("source", entry -> entry.binding().source())
+            .key("destination", entry -> entry.binding().destination())
+            .key("destination_type", entry -> entry.binding().toExchange() ? "exchange" : "queue")
+            .key("routing_key", entry -> entry.binding().routingKey());
 
-    BindingRoutes(Operations broker) {
+    BindingRoutes(BrokerAdmin broker) {
         this.broker = broker;
     }
 
-    List<Route> routes() {
+    List<HttpRoute> routes() {
         return List.of(
-                Route.get("/api/bindings", Role.MONITOR, "All bindings", this::all).paged(),
-                Route.get("/api/bindings/{vhost}", Role.MONITOR, "The bindings of a virtual host", this::ofHost)
+                HttpRoute.get("/api/bindings", AdminRole.MONITOR, "All bindings", this::all).paged(),
+                HttpRoute.get("/api/bindings/{vhost}", AdminRole.MONITOR, "The bindings of a virtual host", this::ofHost)
                         .paged(),
-                Route.get(TO_QUEUE, Role.MONITOR, "The bindings from an exchange to a queue",
+                HttpRoute.get(TO_QUEUE, AdminRole.MONITOR, "The bindings from an exchange to a queue",
                         call -> between(call, false)),
-                Route.post(TO_QUEUE, Role.OPERATOR, "Binds a queue to an exchange", BODY, call -> bind(call, false)),
-                Route.get(TO_QUEUE + "/{properties_key}", Role.MONITOR, "A queue binding", call -> one(call, false)),
-                Route.delete(TO_QUEUE + "/{properties_key}", Role.OPERATOR, "Deletes a queue binding",
+                HttpRoute.post(TO_QUEUE, AdminRole.OPERATOR, "Binds a queue to an exchange", BODY, call -> bind(call, false)),
+                HttpRoute.get(TO_QUEUE + "/{properties_key}", AdminRole.MONITOR, "A queue binding", call -> one(call, false)),
+                HttpRoute.delete(TO_QUEUE + "/{properties_key}", AdminRole.OPERATOR, "Deletes a queue binding",
                         call -> unbind(call, false)),
-                Route.get(TO_EXCHANGE, Role.MONITOR, "The bindings from an exchange to another",
+                HttpRoute.get(TO_EXCHANGE, AdminRole.MONITOR, "The bindings from an exchange to another",
                         call -> between(call, true)),
-                Route.post(TO_EXCHANGE, Role.OPERATOR, "Binds an exchange to another", BODY,
+                HttpRoute.post(TO_EXCHANGE, AdminRole.OPERATOR, "Binds an exchange to another", BODY,
                         call -> bind(call, true)),
-                Route.get(TO_EXCHANGE + "/{properties_key}", Role.MONITOR, "An exchange binding", call -> one(call, true)),
-                Route.delete(TO_EXCHANGE + "/{properties_key}", Role.OPERATOR, "Deletes an exchange binding",
+                HttpRoute.get(TO_EXCHANGE + "/{properties_key}", AdminRole.MONITOR, "An exchange binding", call -> one(call, true)),
+                HttpRoute.delete(TO_EXCHANGE + "/{properties_key}", AdminRole.OPERATOR, "Deletes an exchange binding",
                         call -> unbind(call, true)));
     }
 
     // ---- JSON
 
     static ObjectNode json(String virtualHost, BindingSpec binding) {
-        ObjectNode json = Json.object()
+        ObjectNode json = ApiJson.object()
                 .put("source", binding.source())
                 .put("vhost", virtualHost)
                 .put("destination", binding.destination())
                 .put("destination_type", binding.toExchange() ? "exchange" : "queue")
                 .put("routing_key", binding.routingKey());
-        json.set("arguments", Json.map(binding.arguments()));
+        json.set("arguments", ApiJson.map(binding.arguments()));
         return json.put("properties_key", propertiesKey(binding));
     }
 
@@ -93,7 +93,7 @@ final class BindingRoutes {
     private static String hash(Map<String, Object> arguments) {
         try {
             byte[] digest = MessageDigest.getInstance("SHA-256")
-                    .digest(Json.bytes(Json.map(new TreeMap<>(arguments))));
+                    .digest(ApiJson.bytes(ApiJson.map(new TreeMap<>(arguments))));
             return Base64.getUrlEncoder().withoutPadding().encodeToString(digest).substring(0, 16);
         } catch (NoSuchAlgorithmException e) {
             throw new IllegalStateException("SHA-256 is not available in this JVM", e);
@@ -102,28 +102,28 @@ final class BindingRoutes {
 
     // ---- lists
 
-    private Answer all(Call call) {
+    private ApiResponse all(ApiRequest call) {
         return list(call, call.visible(broker.virtualHosts()));
     }
 
-    private Answer ofHost(Call call) {
+    private ApiResponse ofHost(ApiRequest call) {
         return list(call, List.of(call.virtualHost()));
     }
 
-    private Answer list(Call call, List<String> hosts) {
-        List<Placed> all = new ArrayList<>();
+    private ApiResponse list(ApiRequest call, List<String> hosts) {
+        List<VhostBinding> all = new ArrayList<>();
         for (String host : hosts) {
-            broker.queues(host).forEach(queue -> all.add(new Placed(
+            broker.queues(host).forEach(queue -> all.add(new VhostBinding(
                     host, new BindingSpec("", queue.name(), false, queue.name(), Map.of()))));
-            broker.bindings(host).forEach(binding -> all.add(new Placed(host, binding)));
+            broker.bindings(host).forEach(binding -> all.add(new VhostBinding(host, binding)));
         }
         return listing.page(call, all)
-                .answer(placed -> json(placed.virtualHost(), placed.binding()), Columns.of(call));
+                .toResponse(entry -> json(entry.virtualHost(), entry.binding()), ColumnSelection.of(call));
     }
 
-    private List<BindingSpec> existing(Call call, boolean toExchange) {
+    private List<BindingSpec> existing(ApiRequest call, boolean toExchange) {
         String host = call.virtualHost();
-        String source = ExchangeRoutes.named(call.path("source"));
+        String source = ExchangeRoutes.resolveName(call.path("source"));
         String destination = call.path("destination");
         if (source.isEmpty() && !toExchange) {
             return broker.queue(host, destination)
@@ -135,46 +135,46 @@ final class BindingRoutes {
                 .toList();
     }
 
-    private Answer between(Call call, boolean toExchange) {
-        ArrayNode all = Json.array();
+    private ApiResponse between(ApiRequest call, boolean toExchange) {
+        ArrayNode all = ApiJson.array();
         existing(call, toExchange).forEach(binding -> all.add(json(call.path("vhost"), binding)));
-        return Answer.of(all);
+        return ApiResponse.of(all);
     }
 
-    private BindingSpec find(Call call, boolean toExchange) {
+    private BindingSpec find(ApiRequest call, boolean toExchange) {
         // The key is already percent-encoded; clients may or may not encode it again.
         String key = call.path("properties_key");
         return existing(call, toExchange).stream()
-                .filter(binding -> isCalled(binding, key))
+                .filter(binding -> hasKey(binding, key))
                 .findFirst()
-                .orElseThrow(() -> ApiError.notFound("no such binding"));
+                .orElseThrow(() -> ApiException.notFound("no such binding"));
     }
 
-    private static boolean isCalled(BindingSpec binding, String key) {
+    private static boolean hasKey(BindingSpec binding, String key) {
         return propertiesKey(binding).equals(key)
                 || binding.arguments().isEmpty() && !key.isEmpty() && binding.routingKey().equals(key)
                 || !binding.arguments().isEmpty()
                         && (binding.routingKey() + "~" + hash(binding.arguments())).equals(key);
     }
 
-    private Answer one(Call call, boolean toExchange) {
-        return Answer.of(json(call.path("vhost"), find(call, toExchange)));
+    private ApiResponse one(ApiRequest call, boolean toExchange) {
+        return ApiResponse.of(json(call.path("vhost"), find(call, toExchange)));
     }
 
     // ---- actions
 
-    private Answer bind(Call call, boolean toExchange) {
+    private ApiResponse bind(ApiRequest call, boolean toExchange) {
         String host = call.virtualHost();
         BindingSpec binding = new BindingSpec(
-                ExchangeRoutes.named(call.path("source")), call.path("destination"), toExchange,
+                ExchangeRoutes.resolveName(call.path("source")), call.path("destination"), toExchange,
                 call.text("routing_key", ""), call.arguments("arguments"));
         call.await(broker.bind(call.actor(), host, binding));
-        return Answer.of(201).with("Location", propertiesKey(binding));
+        return ApiResponse.of(201).withHeader("Location", propertiesKey(binding));
     }
 
-    private Answer unbind(Call call, boolean toExchange) {
+    private ApiResponse unbind(ApiRequest call, boolean toExchange) {
         BindingSpec binding = find(call, toExchange);
         call.await(broker.unbind(call.actor(), call.path("vhost"), binding));
-        return Answer.of(204);
+        return ApiResponse.of(204);
     }
 }

@@ -1,13 +1,13 @@
 package io.sluicemq.management.http;
 
-import io.sluicemq.api.Client.BindingSpec;
-import io.sluicemq.api.operate.ExchangeView;
-import io.sluicemq.api.operate.Operations;
-import io.sluicemq.api.operate.Overview;
-import io.sluicemq.api.operate.QueueFacts;
-import io.sluicemq.api.operate.ServerOperations;
-import io.sluicemq.api.operate.VirtualHostView;
-import io.sluicemq.api.users.Role;
+import io.sluicemq.api.BrokerSession.BindingSpec;
+import io.sluicemq.api.admin.ExchangeView;
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.BrokerOverview;
+import io.sluicemq.api.admin.QueueDescriptor;
+import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.admin.VirtualHostView;
+import io.sluicemq.api.users.AdminRole;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -20,33 +20,33 @@ import tools.jackson.databind.node.ObjectNode;
 /** HTTP routes for broker statistics, virtual hosts and definition export. */
 final class BrokerRoutes {
 
-    private final Operations broker;
-    private final ServerOperations server;
+    private final BrokerAdmin broker;
+    private final ServerAdmin server;
 
-    BrokerRoutes(Operations broker, ServerOperations server) {
+    BrokerRoutes(BrokerAdmin broker, ServerAdmin server) {
         this.broker = broker;
         this.server = server;
     }
 
-    List<Route> routes() {
+    List<HttpRoute> routes() {
         return List.of(
-                Route.get("/api/overview", Role.MONITOR, "Broker statistics", this::overview),
-                Route.get("/api/nodes", Role.MONITOR, "All nodes (only this broker)", this::nodes),
-                Route.get("/api/nodes/{name}", Role.MONITOR, "This broker", this::node),
-                Route.get("/api/whoami", Role.MONITOR, "The authenticated user", this::whoami),
-                Route.get("/api/vhosts", Role.MONITOR, "All virtual hosts that the user may use", this::virtualHosts),
-                Route.get("/api/vhosts/{vhost}", Role.MONITOR, "A virtual host", this::virtualHost),
-                Route.get("/api/definitions", Role.ADMINISTRATOR,
+                HttpRoute.get("/api/overview", AdminRole.MONITOR, "Broker statistics", this::overview),
+                HttpRoute.get("/api/nodes", AdminRole.MONITOR, "All nodes (only this broker)", this::nodes),
+                HttpRoute.get("/api/nodes/{name}", AdminRole.MONITOR, "This broker", this::node),
+                HttpRoute.get("/api/whoami", AdminRole.MONITOR, "The authenticated user", this::whoami),
+                HttpRoute.get("/api/vhosts", AdminRole.MONITOR, "All virtual hosts that the user may use", this::virtualHosts),
+                HttpRoute.get("/api/vhosts/{vhost}", AdminRole.MONITOR, "A virtual host", this::virtualHost),
+                HttpRoute.get("/api/definitions", AdminRole.ADMINISTRATOR,
                         "Exports virtual hosts and durable exchanges, queues and bindings", this::definitions),
-                Route.get("/api/definitions/{vhost}", Role.ADMINISTRATOR, "Exports the definitions of a virtual host",
+                HttpRoute.get("/api/definitions/{vhost}", AdminRole.ADMINISTRATOR, "Exports the definitions of a virtual host",
                         this::definitionsOfOne));
     }
 
     // ---- statistics
 
-    private Answer overview(Call call) {
-        Overview overview = call.await(broker.overview());
-        ObjectNode json = Json.object()
+    private ApiResponse overview(ApiRequest call) {
+        BrokerOverview overview = call.await(broker.overview());
+        ObjectNode json = ApiJson.object()
                 .put("product_name", "SluiceMQ")
                 .put("product_version", server.version())
                 .put("management_version", server.version())
@@ -68,14 +68,14 @@ final class BrokerRoutes {
                 .put("messages_ready", ready)
                 .put("messages_unacknowledged", unsettled)
                 .put("messages_delayed", counters.get("delayedMessages"));
-        json.set("message_stats", Shapes.stats(overview.rates()));
+        json.set("message_stats", CommonJsonFields.stats(overview.rates()));
         json.putObject("memory")
                 .put("message_bytes", overview.memoryBytes())
                 .put("message_limit_bytes", overview.memoryLimitBytes());
-        overview.shortage().ifPresentOrElse(
-                shortage -> json.set("shortage", Json.tree(shortage)), () -> json.putNull("shortage"));
-        json.set("counters", Json.tree(counters));
-        json.set("loops", Json.tree(overview.loops()));
+        overview.resourceAlarm().ifPresentOrElse(
+                alarm -> json.set("shortage", ApiJson.tree(alarm)), () -> json.putNull("shortage"));
+        json.set("counters", ApiJson.tree(counters));
+        json.set("loops", ApiJson.tree(overview.loops()));
         ArrayNode listeners = json.putArray("listeners");
         server.listeners().forEach(each -> listeners.addObject()
                 .put("node", server.nodeName())
@@ -86,17 +86,17 @@ final class BrokerRoutes {
         ArrayNode types = json.putArray("exchange_types");
         List.of("direct", "fanout", "headers", "topic")
                 .forEach(type -> types.addObject().put("name", type).put("enabled", true));
-        return Answer.of(json);
+        return ApiResponse.of(json);
     }
 
     /** Includes predeclared exchanges, as RabbitMQ does. */
-    private int exchanges(Call call) {
+    private int exchanges(ApiRequest call) {
         return call.visible(broker.virtualHosts()).stream().mapToInt(broker::exchangeCount).sum();
     }
 
     private ObjectNode nodeJson() {
         Runtime runtime = Runtime.getRuntime();
-        return Json.object()
+        return ApiJson.object()
                 .put("name", server.nodeName())
                 .put("type", "disc")
                 .put("running", true)
@@ -106,41 +106,41 @@ final class BrokerRoutes {
                 .put("mem_limit", runtime.maxMemory());
     }
 
-    private Answer nodes(Call call) {
-        return Answer.of(Json.array().add(nodeJson()));
+    private ApiResponse nodes(ApiRequest call) {
+        return ApiResponse.of(ApiJson.array().add(nodeJson()));
     }
 
-    private Answer node(Call call) {
+    private ApiResponse node(ApiRequest call) {
         if (!call.path("name").equals(server.nodeName())) {
-            throw ApiError.notFound("no node '" + call.path("name") + "': this node is " + server.nodeName());
+            throw ApiException.notFound("no node '" + call.path("name") + "': this node is " + server.nodeName());
         }
-        return Answer.of(nodeJson());
+        return ApiResponse.of(nodeJson());
     }
 
-    private Answer whoami(Call call) {
-        ObjectNode json = Json.object().put("name", call.login().user().name());
-        json.putArray("tags").add(call.login().word());
-        return Answer.of(json);
+    private ApiResponse whoami(ApiRequest call) {
+        ObjectNode json = ApiJson.object().put("name", call.login().user().name());
+        json.putArray("tags").add(call.login().roleLabel());
+        return ApiResponse.of(json);
     }
 
     // ---- virtual hosts
 
-    private Answer virtualHosts(Call call) {
+    private ApiResponse virtualHosts(ApiRequest call) {
         List<CompletableFuture<Optional<VirtualHostView>>> views =
                 call.visible(broker.virtualHosts()).stream().map(broker::virtualHost).toList();
-        ArrayNode all = Json.array();
+        ArrayNode all = ApiJson.array();
         views.forEach(view -> call.await(view).ifPresent(found -> all.add(json(found))));
-        return Answer.of(all);
+        return ApiResponse.of(all);
     }
 
-    private Answer virtualHost(Call call) {
+    private ApiResponse virtualHost(ApiRequest call) {
         String name = call.virtualHost();
-        return Answer.of(json(call.await(broker.virtualHost(name))
-                .orElseThrow(() -> ApiError.notFound("no vhost '" + name + "'"))));
+        return ApiResponse.of(json(call.await(broker.virtualHost(name))
+                .orElseThrow(() -> ApiException.notFound("no vhost '" + name + "'"))));
     }
 
     private static ObjectNode json(VirtualHostView view) {
-        ObjectNode json = Json.object()
+        ObjectNode json = ApiJson.object()
                 .put("name", view.name())
                 .put("queues", view.queues())
                 .put("exchanges", view.exchanges())
@@ -150,74 +150,74 @@ final class BrokerRoutes {
                 .put("messages_unacknowledged", view.unsettledMessages())
                 .put("used_bytes", view.usedBytes())
                 .put("used_messages", view.usedMessages());
-        json.set("message_stats", Shapes.stats(view.rates()));
-        json.set("limits", Shapes.limits(view.limits()));
+        json.set("message_stats", CommonJsonFields.stats(view.rates()));
+        json.set("limits", CommonJsonFields.limits(view.limits()));
         return json;
     }
 
     // ---- definitions
 
-    private Answer definitions(Call call) {
+    private ApiResponse definitions(ApiRequest call) {
         ObjectNode json = definitions(call.visible(broker.virtualHosts()), true);
         ArrayNode hosts = json.putArray("vhosts");
         call.visible(broker.virtualHosts()).forEach(each -> hosts.addObject().put("name", each));
-        return Answer.of(json);
+        return ApiResponse.of(json);
     }
 
-    private Answer definitionsOfOne(Call call) {
-        return Answer.of(definitions(List.of(call.virtualHost()), false));
+    private ApiResponse definitionsOfOne(ApiRequest call) {
+        return ApiResponse.of(definitions(List.of(call.virtualHost()), false));
     }
 
-    private ObjectNode definitions(List<String> hosts, boolean named) {
-        ObjectNode json = Json.object()
+    private ObjectNode definitions(List<String> hosts, boolean includeVhost) {
+        ObjectNode json = ApiJson.object()
                 .put("product_name", "SluiceMQ")
                 .put("product_version", server.version());
         ArrayNode queues = json.putArray("queues");
         ArrayNode exchanges = json.putArray("exchanges");
         ArrayNode bindings = json.putArray("bindings");
         for (String host : hosts) {
-            Set<String> kept = new HashSet<>();
-            for (QueueFacts queue : broker.queues(host)) {
+            Set<String> durableQueues = new HashSet<>();
+            for (QueueDescriptor queue : broker.queues(host)) {
                 if (queue.spec().durable() && queue.owner().isEmpty()) {
-                    kept.add(queue.name());
-                    at(queues.addObject(), host, named)
+                    durableQueues.add(queue.name());
+                    withVhost(queues.addObject(), host, includeVhost)
                             .put("name", queue.name())
                             .put("durable", true)
                             .put("auto_delete", queue.spec().autoDelete())
-                            .set("arguments", Json.map(queue.spec().arguments()));
+                            .set("arguments", ApiJson.map(queue.spec().arguments()));
                 }
             }
-            Set<String> keptExchanges = new HashSet<>();
+            Set<String> durableExchanges = new HashSet<>();
             for (ExchangeView exchange : broker.exchanges(host)) {
                 if (exchange.spec().durable()) {
-                    keptExchanges.add(exchange.spec().name());
+                    durableExchanges.add(exchange.spec().name());
                     if (!ExchangeRoutes.isPredeclared(exchange.spec().name())) {
-                        at(exchanges.addObject(), host, named)
+                        withVhost(exchanges.addObject(), host, includeVhost)
                                 .put("name", exchange.spec().name())
                                 .put("type", exchange.spec().type())
                                 .put("durable", true)
                                 .put("auto_delete", exchange.spec().autoDelete())
                                 .put("internal", exchange.spec().internal())
-                                .set("arguments", Json.map(exchange.spec().arguments()));
+                                .set("arguments", ApiJson.map(exchange.spec().arguments()));
                     }
                 }
             }
             for (BindingSpec binding : broker.bindings(host)) {
-                boolean destinationKept = (binding.toExchange() ? keptExchanges : kept).contains(binding.destination());
-                if (destinationKept && keptExchanges.contains(binding.source())) {
-                    at(bindings.addObject(), host, named)
+                boolean destinationDurable = (binding.toExchange() ? durableExchanges : durableQueues).contains(binding.destination());
+                if (destinationDurable && durableExchanges.contains(binding.source())) {
+                    withVhost(bindings.addObject(), host, includeVhost)
                             .put("source", binding.source())
                             .put("destination", binding.destination())
                             .put("destination_type", binding.toExchange() ? "exchange" : "queue")
                             .put("routing_key", binding.routingKey())
-                            .set("arguments", Json.map(binding.arguments()));
+                            .set("arguments", ApiJson.map(binding.arguments()));
                 }
             }
         }
         return json;
     }
 
-    private static ObjectNode at(ObjectNode json, String host, boolean named) {
-        return named ? json.put("vhost", host) : json;
+    private static ObjectNode withVhost(ObjectNode json, String host, boolean includeVhost) {
+        return includeVhost ? json.put("vhost", host) : json;
     }
 }

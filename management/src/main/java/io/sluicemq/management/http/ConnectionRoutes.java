@@ -1,10 +1,10 @@
 package io.sluicemq.management.http;
 
-import io.sluicemq.api.ClientDetails;
-import io.sluicemq.api.operate.ConnectionView;
-import io.sluicemq.api.operate.ConsumerView;
-import io.sluicemq.api.operate.Operations;
-import io.sluicemq.api.users.Role;
+import io.sluicemq.api.ConnectionDetails;
+import io.sluicemq.api.admin.ConnectionView;
+import io.sluicemq.api.admin.ConsumerView;
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.users.AdminRole;
 import java.util.Comparator;
 import java.util.List;
 import tools.jackson.databind.node.ArrayNode;
@@ -13,20 +13,20 @@ import tools.jackson.databind.node.ObjectNode;
 /** HTTP routes for connections, channels, links and consumers. */
 final class ConnectionRoutes {
 
-    private static final int LONGEST_REASON = 200;
+    private static final int MAX_REASON_LENGTH = 200;
 
-    private final Operations broker;
-    private final Survey survey;
+    private final BrokerAdmin broker;
+    private final BrokerSnapshotCache snapshots;
     private final String node;
 
-    private record Channel(ConnectionView connection, ClientDetails.Channel channel) {
+    private record Channel(ConnectionView connection, ConnectionDetails.Channel channel) {
 
         String name() {
             return connection.name() + " (" + channel.number() + ")";
         }
     }
 
-    private final Listing<ConnectionView> connections = new Listing<>(
+    private final ListPaginator<ConnectionView> connections = new ListPaginator<>(
             ConnectionView::name,
             Comparator.comparing(ConnectionView::virtualHost)
                     .thenComparing(ConnectionView::name)
@@ -43,7 +43,7 @@ final class ConnectionRoutes {
             .key("send_oct", connection -> connection.details().sentBytes())
             .key("connected_at", ConnectionView::connectedMillis);
 
-    private final Listing<Channel> channels = new Listing<Channel>(
+    private final ListPaginator<Channel> channels = new ListPaginator<Channel>(
             Channel::name, Comparator.comparing(Channel::name))
             .key("name", Channel::name)
             .key("vhost", each -> each.connection().virtualHost())
@@ -53,7 +53,7 @@ final class ConnectionRoutes {
             .key("messages_unacknowledged", each -> each.channel().unsettled())
             .key("messages_unconfirmed", each -> each.channel().parkedMessages());
 
-    private final Listing<ConsumerView> consumers = new Listing<>(
+    private final ListPaginator<ConsumerView> consumers = new ListPaginator<>(
             ConsumerView::queue,
             Comparator.comparing(ConsumerView::virtualHost)
                     .thenComparing(ConsumerView::queue)
@@ -69,53 +69,53 @@ final class ConnectionRoutes {
             .key("acknowledged", ConsumerView::settledMessages)
             .key("slow_ms", ConsumerView::slowMillis);
 
-    ConnectionRoutes(Operations broker, Survey survey, String node) {
+    ConnectionRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots, String node) {
         this.broker = broker;
-        this.survey = survey;
+        this.snapshots = snapshots;
         this.node = node;
     }
 
-    List<Route> routes() {
+    List<HttpRoute> routes() {
         return List.of(
-                Route.get("/api/connections", Role.MONITOR, "All open connections", this::all).paged(),
-                Route.get("/api/connections/{name}", Role.MONITOR, "A connection, with its channels", this::one),
-                Route.delete("/api/connections/{name}", Role.OPERATOR,
+                HttpRoute.get("/api/connections", AdminRole.MONITOR, "All open connections", this::all).paged(),
+                HttpRoute.get("/api/connections/{name}", AdminRole.MONITOR, "A connection, with its channels", this::one),
+                HttpRoute.delete("/api/connections/{name}", AdminRole.OPERATOR,
                         "Closes a connection; the X-Reason header is sent to the client", this::close),
-                Route.get("/api/connections/{name}/channels", Role.MONITOR, "The channels or sessions of a connection",
+                HttpRoute.get("/api/connections/{name}/channels", AdminRole.MONITOR, "The channels or sessions of a connection",
                         this::channelsOf),
-                Route.get("/api/vhosts/{vhost}/connections", Role.MONITOR, "The connections in a virtual host",
+                HttpRoute.get("/api/vhosts/{vhost}/connections", AdminRole.MONITOR, "The connections in a virtual host",
                         this::ofHost).paged(),
-                Route.get("/api/channels", Role.MONITOR, "All channels (AMQP 0-9-1) and sessions (AMQP 1.0)",
+                HttpRoute.get("/api/channels", AdminRole.MONITOR, "All channels (AMQP 0-9-1) and sessions (AMQP 1.0)",
                         this::allChannels).paged(),
-                Route.get("/api/channels/{name}", Role.MONITOR, "A channel or session, with its links",
+                HttpRoute.get("/api/channels/{name}", AdminRole.MONITOR, "A channel or session, with its links",
                         this::oneChannel),
-                Route.get("/api/vhosts/{vhost}/channels", Role.MONITOR, "The channels in a virtual host",
+                HttpRoute.get("/api/vhosts/{vhost}/channels", AdminRole.MONITOR, "The channels in a virtual host",
                         this::channelsOfHost).paged(),
-                Route.get("/api/consumers", Role.MONITOR, "All consumers", this::allConsumers).paged(),
-                Route.get("/api/consumers/{vhost}", Role.MONITOR, "The consumers of a virtual host's queues",
+                HttpRoute.get("/api/consumers", AdminRole.MONITOR, "All consumers", this::allConsumers).paged(),
+                HttpRoute.get("/api/consumers/{vhost}", AdminRole.MONITOR, "The consumers of a virtual host's queues",
                         this::consumersOfHost).paged());
     }
 
     // ---- connections
 
-    private List<ConnectionView> visible(Call call) {
-        return visible(call, survey.connections(call));
+    private List<ConnectionView> visible(ApiRequest call) {
+        return visible(call, snapshots.connections(call));
     }
 
-    private static List<ConnectionView> visible(Call call, List<ConnectionView> all) {
-        return all.stream().filter(each -> call.login().user().mayUse(each.virtualHost())).toList();
+    private static List<ConnectionView> visible(ApiRequest call, List<ConnectionView> all) {
+        return all.stream().filter(each -> call.login().user().canAccess(each.virtualHost())).toList();
     }
 
-    private Answer all(Call call) {
-        return connections.page(call, visible(call)).answer(this::json, Columns.of(call));
+    private ApiResponse all(ApiRequest call) {
+        return connections.page(call, visible(call)).toResponse(this::json, ColumnSelection.of(call));
     }
 
-    private Answer ofHost(Call call) {
+    private ApiResponse ofHost(ApiRequest call) {
         List<ConnectionView> found = inHost(call);
-        return connections.page(call, found).answer(this::json, Columns.of(call));
+        return connections.page(call, found).toResponse(this::json, ColumnSelection.of(call));
     }
 
-    private List<ConnectionView> inHost(Call call) {
+    private List<ConnectionView> inHost(ApiRequest call) {
         String host = call.virtualHost();
         requireHost(host);
         return visible(call).stream().filter(each -> each.virtualHost().equals(host)).toList();
@@ -123,31 +123,31 @@ final class ConnectionRoutes {
 
     private void requireHost(String host) {
         if (!broker.virtualHosts().contains(host)) {
-            throw ApiError.notFound("no vhost '" + host + "'");
+            throw ApiException.notFound("no vhost '" + host + "'");
         }
     }
 
     /** Bypasses the snapshot cache. */
-    private ConnectionView find(Call call) {
+    private ConnectionView find(ApiRequest call) {
         String name = call.path("name");
         return visible(call, call.await(broker.connections())).stream()
                 .filter(each -> each.name().equals(name))
                 .findFirst()
-                .orElseThrow(() -> ApiError.notFound("no connection '" + name + "'"));
+                .orElseThrow(() -> ApiException.notFound("no connection '" + name + "'"));
     }
 
-    private Answer one(Call call) {
+    private ApiResponse one(ApiRequest call) {
         ConnectionView connection = find(call);
         ObjectNode json = json(connection);
         ArrayNode all = json.putArray("channel_details");
         connection.details().channels().forEach(each -> all.add(json(new Channel(connection, each))));
-        return Answer.of(json);
+        return ApiResponse.of(json);
     }
 
     private ObjectNode json(ConnectionView connection) {
-        ClientDetails details = connection.details();
+        ConnectionDetails details = connection.details();
         int colon = details.peer().lastIndexOf(':');
-        ObjectNode json = Json.object()
+        ObjectNode json = ApiJson.object()
                 .put("name", connection.name())
                 .put("vhost", connection.virtualHost())
                 .put("user", connection.user())
@@ -155,8 +155,8 @@ final class ConnectionRoutes {
                 .put("protocol", connection.protocol())
                 .put("product", connection.product())
                 .put("container_id", connection.identity())
-                .put("state", Shapes.word(details.state()))
-                .put("waits_for", details.why())
+                .put("state", CommonJsonFields.lowerCase(details.state()))
+                .put("waits_for", details.blockedReason())
                 .put("peer_host", colon < 0 ? details.peer() : details.peer().substring(0, colon));
         if (colon < 0) {
             json.putNull("peer_port");
@@ -172,21 +172,21 @@ final class ConnectionRoutes {
                 .put("send_oct", details.sentBytes())
                 .put("connected_at", connection.connectedMillis())
                 .put("type", "network");
-        json.set("client_properties", Json.map(details.properties()));
+        json.set("client_properties", ApiJson.map(details.properties()));
         return json;
     }
 
-    private Answer close(Call call) {
+    private ApiResponse close(ApiRequest call) {
         ConnectionView connection = find(call);
         String reason = call.header("X-Reason");
         if (reason == null || reason.isBlank()) {
             reason = "closed by an operator";
         }
-        String told = reason.length() > LONGEST_REASON ? reason.substring(0, LONGEST_REASON) : reason;
-        if (!call.await(broker.closeConnection(call.actor(), connection.name(), told))) {
-            throw ApiError.notFound("connection '" + connection.name() + "' is already closed");
+        String truncated = reason.length() > MAX_REASON_LENGTH ? reason.substring(0, MAX_REASON_LENGTH) : reason;
+        if (!call.await(broker.closeConnection(call.actor(), connection.name(), truncated))) {
+            throw ApiException.notFound("connection '" + connection.name() + "' is already closed");
         }
-        return Answer.of(204);
+        return ApiResponse.of(204);
     }
 
     // ---- channels
@@ -197,39 +197,39 @@ final class ConnectionRoutes {
                 .toList();
     }
 
-    private Answer channelsOf(Call call) {
-        ArrayNode all = Json.array();
+    private ApiResponse channelsOf(ApiRequest call) {
+        ArrayNode all = ApiJson.array();
         channels(List.of(find(call))).forEach(each -> all.add(json(each)));
-        return Answer.of(all);
+        return ApiResponse.of(all);
     }
 
-    private Answer allChannels(Call call) {
-        return channels.page(call, channels(visible(call))).answer(this::json, Columns.of(call));
+    private ApiResponse allChannels(ApiRequest call) {
+        return channels.page(call, channels(visible(call))).toResponse(this::json, ColumnSelection.of(call));
     }
 
-    private Answer channelsOfHost(Call call) {
-        return channels.page(call, channels(inHost(call))).answer(this::json, Columns.of(call));
+    private ApiResponse channelsOfHost(ApiRequest call) {
+        return channels.page(call, channels(inHost(call))).toResponse(this::json, ColumnSelection.of(call));
     }
 
-    private Answer oneChannel(Call call) {
+    private ApiResponse oneChannel(ApiRequest call) {
         String name = call.path("name");
-        return Answer.of(channels(visible(call)).stream()
+        return ApiResponse.of(channels(visible(call)).stream()
                 .filter(each -> each.name().equals(name))
                 .findFirst()
                 .map(this::json)
-                .orElseThrow(() -> ApiError.notFound("no channel '" + name + "'")));
+                .orElseThrow(() -> ApiException.notFound("no channel '" + name + "'")));
     }
 
     private ObjectNode json(Channel each) {
-        ClientDetails.Channel channel = each.channel();
-        ObjectNode json = Json.object()
+        ConnectionDetails.Channel channel = each.channel();
+        ObjectNode json = ApiJson.object()
                 .put("name", each.name())
                 .put("number", channel.number())
                 .put("vhost", each.connection().virtualHost())
                 .put("user", each.connection().user())
                 .put("node", node)
-                .put("state", channel.waitsFor().isEmpty() ? "running" : "flow")
-                .put("waits_for", channel.waitsFor())
+                .put("state", channel.blockedOn().isEmpty() ? "running" : "flow")
+                .put("waits_for", channel.blockedOn())
                 .put("consumer_count", channel.consumers())
                 .put("messages_unacknowledged", channel.unsettled())
                 .put("messages_unconfirmed", channel.parkedMessages())
@@ -252,30 +252,30 @@ final class ConnectionRoutes {
 
     // ---- consumers
 
-    private Answer allConsumers(Call call) {
+    private ApiResponse allConsumers(ApiRequest call) {
         return consumers(call, call.visible(broker.virtualHosts()));
     }
 
-    private Answer consumersOfHost(Call call) {
+    private ApiResponse consumersOfHost(ApiRequest call) {
         String host = call.virtualHost();
         requireHost(host);
         return consumers(call, List.of(host));
     }
 
-    private Answer consumers(Call call, List<String> hosts) {
+    private ApiResponse consumers(ApiRequest call, List<String> hosts) {
         List<ConsumerView> all = call.await(broker.consumers(
                 hosts.stream().flatMap(each -> broker.queues(each).stream()).toList()));
-        return consumers.page(call, all).answer(ConnectionRoutes::json, Columns.of(call));
+        return consumers.page(call, all).toResponse(ConnectionRoutes::json, ColumnSelection.of(call));
     }
 
     static ObjectNode json(ConsumerView consumer) {
-        ObjectNode json = Json.object().put("consumer_tag", consumer.tag());
+        ObjectNode json = ApiJson.object().put("consumer_tag", consumer.tag());
         json.putObject("queue").put("name", consumer.queue()).put("vhost", consumer.virtualHost());
         json.putObject("channel_details")
                 .put("connection_name", consumer.connection())
                 .put("user", consumer.user());
-        json.put("ack_required", !consumer.settles())
-                .put("browses", consumer.browses())
+        json.put("ack_required", !consumer.autoAck())
+                .put("browses", consumer.browseOnly())
                 .put("exclusive", consumer.exclusive())
                 .put("priority", consumer.priority())
                 .put("prefetch_count", consumer.prefetch())

@@ -1,10 +1,10 @@
 package io.sluicemq.management.http;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Client.ExchangeSpec;
-import io.sluicemq.api.operate.ExchangeView;
-import io.sluicemq.api.operate.Operations;
-import io.sluicemq.api.users.Role;
+import io.sluicemq.api.BrokerSession.ExchangeSpec;
+import io.sluicemq.api.admin.ExchangeView;
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.users.AdminRole;
 import java.util.Comparator;
 import java.util.List;
 import tools.jackson.databind.node.ArrayNode;
@@ -16,9 +16,9 @@ final class ExchangeRoutes {
     private static final String ONE = "/api/exchanges/{vhost}/{name}";
     private static final String DEFAULT = "amq.default";
 
-    private final Operations broker;
+    private final BrokerAdmin broker;
 
-    private final Listing<ExchangeView> listing = new Listing<ExchangeView>(
+    private final ListPaginator<ExchangeView> listing = new ListPaginator<ExchangeView>(
             exchange -> exchange.spec().name(),
             Comparator.comparing(ExchangeView::virtualHost).thenComparing(exchange -> exchange.spec().name()))
             .key("name", exchange -> exchange.spec().name())
@@ -29,31 +29,31 @@ final class ExchangeRoutes {
             .key("internal", exchange -> exchange.spec().internal())
             .key("bindings", ExchangeView::bindings);
 
-    ExchangeRoutes(Operations broker) {
+    ExchangeRoutes(BrokerAdmin broker) {
         this.broker = broker;
     }
 
-    List<Route> routes() {
+    List<HttpRoute> routes() {
         return List.of(
-                Route.get("/api/exchanges", Role.MONITOR, "All exchanges", this::all).paged(),
-                Route.get("/api/exchanges/{vhost}", Role.MONITOR, "The exchanges of a virtual host", this::ofHost)
+                HttpRoute.get("/api/exchanges", AdminRole.MONITOR, "All exchanges", this::all).paged(),
+                HttpRoute.get("/api/exchanges/{vhost}", AdminRole.MONITOR, "The exchanges of a virtual host", this::ofHost)
                         .paged(),
-                Route.get(ONE, Role.MONITOR, "An exchange", this::one),
-                Route.put(ONE, Role.OPERATOR, "Declares an exchange",
+                HttpRoute.get(ONE, AdminRole.MONITOR, "An exchange", this::one),
+                HttpRoute.put(ONE, AdminRole.OPERATOR, "Declares an exchange",
                         "`type`, `durable` (true), `auto_delete` (false), `internal` (false), `arguments`",
                         this::declare),
-                Route.delete(ONE, Role.OPERATOR, "Deletes an exchange", this::delete)
+                HttpRoute.delete(ONE, AdminRole.OPERATOR, "Deletes an exchange", this::delete)
                         .with("if-unused", "boolean", "fail if the exchange is the source of a binding"),
-                Route.get(ONE + "/bindings/source", Role.MONITOR, "The outgoing bindings of an exchange",
+                HttpRoute.get(ONE + "/bindings/source", AdminRole.MONITOR, "The outgoing bindings of an exchange",
                         this::bindingsFrom),
-                Route.get(ONE + "/bindings/destination", Role.MONITOR, "The incoming bindings of an exchange",
+                HttpRoute.get(ONE + "/bindings/destination", AdminRole.MONITOR, "The incoming bindings of an exchange",
                         this::bindingsTo),
-                Route.post(ONE + "/publish", Role.OPERATOR, "Publishes a message",
+                HttpRoute.post(ONE + "/publish", AdminRole.OPERATOR, "Publishes a message",
                         "`routing_key`, `payload`, `payload_encoding` (string or base64), `properties`",
                         this::publish));
     }
 
-    static String named(String name) {
+    static String resolveName(String name) {
         return name.equals(DEFAULT) ? "" : name;
     }
 
@@ -61,37 +61,37 @@ final class ExchangeRoutes {
         return name.isEmpty() || name.startsWith("amq.");
     }
 
-    private static String name(Call call) {
-        return named(call.path("name"));
+    private static String name(ApiRequest call) {
+        return resolveName(call.path("name"));
     }
 
-    private ExchangeView find(Call call) {
+    private ExchangeView find(ApiRequest call) {
         return broker.exchange(call.virtualHost(), name(call))
-                .orElseThrow(() -> ApiError.notFound(
+                .orElseThrow(() -> ApiException.notFound(
                         "no exchange '" + call.path("name") + "' in vhost '" + call.path("vhost") + "'"));
     }
 
-    private Answer all(Call call) {
+    private ApiResponse all(ApiRequest call) {
         return list(call, call.visible(broker.virtualHosts()).stream()
                 .flatMap(each -> broker.exchanges(each).stream())
                 .toList());
     }
 
-    private Answer ofHost(Call call) {
+    private ApiResponse ofHost(ApiRequest call) {
         return list(call, broker.exchanges(call.virtualHost()));
     }
 
-    private Answer list(Call call, List<ExchangeView> all) {
-        return listing.page(call, all).answer(ExchangeRoutes::json, Columns.of(call));
+    private ApiResponse list(ApiRequest call, List<ExchangeView> all) {
+        return listing.page(call, all).toResponse(ExchangeRoutes::json, ColumnSelection.of(call));
     }
 
-    private Answer one(Call call) {
-        return Answer.of(json(find(call)));
+    private ApiResponse one(ApiRequest call) {
+        return ApiResponse.of(json(find(call)));
     }
 
     private static ObjectNode json(ExchangeView exchange) {
         ExchangeSpec spec = exchange.spec();
-        ObjectNode json = Json.object()
+        ObjectNode json = ApiJson.object()
                 .put("name", spec.name())
                 .put("vhost", exchange.virtualHost())
                 .put("type", spec.type())
@@ -99,15 +99,15 @@ final class ExchangeRoutes {
                 .put("auto_delete", spec.autoDelete())
                 .put("internal", spec.internal())
                 .put("bindings", exchange.bindings());
-        json.set("arguments", Json.map(spec.arguments()));
+        json.set("arguments", ApiJson.map(spec.arguments()));
         return json;
     }
 
-    private Answer declare(Call call) {
+    private ApiResponse declare(ApiRequest call) {
         String host = call.virtualHost();
-        boolean there = broker.exchange(host, name(call)).isPresent();
-        if (!there) {
-            ApiError.refuseReserved(BrokerError.Kind.EXCHANGE, name(call));
+        boolean exists = broker.exchange(host, name(call)).isPresent();
+        if (!exists) {
+            ApiException.rejectReservedName(BrokerError.Kind.EXCHANGE, name(call));
         }
         call.await(broker.declareExchange(
                 call.actor(), host,
@@ -115,37 +115,37 @@ final class ExchangeRoutes {
                         name(call), call.text("type", "direct"), call.flag("durable", true),
                         call.flag("auto_delete", false), call.flag("internal", false),
                         call.arguments("arguments"))));
-        return Answer.of(there ? 204 : 201);
+        return ApiResponse.of(exists ? 204 : 201);
     }
 
-    private Answer delete(Call call) {
+    private ApiResponse delete(ApiRequest call) {
         ExchangeView found = find(call);
         call.await(broker.deleteExchange(
                 call.actor(), found.virtualHost(), found.spec().name(), call.flag("if-unused")));
-        return Answer.of(204);
+        return ApiResponse.of(204);
     }
 
-    private Answer bindingsFrom(Call call) {
+    private ApiResponse bindingsFrom(ApiRequest call) {
         ExchangeView found = find(call);
-        ArrayNode all = Json.array();
+        ArrayNode all = ApiJson.array();
         broker.bindings(found.virtualHost()).stream()
                 .filter(binding -> binding.source().equals(found.spec().name()))
                 .forEach(binding -> all.add(BindingRoutes.json(found.virtualHost(), binding)));
-        return Answer.of(all);
+        return ApiResponse.of(all);
     }
 
-    private Answer bindingsTo(Call call) {
+    private ApiResponse bindingsTo(ApiRequest call) {
         ExchangeView found = find(call);
-        ArrayNode all = Json.array();
+        ArrayNode all = ApiJson.array();
         broker.bindingsTo(found.virtualHost(), found.spec().name(), true)
                 .forEach(binding -> all.add(BindingRoutes.json(found.virtualHost(), binding)));
-        return Answer.of(all);
+        return ApiResponse.of(all);
     }
 
-    private Answer publish(Call call) {
+    private ApiResponse publish(ApiRequest call) {
         String host = call.virtualHost();
         int reached = call.await(
-                broker.publish(call.actor(), host, MessageShapes.publication(call, name(call))));
-        return Answer.of(Json.object().put("routed", reached > 0).put("queues", reached));
+                broker.publish(call.actor(), host, MessageJsonCodec.publication(call, name(call))));
+        return ApiResponse.of(ApiJson.object().put("routed", reached > 0).put("queues", reached));
     }
 }

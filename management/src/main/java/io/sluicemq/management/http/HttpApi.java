@@ -1,13 +1,13 @@
 package io.sluicemq.management.http;
 
 import io.sluicemq.api.Authenticator.Peer;
-import io.sluicemq.api.operate.Login;
-import io.sluicemq.api.operate.Operations;
-import io.sluicemq.api.operate.Refused;
-import io.sluicemq.api.operate.ServerOperations;
-import io.sluicemq.api.users.Role;
+import io.sluicemq.api.admin.AdminLogin;
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.OperationRejectedException;
+import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.base.LogEvent;
-import io.sluicemq.base.LogLimit;
+import io.sluicemq.base.LogRateLimiter;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,46 +22,46 @@ import org.slf4j.LoggerFactory;
 public final class HttpApi {
 
     private static final Logger LOG = LoggerFactory.getLogger(HttpApi.class);
-    private static final Duration LOGIN_KNOWN_FOR = Duration.ofSeconds(30);
+    private static final Duration LOGIN_CACHE_TTL = Duration.ofSeconds(30);
 
-    private final Router router;
-    private final Logins logins;
-    private final Duration limit;
+    private final HttpRouter router;
+    private final HttpBasicAuthenticator authenticator;
+    private final Duration timeout;
     private final Supplier<List<String>> virtualHosts;
-    private final LogLimit failures = new LogLimit(TimeUnit.SECONDS.toNanos(10), 10);
+    private final LogRateLimiter failures = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 10);
 
-    /** @param limit the response timeout */
-    public HttpApi(Operations broker, ServerOperations server, List<Route> more, Duration limit) {
-        this.limit = limit;
+    /** @param timeout the response timeout */
+    public HttpApi(BrokerAdmin broker, ServerAdmin server, List<HttpRoute> extraRoutes, Duration timeout) {
+        this.timeout = timeout;
         this.virtualHosts = () -> broker.virtualHosts();
-        this.logins = new Logins(server, LOGIN_KNOWN_FOR, limit);
-        Survey survey = new Survey(broker);
-        List<Route> routes = new ArrayList<>();
+        this.authenticator = new HttpBasicAuthenticator(server, LOGIN_CACHE_TTL, timeout);
+        BrokerSnapshotCache snapshots = new BrokerSnapshotCache(broker);
+        List<HttpRoute> routes = new ArrayList<>();
         routes.addAll(new BrokerRoutes(broker, server).routes());
-        routes.addAll(new UserRoutes(broker, server.users(), logins::forget).routes());
+        routes.addAll(new UserRoutes(broker, server.users(), authenticator::clearCache).routes());
         routes.addAll(new LimitRoutes(broker, server).routes());
-        routes.addAll(new QueueRoutes(broker, survey, server.nodeName()).routes());
+        routes.addAll(new QueueRoutes(broker, snapshots, server.nodeName()).routes());
         routes.addAll(new ExchangeRoutes(broker).routes());
         routes.addAll(new BindingRoutes(broker).routes());
-        routes.addAll(new ConnectionRoutes(broker, survey, server.nodeName()).routes());
-        routes.addAll(new FlowRoutes(broker, survey, server).routes());
-        routes.addAll(new FlowMapRoutes(broker, survey).routes());
-        routes.addAll(more);
-        routes.add(OpenApi.route(server.version(), () -> router().routes()));
-        this.router = new Router(routes);
+        routes.addAll(new ConnectionRoutes(broker, snapshots, server.nodeName()).routes());
+        routes.addAll(new FlowControlRoutes(broker, snapshots, server).routes());
+        routes.addAll(new FlowMapRoutes(broker, snapshots).routes());
+        routes.addAll(extraRoutes);
+        routes.add(OpenApiGenerator.route(server.version(), () -> router().routes()));
+        this.router = new HttpRouter(routes);
     }
 
-    private Router router() {
+    private HttpRouter router() {
         return router;
     }
 
-    public List<Route> routes() {
+    public List<HttpRoute> routes() {
         return router.routes();
     }
 
     /** Invalidates cached logins. */
-    public void usersChanged() {
-        logins.forget();
+    public void onUsersChanged() {
+        authenticator.clearCache();
     }
 
     /** A request body, which is read only after authorization. */
@@ -72,7 +72,7 @@ public final class HttpApi {
         /**
          * Reads the body; may be called once.
          *
-         * @throws ApiError if the body is too large or the memory budget is exhausted
+         * @throws ApiException if the body is too large or the memory budget is exhausted
          */
         byte[] read();
     }
@@ -91,62 +91,62 @@ public final class HttpApi {
     private static final Set<String> HEALTH = Set.of("/health", "/health/");
 
     /** Handles a request, converting exceptions to error responses. */
-    public Answer answer(Request request) {
+    public ApiResponse respond(Request request) {
         try {
-            return found(request);
-        } catch (Router.MethodNotAllowed e) {
-            return e.answer();
-        } catch (ApiError e) {
-            return answer(e);
-        } catch (Refused e) {
-            return answer(ApiError.of(e.error()));
+            return dispatch(request);
+        } catch (HttpRouter.MethodNotAllowedException e) {
+            return e.toResponse();
+        } catch (ApiException e) {
+            return respond(e);
+        } catch (OperationRejectedException e) {
+            return respond(ApiException.of(e.error()));
         } catch (RuntimeException e) {
-            long times = failures.take(System.nanoTime());
+            long times = failures.tryAcquire(System.nanoTime());
             if (times > 0) {
                 LogEvent.REQUEST_FAILED.log(LOG, "Internal error in HTTP request {} {}{}", request.method(),
                         printable(request.rawPath()),
                         times == 1 ? "" : " (" + (times - 1) + " similar messages suppressed)", e);
             }
-            return Answer.error(500, "internal_error", "internal error; see the broker log");
+            return ApiResponse.error(500, "internal_error", "internal error; see the broker log");
         }
     }
 
-    private static Answer answer(ApiError error) {
-        Answer answer = error.answer();
-        return error.status() == 401 ? answer.with("WWW-Authenticate", "Basic realm=\"SluiceMQ\"") : answer;
+    private static ApiResponse respond(ApiException error) {
+        ApiResponse response = error.toResponse();
+        return error.status() == 401 ? response.withHeader("WWW-Authenticate", "Basic realm=\"SluiceMQ\"") : response;
     }
 
-    private Answer found(Request request) {
-        Router.Match match;
+    private ApiResponse dispatch(Request request) {
+        HttpRouter.Match match;
         try {
             match = router.find(request.method(), request.rawPath());
-        } catch (ApiError | Router.MethodNotAllowed e) {
+        } catch (ApiException | HttpRouter.MethodNotAllowedException e) {
             if (HEALTH.contains(request.rawPath())) {
-                throw ApiError.notFound("health checks are at /health/live and /health/ready");
+                throw ApiException.notFound("health checks are at /health/live and /health/ready");
             }
             // Do not reveal to unauthenticated clients which paths exist.
-            logins.of(request.headers().get("authorization"), request.peer());
+            authenticator.authenticate(request.headers().get("authorization"), request.peer());
             throw e;
         }
-        Route route = match.route();
-        Login login = null;
+        HttpRoute route = match.route();
+        AdminLogin login = null;
         if (!route.isOpen()) {
-            login = logins.of(request.headers().get("authorization"), request.peer());
-            if (!login.may(route.role())) {
-                throw ApiError.forbidden(lacking(login.user().name(), route.role()));
+            login = authenticator.authenticate(request.headers().get("authorization"), request.peer());
+            if (!login.hasRole(route.role())) {
+                throw ApiException.forbidden(missingRole(login.user().name(), route.role()));
             }
         }
-        SameOrigin.check(request);
+        CsrfGuard.check(request);
         // Never buffer the body of an unauthenticated request.
         Body body = login == null ? Body.NONE : request.body();
-        return route.handler().handle(new Call(
+        return route.handler().handle(new ApiRequest(
                 route, match.path(), request.query(), request.headers(), body.read(), login,
-                request.peer().address(), virtualHosts, limit));
+                request.peer().address(), virtualHosts, timeout));
     }
 
-    private static String lacking(String user, Role role) {
-        return "user '" + user + "' needs the role " + role.word() + "; an administrator can run"
-                + " 'sluicemq user alter " + user + " --role " + role.word() + "'";
+    private static String missingRole(String user, AdminRole role) {
+        return "user '" + user + "' needs the role " + role.label() + "; an administrator can run"
+                + " 'sluicemq user alter " + user + " --role " + role.label() + "'";
     }
 
     private static String printable(String path) {

@@ -11,13 +11,13 @@ import javax.net.ssl.SSLContext;
  * @param maxConnections further connections wait in the accept queue
  * @param maxRequests maximum concurrent requests; further ones wait briefly, then get a 503
  * @param maxRequestBytes maximum request body size
- * @param requestTimeLimit timeout for receiving a request, and for an idle connection
- * @param answerTimeLimit timeout for producing a response
+ * @param requestTimeout timeout for receiving a request, and for an idle connection
+ * @param responseTimeout timeout for producing a response
  * @param tls null for plain HTTP
  */
 public record HttpOptions(
-        String host, int port, int maxConnections, int maxRequests, int maxRequestBytes, Duration requestTimeLimit,
-        Duration answerTimeLimit, Tls tls) {
+        String host, int port, int maxConnections, int maxRequests, int maxRequestBytes, Duration requestTimeout,
+        Duration responseTimeout, Tls tls) {
 
     /** @param versions the enabled protocols, such as {@code TLSv1.3} */
     public record Tls(SSLContext context, List<String> versions) {
@@ -33,17 +33,17 @@ public record HttpOptions(
                 host, port, 256, 32, 8 << 20, Duration.ofSeconds(30), Duration.ofSeconds(30), null);
     }
 
-    public HttpOptions withTls(Tls spoken) {
+    public HttpOptions withTls(Tls newTls) {
         return new HttpOptions(
-                host, port, maxConnections, maxRequests, maxRequestBytes, requestTimeLimit, answerTimeLimit, spoken);
+                host, port, maxConnections, maxRequests, maxRequestBytes, requestTimeout, responseTimeout, newTls);
     }
 
     public HttpOptions withLimits(int connections, int requests, int requestBytes) {
         return new HttpOptions(
-                host, port, connections, requests, requestBytes, requestTimeLimit, answerTimeLimit, tls);
+                host, port, connections, requests, requestBytes, requestTimeout, responseTimeout, tls);
     }
 
-    public HttpOptions withTimes(Duration request, Duration answer) {
-        return new HttpOptions(host, port, maxConnections, maxRequests, maxRequestBytes, request, answer, tls);
+    public HttpOptions withTimeouts(Duration request, Duration response) {
+        return new HttpOptions(host, port, maxConnections, maxRequests, maxRequestBytes, request, response, tls);
     }
 }

@@ -52,19 +52,19 @@ import org.slf4j.LoggerFactory;
  * request sizes and transfer times.
  *
  * <p>Invariants: regardless of activity, a connection is closed if a request is not complete within
- * {@link HttpOptions#requestTimeLimit}, or the response is not read within twice that plus the response timeout. No
+ * {@link HttpOptions#requestTimeout}, or the response is not read within twice that plus the response timeout. No
  * body is buffered before its request is authorized.
  */
 public final class HttpServer implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(HttpServer.class);
     private static final int BACKLOG = 128;
-    private static final long MOST_START_MILLIS = 10_000;
-    private static final long DROPPED_BYTES = 64L << 20;
-    private static final int HEADER_BYTES = 16 << 10;
+    private static final long START_TIMEOUT_MILLIS = 10_000;
+    private static final long MAX_DISCARD_BYTES = 64L << 20;
+    private static final int MAX_HEADER_BYTES = 16 << 10;
     /** The body memory budget, as a multiple of the maximum body size. */
-    private static final int BODIES = 8;
-    private static final long PATIENCE_SECONDS = 2;
+    private static final int MAX_BUFFERED_BODIES = 8;
+    private static final long PERMIT_TIMEOUT_SECONDS = 2;
 
     private final HttpOptions options;
     private final ServerSocketChannel socket;
@@ -73,11 +73,11 @@ public final class HttpServer implements AutoCloseable {
     private volatile HttpApi api;
     private volatile Server server;
     private volatile boolean closed;
-    private final Semaphore places;
-    private final Semaphore room;
-    private final Map<Connection, Scheduler.Task> ends = new ConcurrentHashMap<>();
+    private final Semaphore requestPermits;
+    private final Semaphore bodyBudgetKib;
+    private final Map<Connection, Scheduler.Task> timeouts = new ConcurrentHashMap<>();
     /** Null for plain HTTP; guarded by this. */
-    private SslContextFactory.Server secure;
+    private SslContextFactory.Server sslFactory;
     /** Guarded by this. */
     private HttpOptions.Tls tls;
 
@@ -85,8 +85,8 @@ public final class HttpServer implements AutoCloseable {
         this.options = options;
         this.socket = socket;
         this.tls = options.tls();
-        this.places = new Semaphore(options.maxRequests());
-        this.room = new Semaphore(BODIES * kibibytes(options.maxRequestBytes()));
+        this.requestPermits = new Semaphore(options.maxRequests());
+        this.bodyBudgetKib = new Semaphore(MAX_BUFFERED_BODIES * kibibytes(options.maxRequestBytes()));
         this.starter = Thread.ofPlatform().daemon().name("sluicemq-http-start").unstarted(() -> start(routes));
     }
 
@@ -117,10 +117,10 @@ public final class HttpServer implements AutoCloseable {
     private void start(Supplier<HttpApi> routes) {
         try {
             api = routes.get();
-            Server made = made();
-            server = made;
+            Server jetty = createServer();
+            server = jetty;
             if (!closed) {
-                made.start();
+                jetty.start();
             }
         } catch (Exception e) {
             if (closed) {
@@ -140,32 +140,32 @@ public final class HttpServer implements AutoCloseable {
         }
     }
 
-    private Server made() throws IOException {
+    private Server createServer() throws IOException {
         QueuedThreadPool threads = new QueuedThreadPool(8, 2);
         threads.setName("sluicemq-http");
         threads.setDaemon(true);
         threads.setReservedThreads(0);
         threads.setVirtualThreadsExecutor(Executors.newThreadPerTaskExecutor(
                 Thread.ofVirtual().name("sluicemq-http-", 0).factory()));
-        Server made = new Server(threads);
-        ServerConnector connector = new ServerConnector(made, 1, 1, factories());
+        Server jetty = new Server(threads);
+        ServerConnector connector = new ServerConnector(jetty, 1, 1, factories());
         connector.open(socket);
-        connector.setIdleTimeout(options.requestTimeLimit().toMillis());
+        connector.setIdleTimeout(options.requestTimeout().toMillis());
         connector.setAcceptQueueSize(64);
-        connector.addBean(new Watch(connector));
-        made.addBean(new NetworkConnectionLimit(options.maxConnections(), connector));
-        made.addConnector(connector);
-        made.setHandler(new Answers());
-        made.setErrorHandler(HttpServer::unreadable);
-        return made;
+        connector.addBean(new TimeoutListener(connector));
+        jetty.addBean(new NetworkConnectionLimit(options.maxConnections(), connector));
+        jetty.addConnector(connector);
+        jetty.setHandler(new RequestHandler());
+        jetty.setErrorHandler(HttpServer::onMalformedRequest);
+        return jetty;
     }
 
     private ConnectionFactory[] factories() {
         HttpConfiguration http = new HttpConfiguration();
         http.setSendServerVersion(false);
         http.setSendXPoweredBy(false);
-        http.setRequestHeaderSize(HEADER_BYTES);
-        http.setResponseHeaderSize(HEADER_BYTES);
+        http.setRequestHeaderSize(MAX_HEADER_BYTES);
+        http.setResponseHeaderSize(MAX_HEADER_BYTES);
         // Names may contain slashes, % and control characters. This is safe: the router splits, then decodes once.
         http.setUriCompliance(UriCompliance.from(EnumSet.of(
                 UriCompliance.Violation.AMBIGUOUS_PATH_SEPARATOR, UriCompliance.Violation.AMBIGUOUS_PATH_ENCODING,
@@ -176,15 +176,15 @@ public final class HttpServer implements AutoCloseable {
             if (tls == null) {
                 return new ConnectionFactory[] {plain};
             }
-            secure = new SslContextFactory.Server();
-            speak(secure);
-            return new ConnectionFactory[] {new SslConnectionFactory(secure, plain.getProtocol()), plain};
+            sslFactory = new SslContextFactory.Server();
+            configureTls(sslFactory);
+            return new ConnectionFactory[] {new SslConnectionFactory(sslFactory, plain.getProtocol()), plain};
         }
     }
 
-    private void speak(SslContextFactory of) {
-        of.setSslContext(tls.context());
-        of.setIncludeProtocols(tls.versions().toArray(String[]::new));
+    private void configureTls(SslContextFactory factory) {
+        factory.setSslContext(tls.context());
+        factory.setIncludeProtocols(tls.versions().toArray(String[]::new));
     }
 
     /**
@@ -197,9 +197,9 @@ public final class HttpServer implements AutoCloseable {
             throw new IllegalStateException("cannot enable TLS on a running plain HTTP server");
         }
         tls = next;
-        if (secure != null) { // otherwise startup picks up the new settings
+        if (sslFactory != null) { // otherwise startup picks up the new settings
             try {
-                secure.reload(this::speak);
+                sslFactory.reload(this::configureTls);
             } catch (Exception e) {
                 throw new IllegalStateException("cannot reload the HTTP server certificate", e);
             }
@@ -212,10 +212,10 @@ public final class HttpServer implements AutoCloseable {
     }
 
     /** Invalidates cached logins. */
-    public void usersChanged() {
-        HttpApi made = api;
-        if (made != null) {
-            made.usersChanged();
+    public void onUsersChanged() {
+        HttpApi current = api;
+        if (current != null) {
+            current.onUsersChanged();
         }
     }
 
@@ -225,11 +225,11 @@ public final class HttpServer implements AutoCloseable {
         closed = true;
         close(socket);
         try {
-            starter.join(MOST_START_MILLIS);
-            Server made = server;
-            if (made != null) {
-                made.setStopTimeout(0);
-                made.stop();
+            starter.join(START_TIMEOUT_MILLIS);
+            Server jetty = server;
+            if (jetty != null) {
+                jetty.setStopTimeout(0);
+                jetty.stop();
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -240,11 +240,11 @@ public final class HttpServer implements AutoCloseable {
 
     // ---- timeouts
 
-    private final class Watch implements Connection.Listener {
+    private final class TimeoutListener implements Connection.Listener {
 
         private final ServerConnector connector;
 
-        Watch(ServerConnector connector) {
+        TimeoutListener(ServerConnector connector) {
             this.connector = connector;
         }
 
@@ -253,74 +253,74 @@ public final class HttpServer implements AutoCloseable {
             if (connection instanceof SslConnection) {
                 return; // the HTTP connection that it wraps has its own timeout
             }
-            ends.put(connection, end(connector, connection, false));
+            timeouts.put(connection, scheduleTimeout(connector, connection, false));
         }
 
         @Override
         public void onClosed(Connection connection) {
-            Scheduler.Task end = ends.remove(connection);
-            if (end != null) {
-                end.cancel();
+            Scheduler.Task timeout = timeouts.remove(connection);
+            if (timeout != null) {
+                timeout.cancel();
             }
         }
     }
 
-    private Scheduler.Task end(Connector connector, Connection connection, boolean answered) {
-        long idle = options.requestTimeLimit().toNanos();
+    private Scheduler.Task scheduleTimeout(Connector connector, Connection connection, boolean responding) {
+        long idle = options.requestTimeout().toNanos();
         return connector.getScheduler().schedule(
                 () -> connection.getEndPoint().close(),
-                answered ? 2 * idle + options.answerTimeLimit().toNanos() : idle,
+                responding ? 2 * idle + options.responseTimeout().toNanos() : idle,
                 TimeUnit.NANOSECONDS);
     }
 
-    private void is(Request request, boolean answered) {
-        ConnectionMetaData about = request.getConnectionMetaData();
-        ends.computeIfPresent(about.getConnection(), (connection, before) -> {
+    private void resetTimeout(Request request, boolean responding) {
+        ConnectionMetaData metadata = request.getConnectionMetaData();
+        timeouts.computeIfPresent(metadata.getConnection(), (connection, before) -> {
             before.cancel();
-            return end(about.getConnector(), connection, answered);
+            return scheduleTimeout(metadata.getConnector(), connection, responding);
         });
     }
 
     // ---- requests
 
-    private final class Answers extends Handler.Abstract {
+    private final class RequestHandler extends Handler.Abstract {
 
         @Override
         public boolean handle(Request request, Response response, Callback callback) throws Exception {
-            Request.addCompletionListener(request, failure -> is(request, false));
-            Arriving body = new Arriving(request);
-            Answer answer;
-            if (body.isNone()) {
-                is(request, true);
+            Request.addCompletionListener(request, failure -> resetTimeout(request, false));
+            RequestBody body = new RequestBody(request);
+            ApiResponse result;
+            if (body.isEmpty()) {
+                resetTimeout(request, true);
             }
             try {
-                body.takePlace();
-                answer = answer(request, body);
-            } catch (ApiError e) {
-                answer = e.answer();
+                body.acquirePermit();
+                result = respond(request, body);
+            } catch (ApiException e) {
+                result = e.toResponse();
             } finally {
-                body.giveBack();
+                body.release();
             }
-            send(request, response, callback, body.drop(answer));
+            send(request, response, callback, body.discard(result));
             return true;
         }
     }
 
-    private static ApiError busy(String why) {
-        return new ApiError(503, "busy", why).with("Retry-After", "1");
+    private static ApiException busy(String reason) {
+        return new ApiException(503, "busy", reason).withHeader("Retry-After", "1");
     }
 
     /** One request's body, with the permit and memory it holds. Confined to the request thread. */
-    private final class Arriving implements HttpApi.Body {
+    private final class RequestBody implements HttpApi.Body {
 
         private final Request request;
         private final long length;
         private final InputStream in;
-        private boolean placed;
-        private int taken;
+        private boolean hasPermit;
+        private int reservedKib;
         private boolean read;
 
-        Arriving(Request request) {
+        RequestBody(Request request) {
             this.request = request;
             this.length = length(request);
             this.in = Content.Source.asInputStream(request);
@@ -328,65 +328,65 @@ public final class HttpServer implements AutoCloseable {
 
         /** Returns {@code Long.MAX_VALUE} for a chunked body. */
         private long length(Request of) {
-            long said = of.getLength();
-            return said >= 0 ? said : of.getHeaders().contains(HttpHeader.TRANSFER_ENCODING) ? Long.MAX_VALUE : 0;
+            long declared = of.getLength();
+            return declared >= 0 ? declared : of.getHeaders().contains(HttpHeader.TRANSFER_ENCODING) ? Long.MAX_VALUE : 0;
         }
 
-        boolean isNone() {
+        boolean isEmpty() {
             return length == 0;
         }
 
-        void takePlace() {
+        void acquirePermit() {
             try {
-                placed = places.tryAcquire(PATIENCE_SECONDS, TimeUnit.SECONDS);
+                hasPermit = requestPermits.tryAcquire(PERMIT_TIMEOUT_SECONDS, TimeUnit.SECONDS);
             } catch (InterruptedException e) {
-                throw stops();
+                throw shuttingDown();
             }
-            if (!placed) {
+            if (!hasPermit) {
                 throw busy("too many concurrent HTTP requests");
             }
         }
 
-        private ApiError stops() {
+        private ApiException shuttingDown() {
             Thread.currentThread().interrupt();
-            return new ApiError(503, "unavailable", "the server is shutting down");
+            return new ApiException(503, "unavailable", "the server is shutting down");
         }
 
-        private void givePlaceBack() {
-            if (placed) {
-                placed = false;
-                places.release();
+        private void releasePermit() {
+            if (hasPermit) {
+                hasPermit = false;
+                requestPermits.release();
             }
         }
 
-        void giveBack() {
-            givePlaceBack();
-            room.release(taken);
-            taken = 0;
+        void release() {
+            releasePermit();
+            bodyBudgetKib.release(reservedKib);
+            reservedKib = 0;
         }
 
         @Override
         public byte[] read() {
-            if (isNone()) {
+            if (isEmpty()) {
                 return new byte[0];
             }
             if (request.getLength() > options.maxRequestBytes()) {
                 throw tooLarge();
             }
-            givePlaceBack(); // a slow upload must not block other requests
-            byte[] bytes = arrived();
-            is(request, true);
-            takePlace();
+            releasePermit(); // a slow upload must not block other requests
+            byte[] bytes = readFully();
+            resetTimeout(request, true);
+            acquirePermit();
             return bytes;
         }
 
-        private byte[] arrived() {
+        private byte[] readFully() {
             int wanted = kibibytes(Math.min(length, options.maxRequestBytes()));
             try {
-                if (!room.tryAcquire(wanted, PATIENCE_SECONDS, TimeUnit.SECONDS)) {
+                if (!bodyBudgetKib.tryAcquire(wanted, PERMIT_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
                     throw busy("memory limit for HTTP request bodies reached");
                 }
-                taken = wanted;
+                reservedKib = wanted;
                 byte[] bytes = in.readNBytes(options.maxRequestBytes() + 1);
                 if (bytes.length > options.maxRequestBytes()) {
                     throw tooLarge();
@@ -394,36 +394,36 @@ public final class HttpServer implements AutoCloseable {
                 read = true;
                 return bytes;
             } catch (InterruptedException e) {
-                throw stops();
+                throw shuttingDown();
             } catch (IOException e) {
                 LOG.debug("Failed to read an HTTP request body", e);
-                throw ApiError.badRequest("incomplete request body");
+                throw ApiException.badRequest("incomplete request body");
             }
         }
 
-        private ApiError tooLarge() {
-            return new ApiError(413, "too_large", "request body exceeds " + options.maxRequestBytes() + " bytes");
+        private ApiException tooLarge() {
+            return new ApiException(413, "too_large", "request body exceeds " + options.maxRequestBytes() + " bytes");
         }
 
         /**
          * Discards the unread body, because a client disconnected while sending would lose the response. Adds
          * {@code Connection: close} instead if the body is too long or the client awaits {@code 100 Continue}.
          */
-        Answer drop(Answer answer) throws IOException {
-            if (isNone() || read) {
-                return answer;
+        ApiResponse discard(ApiResponse result) throws IOException {
+            if (isEmpty() || read) {
+                return result;
             }
             if (!request.getHeaders().contains(HttpHeader.EXPECT)) {
                 byte[] dropped = new byte[16 << 10];
-                for (long left = DROPPED_BYTES; left > 0;) {
-                    int got = in.read(dropped);
-                    if (got < 0) {
-                        return answer;
+                for (long remaining = MAX_DISCARD_BYTES; remaining > 0;) {
+                    int count = in.read(dropped);
+                    if (count < 0) {
+                        return result;
                     }
-                    left -= got;
+                    remaining -= count;
                 }
             }
-            return answer.with("Connection", "close");
+            return result.withHeader("Connection", "close");
         }
     }
 
@@ -431,13 +431,13 @@ public final class HttpServer implements AutoCloseable {
         return (int) ((bytes + 1023) / 1024);
     }
 
-    private Answer answer(Request request, HttpApi.Body body) {
+    private ApiResponse respond(Request request, HttpApi.Body body) {
         Map<String, String> headers = new HashMap<>();
         for (HttpField field : request.getHeaders()) {
             headers.putIfAbsent(field.getName().toLowerCase(Locale.ROOT), field.getValue());
         }
-        if (!isHostKnown(headers.get("host"))) {
-            return Answer.error(421, "misdirected_request",
+        if (!isHostAllowed(headers.get("host"))) {
+            return ApiResponse.error(421, "misdirected_request",
                     "the Host header must be a loopback name because the server listens only on loopback");
         }
         Map<String, String> query = new LinkedHashMap<>();
@@ -445,9 +445,9 @@ public final class HttpServer implements AutoCloseable {
             Fields fields = Request.extractQueryParameters(request);
             fields.forEach(field -> query.putIfAbsent(field.getName(), field.getValue()));
         } catch (RuntimeException e) {
-            return Answer.error(400, "bad_request", "malformed query string");
+            return ApiResponse.error(400, "bad_request", "malformed query string");
         }
-        return api.answer(new HttpApi.Request(
+        return api.respond(new HttpApi.Request(
                 request.getMethod(), request.getHttpURI().getPath(), query, headers, body,
                 peer(request.getConnectionMetaData().getRemoteSocketAddress())));
     }
@@ -464,7 +464,7 @@ public final class HttpServer implements AutoCloseable {
     }
 
     /** Prevents DNS rebinding: a server bound to loopback accepts only loopback host names. */
-    private boolean isHostKnown(String host) {
+    private boolean isHostAllowed(String host) {
         if (!isLoopback(options.host())) {
             return true;
         }
@@ -482,29 +482,29 @@ public final class HttpServer implements AutoCloseable {
     }
 
     /** Reports Jetty's own errors, such as oversized headers, in the API's error format. */
-    private static boolean unreadable(Request request, Response response, Callback callback) {
+    private static boolean onMalformedRequest(Request request, Response response, Callback callback) {
         int status = response.getStatus() >= 400 ? response.getStatus() : 400;
-        send(request, response, callback, Answer.error(
+        send(request, response, callback, ApiResponse.error(
                 status, status >= 500 ? "internal_error" : "bad_request", HttpStatus.getMessage(status)));
         return true;
     }
 
-    private static void send(Request request, Response response, Callback callback, Answer answer) {
-        response.setStatus(answer.status());
+    private static void send(Request request, Response response, Callback callback, ApiResponse result) {
+        response.setStatus(result.status());
         var headers = response.getHeaders();
         headers.put("X-Content-Type-Options", "nosniff");
         headers.put("X-Frame-Options", "DENY");
         headers.put("Referrer-Policy", "no-referrer");
         headers.put("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'");
         headers.put("Cache-Control", "no-store");
-        if (answer.contentType() != null) {
-            headers.put("Content-Type", answer.contentType());
+        if (result.contentType() != null) {
+            headers.put("Content-Type", result.contentType());
         }
-        answer.headers().forEach(headers::put);
-        if (answer.status() != 204) {
-            headers.put("Content-Length", answer.body().length);
+        result.headers().forEach(headers::put);
+        if (result.status() != 204) {
+            headers.put("Content-Length", result.body().length);
         }
-        boolean bodiless = request.getMethod().equals("HEAD") || answer.body().length == 0;
-        response.write(true, bodiless ? null : ByteBuffer.wrap(answer.body()), callback);
+        boolean bodiless = request.getMethod().equals("HEAD") || result.body().length == 0;
+        response.write(true, bodiless ? null : ByteBuffer.wrap(result.body()), callback);
     }
 }

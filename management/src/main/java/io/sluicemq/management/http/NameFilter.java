@@ -30,13 +30,13 @@ final class NameFilter implements Predicate<String> {
             return new NameFilter(name == null ? null : name.toLowerCase(Locale.ROOT), null);
         }
         if (name.length() > LONGEST_EXPRESSION) {
-            throw ApiError.badRequest("name is longer than an expression may be, " + LONGEST_EXPRESSION
+            throw ApiException.badRequest("name is longer than an expression may be, " + LONGEST_EXPRESSION
                     + " characters");
         }
         try {
             return new NameFilter(null, Pattern.compile(name));
         } catch (PatternSyntaxException e) {
-            throw ApiError.badRequest("name is no regular expression: " + e.getDescription());
+            throw ApiException.badRequest("name is no regular expression: " + e.getDescription());
         }
     }
 
@@ -53,8 +53,8 @@ final class NameFilter implements Predicate<String> {
         return part == null || name.toLowerCase(Locale.ROOT).contains(part);
     }
 
-    private static ApiError tooMuch() {
-        return ApiError.badRequest("the regular expression takes too much work");
+    private static ApiException tooMuch() {
+        return ApiException.badRequest("the regular expression takes too much work");
     }
 
     /** The text at hand, which counts the looks at it, of all texts together. */

@@ -1,11 +1,11 @@
 package io.sluicemq.management.http;
 
-import io.sluicemq.api.operate.Operations;
+import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.users.PermissionPatterns;
-import io.sluicemq.api.users.Role;
+import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserChange;
 import io.sluicemq.api.users.UserDirectory;
-import io.sluicemq.api.users.UserRefused;
+import io.sluicemq.api.users.UserChangeException;
 import io.sluicemq.api.users.UserView;
 import java.util.ArrayList;
 import java.util.List;
@@ -25,89 +25,89 @@ final class UserRoutes {
     private static final PermissionPatterns ALL =
             new PermissionPatterns(List.of("#"), List.of("#"), List.of("#"));
 
-    private final Operations broker;
+    private final BrokerAdmin broker;
     private final UserDirectory users;
     private final Runnable changed;
 
     /** @param changed called after each modification */
-    UserRoutes(Operations broker, UserDirectory users, Runnable changed) {
+    UserRoutes(BrokerAdmin broker, UserDirectory users, Runnable changed) {
         this.broker = broker;
         this.users = users;
         this.changed = changed;
     }
 
-    List<Route> routes() {
+    List<HttpRoute> routes() {
         return List.of(
-                Route.get("/api/users", Role.ADMINISTRATOR, "All users", this::all),
-                Route.get(USER, Role.ADMINISTRATOR, "A user", this::one),
-                Route.put(USER, Role.ADMINISTRATOR, "Creates or updates a user",
+                HttpRoute.get("/api/users", AdminRole.ADMINISTRATOR, "All users", this::all),
+                HttpRoute.get(USER, AdminRole.ADMINISTRATOR, "A user", this::one),
+                HttpRoute.put(USER, AdminRole.ADMINISTRATOR, "Creates or updates a user",
                         "`password`, `tags` (monitor, operator or administrator; empty for none), `loopback_only`",
                         this::put),
-                Route.delete(USER, Role.ADMINISTRATOR, "Removes a user", this::delete),
-                Route.get(USER + "/permissions", Role.ADMINISTRATOR, "The permissions of a user", this::ofUser),
-                Route.get("/api/permissions", Role.ADMINISTRATOR, "All permissions", this::permissions),
-                Route.get(PERMISSION, Role.ADMINISTRATOR, "A user's permissions in a vhost", this::permission),
-                Route.put(PERMISSION, Role.ADMINISTRATOR, "Sets a user's permissions in a vhost",
+                HttpRoute.delete(USER, AdminRole.ADMINISTRATOR, "Removes a user", this::delete),
+                HttpRoute.get(USER + "/permissions", AdminRole.ADMINISTRATOR, "The permissions of a user", this::ofUser),
+                HttpRoute.get("/api/permissions", AdminRole.ADMINISTRATOR, "All permissions", this::permissions),
+                HttpRoute.get(PERMISSION, AdminRole.ADMINISTRATOR, "A user's permissions in a vhost", this::permission),
+                HttpRoute.put(PERMISSION, AdminRole.ADMINISTRATOR, "Sets a user's permissions in a vhost",
                 "`configure`, `write`, `read`: regular expressions that match resource names", this::grant),
-                Route.delete(PERMISSION, Role.ADMINISTRATOR, "Revokes all permissions in a vhost", this::revoke));
+                HttpRoute.delete(PERMISSION, AdminRole.ADMINISTRATOR, "Revokes all permissions in a vhost", this::revoke));
     }
 
-    private static String by(Call call) {
+    private static String by(ApiRequest call) {
         return call.login().user().name() + " (" + call.actor().peer() + ")";
     }
 
-    private UserView find(Call call) {
+    private UserView find(ApiRequest call) {
         return users.find(call.path("name"))
-                .orElseThrow(() -> ApiError.notFound("no user '" + call.path("name") + "'"));
+                .orElseThrow(() -> ApiException.notFound("no user '" + call.path("name") + "'"));
     }
 
-    private Answer change(Runnable change, int status) {
+    private ApiResponse change(Runnable change, int status) {
         try {
             change.run();
-        } catch (UserRefused e) {
+        } catch (UserChangeException e) {
             throw switch (e.reason()) {
-                case NOT_FOUND -> ApiError.notFound(e.getMessage());
-                case INVALID -> ApiError.badRequest(e.getMessage());
-                case EXISTS, NOT_CHANGEABLE -> new ApiError(409, "conflict", e.getMessage());
+                case NOT_FOUND -> ApiException.notFound(e.getMessage());
+                case INVALID -> ApiException.badRequest(e.getMessage());
+                case EXISTS, NOT_CHANGEABLE -> new ApiException(409, "conflict", e.getMessage());
             };
         }
         changed.run();
-        return Answer.of(status);
+        return ApiResponse.of(status);
     }
 
     // ---- users
 
-    private Answer all(Call call) {
-        ArrayNode all = Json.array();
+    private ApiResponse all(ApiRequest call) {
+        ArrayNode all = ApiJson.array();
         users.list().forEach(user -> all.add(json(user)));
-        return Answer.of(all);
+        return ApiResponse.of(all);
     }
 
-    private Answer one(Call call) {
-        return Answer.of(json(find(call)));
+    private ApiResponse one(ApiRequest call) {
+        return ApiResponse.of(json(find(call)));
     }
 
     private static ObjectNode json(UserView user) {
-        ObjectNode json = Json.object().put("name", user.name());
+        ObjectNode json = ApiJson.object().put("name", user.name());
         ArrayNode tags = json.putArray("tags");
-        user.role().ifPresent(role -> tags.add(Shapes.word(role)));
+        user.role().ifPresent(role -> tags.add(CommonJsonFields.lowerCase(role)));
         return json.put("loopback_only", user.loopbackOnly())
                 .put("has_password", user.hasPassword())
                 .put("changeable", user.changeable());
     }
 
-    private Answer put(Call call) {
-        boolean there = users.find(call.path("name")).isPresent();
+    private ApiResponse put(ApiRequest call) {
+        boolean exists = users.find(call.path("name")).isPresent();
         String password = call.text("password", null);
         JsonNode loopback = call.json().path("loopback_only");
         UserChange change = new UserChange(
                 password == null ? null : Optional.of(password), role(call.json().path("tags")),
                 loopback.isMissingNode() ? null : (Boolean) call.flag("loopback_only", false));
-        return change(() -> users.put(call.path("name"), change, by(call)), there ? 204 : 201);
+        return change(() -> users.put(call.path("name"), change, by(call)), exists ? 204 : 201);
     }
 
     /** Returns the highest role among the tags, accepting RabbitMQ's names; null if the field is absent. */
-    private static Optional<Role> role(JsonNode tags) {
+    private static Optional<AdminRole> role(JsonNode tags) {
         if (tags.isMissingNode()) {
             return null;
         }
@@ -117,14 +117,14 @@ final class UserRoutes {
         } else {
             names.addAll(List.of(tags.asString("").split(",")));
         }
-        Role highest = null;
+        AdminRole highest = null;
         for (String name : names) {
-            Role role = switch (name.strip().toLowerCase(Locale.ROOT)) {
-                case "administrator" -> Role.ADMINISTRATOR;
-                case "operator", "management", "policymaker" -> Role.OPERATOR;
-                case "monitor", "monitoring" -> Role.MONITOR;
+            AdminRole role = switch (name.strip().toLowerCase(Locale.ROOT)) {
+                case "administrator" -> AdminRole.ADMINISTRATOR;
+                case "operator", "management", "policymaker" -> AdminRole.OPERATOR;
+                case "monitor", "monitoring" -> AdminRole.MONITOR;
                 case "" -> null;
-                default -> throw ApiError.badRequest(
+                default -> throw ApiException.badRequest(
                         "unknown user tag '" + name.strip() + "': expected monitor, operator or administrator");
             };
             if (role != null && (highest == null || role.includes(highest))) {
@@ -134,7 +134,7 @@ final class UserRoutes {
         return Optional.ofNullable(highest);
     }
 
-    private Answer delete(Call call) {
+    private ApiResponse delete(ApiRequest call) {
         find(call);
         return change(() -> users.remove(call.path("name"), by(call)), 204);
     }
@@ -153,7 +153,7 @@ final class UserRoutes {
     }
 
     private ObjectNode json(String user, String host, PermissionPatterns patterns) {
-        return Json.object()
+        return ApiJson.object()
                 .put("user", user)
                 .put("vhost", host)
                 .put("configure", regex(patterns.configure()))
@@ -165,34 +165,34 @@ final class UserRoutes {
         return patterns.equals(List.of("#")) ? ".*" : users.regex(patterns);
     }
 
-    private Answer ofUser(Call call) {
-        return Answer.of(Json.array().addAll(permissionsOf(find(call))));
+    private ApiResponse ofUser(ApiRequest call) {
+        return ApiResponse.of(ApiJson.array().addAll(permissionsOf(find(call))));
     }
 
-    private Answer permissions(Call call) {
-        ArrayNode all = Json.array();
+    private ApiResponse permissions(ApiRequest call) {
+        ArrayNode all = ApiJson.array();
         users.list().forEach(user -> all.addAll(permissionsOf(user)));
-        return Answer.of(all);
+        return ApiResponse.of(all);
     }
 
-    private Answer permission(Call call) {
-        return Answer.of(permissionsOf(find(call)).stream()
+    private ApiResponse permission(ApiRequest call) {
+        return ApiResponse.of(permissionsOf(find(call)).stream()
                 .filter(each -> each.path("vhost").asString().equals(call.path("vhost")))
                 .findFirst()
-                .orElseThrow(() -> ApiError.notFound(
+                .orElseThrow(() -> ApiException.notFound(
                         "user '" + call.path("name") + "' has no permissions in vhost '" + call.path("vhost") + "'")));
     }
 
-    private Answer grant(Call call) {
+    private ApiResponse grant(ApiRequest call) {
         String host = call.path("vhost");
         if (!broker.virtualHosts().contains(host)) {
-            throw ApiError.notFound("no vhost '" + host + "'");
+            throw ApiException.notFound("no vhost '" + host + "'");
         }
         UserView user = find(call);
-        boolean there = user.permissions().map(Map::keySet).map(hosts -> hosts.contains(host)).orElse(true);
+        boolean exists = user.permissions().map(Map::keySet).map(hosts -> hosts.contains(host)).orElse(true);
         PermissionPatterns patterns = new PermissionPatterns(
                 patterns(call.text("configure")), patterns(call.text("write")), patterns(call.text("read")));
-        return change(() -> users.grant(user.name(), host, patterns, by(call)), there ? 204 : 201);
+        return change(() -> users.grant(user.name(), host, patterns, by(call)), exists ? 204 : 201);
     }
 
     /** Converts a RabbitMQ permission expression to patterns; an empty list matches nothing. */
@@ -204,7 +204,7 @@ final class UserRoutes {
         };
     }
 
-    private Answer revoke(Call call) {
+    private ApiResponse revoke(ApiRequest call) {
         find(call);
         return change(() -> users.revoke(call.path("name"), call.path("vhost"), by(call)), 204);
     }

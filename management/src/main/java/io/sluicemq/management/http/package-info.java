@@ -1,5 +1,5 @@
 /**
  * The HTTP management API: server, route table and handlers. It accesses the broker only through
- * {@link io.sluicemq.api.operate.Operations} and {@link io.sluicemq.api.operate.ServerOperations}.
+ * {@link io.sluicemq.api.admin.BrokerAdmin} and {@link io.sluicemq.api.admin.ServerAdmin}.
  */
 package io.sluicemq.management.http;

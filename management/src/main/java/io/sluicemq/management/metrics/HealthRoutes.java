@@ -1,13 +1,13 @@
 package io.sluicemq.management.metrics;
 
-import io.sluicemq.api.operate.Obstacle;
-import io.sluicemq.api.operate.Operations;
-import io.sluicemq.api.operate.ServerOperations;
-import io.sluicemq.api.operate.ShortageView;
-import io.sluicemq.management.http.Answer;
-import io.sluicemq.management.http.Call;
-import io.sluicemq.management.http.Json;
-import io.sluicemq.management.http.Route;
+import io.sluicemq.api.admin.NotReadyReason;
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.admin.ResourceAlarmView;
+import io.sluicemq.management.http.ApiResponse;
+import io.sluicemq.management.http.ApiRequest;
+import io.sluicemq.management.http.ApiJson;
+import io.sluicemq.management.http.HttpRoute;
 import java.time.Duration;
 import java.util.EnumSet;
 import java.util.List;
@@ -25,62 +25,62 @@ import tools.jackson.databind.node.ObjectNode;
 /** The unauthenticated {@code /health/live} and {@code /health/ready} probes. Handlers may block. */
 public final class HealthRoutes {
 
-    private final Operations broker;
-    private final ServerOperations server;
-    private final Duration patience;
+    private final BrokerAdmin broker;
+    private final ServerAdmin server;
+    private final Duration timeout;
 
     /** Creates the probes. An event loop that does not respond within {@code timeout} is reported as stuck. */
-    public HealthRoutes(Operations broker, ServerOperations server, Duration patience) {
+    public HealthRoutes(BrokerAdmin broker, ServerAdmin server, Duration timeout) {
         this.broker = broker;
         this.server = server;
-        this.patience = patience;
+        this.timeout = timeout;
     }
 
-    public List<Route> routes() {
+    public List<HttpRoute> routes() {
         return List.of(
-                Route.open("/health/live", "200 if all event loops respond in time, else 503", this::live),
-                Route.open(
+                HttpRoute.open("/health/live", "200 if all event loops respond in time, else 503", this::live),
+                HttpRoute.open(
                         "/health/ready",
                         "200 if the broker accepts messages, else 503 with the reasons", this::ready));
     }
 
-    private Answer live(Call call) {
-        boolean answers = inTime(() -> broker.answering().thenApply(nothing -> true)).isPresent();
-        return answers
-                ? Answer.of(Json.object().put("status", "live"))
-                : answer("stuck", EnumSet.of(Obstacle.LOOPS_STUCK));
+    private ApiResponse live(ApiRequest call) {
+        boolean responsive = await(() -> broker.pingLoops().thenApply(nothing -> true)).isPresent();
+        return responsive
+                ? ApiResponse.of(ApiJson.object().put("status", "live"))
+                : unavailable("stuck", EnumSet.of(NotReadyReason.LOOPS_STUCK));
     }
 
-    private Answer ready(Call call) {
-        Set<Obstacle> obstacles = EnumSet.noneOf(Obstacle.class);
-        obstacles.addAll(server.obstacles());
-        if (!obstacles.contains(Obstacle.STOPPING)) {
-            Optional<Optional<ShortageView>> shortage =
-                    inTime(() -> broker.answering().thenCompose(nothing -> broker.shortage()));
-            if (shortage.isEmpty()) {
-                obstacles.add(Obstacle.LOOPS_STUCK);
-            } else if (shortage.get().isPresent() && obstacles.isEmpty()) {
-                obstacles.add(Obstacle.MEMORY_SHORTAGE);
+    private ApiResponse ready(ApiRequest call) {
+        Set<NotReadyReason> causes = EnumSet.noneOf(NotReadyReason.class);
+        causes.addAll(server.notReadyReasons());
+        if (!causes.contains(NotReadyReason.STOPPING)) {
+            Optional<Optional<ResourceAlarmView>> alarm =
+                    await(() -> broker.pingLoops().thenCompose(nothing -> broker.resourceAlarm()));
+            if (alarm.isEmpty()) {
+                causes.add(NotReadyReason.LOOPS_STUCK);
+            } else if (alarm.get().isPresent() && causes.isEmpty()) {
+                causes.add(NotReadyReason.MEMORY_SHORTAGE);
             }
         }
-        return obstacles.isEmpty() ? Answer.of(Json.object().put("status", "ready")) : answer("not ready", obstacles);
+        return causes.isEmpty() ? ApiResponse.of(ApiJson.object().put("status", "ready")) : unavailable("not ready", causes);
     }
 
-    private static Answer answer(String status, Set<Obstacle> obstacles) {
-        ObjectNode json = Json.object().put("status", status);
+    private static ApiResponse unavailable(String status, Set<NotReadyReason> causes) {
+        ObjectNode json = ApiJson.object().put("status", status);
         var reasons = json.putArray("reasons");
-        for (Obstacle each : obstacles) {
+        for (NotReadyReason each : causes) {
             reasons.addObject()
                     .put("reason", each.name().toLowerCase(Locale.ROOT).replace('_', '-'))
-                    .put("text", each.words());
+                    .put("text", each.description());
         }
-        return Answer.of(503, json);
+        return ApiResponse.of(503, json);
     }
 
     /** Returns the result, or empty on timeout or if the event loops have stopped. */
-    private <T> Optional<T> inTime(Supplier<CompletableFuture<T>> question) {
+    private <T> Optional<T> await(Supplier<CompletableFuture<T>> query) {
         try {
-            return Optional.of(question.get().get(patience.toNanos(), TimeUnit.NANOSECONDS));
+            return Optional.of(query.get().get(timeout.toNanos(), TimeUnit.NANOSECONDS));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return Optional.empty();

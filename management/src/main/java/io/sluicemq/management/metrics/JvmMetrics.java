@@ -15,13 +15,13 @@ import io.prometheus.metrics.model.snapshots.MetricSnapshots;
 final class JvmMetrics implements AutoCloseable {
 
     private PrometheusMeterRegistry registry;
-    private JvmGcMetrics collections;
+    private JvmGcMetrics gcMetrics;
 
     synchronized MetricSnapshots scrape() {
         if (registry == null) {
             registry = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
-            collections = new JvmGcMetrics();
-            collections.bindTo(registry);
+            gcMetrics = new JvmGcMetrics();
+            gcMetrics.bindTo(registry);
             new JvmMemoryMetrics().bindTo(registry);
             new JvmThreadMetrics().bindTo(registry);
             new ClassLoaderMetrics().bindTo(registry);
@@ -35,7 +35,7 @@ final class JvmMetrics implements AutoCloseable {
     @Override
     public synchronized void close() {
         if (registry != null) {
-            collections.close();
+            gcMetrics.close();
             registry.close();
         }
     }

@@ -1,43 +1,43 @@
 package io.sluicemq.management.metrics;
 
-import io.sluicemq.api.operate.Operations;
-import io.sluicemq.api.operate.ServerOperations;
-import io.sluicemq.api.users.Role;
-import io.sluicemq.management.http.Answer;
-import io.sluicemq.management.http.ApiError;
-import io.sluicemq.management.http.Call;
-import io.sluicemq.management.http.Route;
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.management.http.ApiResponse;
+import io.sluicemq.management.http.ApiException;
+import io.sluicemq.management.http.ApiRequest;
+import io.sluicemq.management.http.HttpRoute;
 import java.util.List;
 
 /** The {@code /metrics} endpoint. The handler is thread-safe and may block. */
 public final class MetricsRoutes implements AutoCloseable {
 
-    private final Operations broker;
+    private final BrokerAdmin broker;
     private final MetricsOptions options;
-    private final Gatherer gatherer;
+    private final MetricsScrapeCache cache;
     private final JvmMetrics jvm = new JvmMetrics();
 
-    public MetricsRoutes(Operations broker, ServerOperations server, MetricsOptions options) {
+    public MetricsRoutes(BrokerAdmin broker, ServerAdmin server, MetricsOptions options) {
         this.broker = broker;
         this.options = options;
-        this.gatherer = new Gatherer(broker, server, options);
+        this.cache = new MetricsScrapeCache(broker, server, options);
     }
 
-    public List<Route> routes() {
+    public List<HttpRoute> routes() {
         String summary = "Metrics in the Prometheus or OpenMetrics text format, depending on the Accept header";
         return List.of(options.open()
-                ? Route.open("/metrics", summary, this::metrics)
-                : Route.get("/metrics", Role.MONITOR, summary, this::metrics));
+                ? HttpRoute.open("/metrics", summary, this::metrics)
+                : HttpRoute.get("/metrics", AdminRole.MONITOR, summary, this::metrics));
     }
 
-    private Answer metrics(Call call) {
-        if (!options.open() && !broker.virtualHosts().stream().allMatch(call.login().user()::mayUse)) {
-            throw ApiError.forbidden("metrics require access to all virtual hosts, which user '"
+    private ApiResponse metrics(ApiRequest call) {
+        if (!options.open() && !broker.virtualHosts().stream().allMatch(call.login().user()::canAccess)) {
+            throw ApiException.forbidden("metrics require access to all virtual hosts, which user '"
                     + call.login().user().name() + "' does not have");
         }
-        Exposition format = Exposition.accepted(call.header("accept"));
-        Gathered gathered = call.await(gatherer.gather());
-        return Answer.of(format.contentType(), format.bytes(gathered, jvm.scrape()));
+        PrometheusWriter format = PrometheusWriter.forAcceptHeader(call.header("accept"));
+        MetricsScrapeData data = call.await(cache.get());
+        return ApiResponse.of(format.contentType(), format.write(data, jvm.scrape()));
     }
 
     @Override

@@ -2,7 +2,7 @@ package io.sluicemq.management.console;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.management.http.Route;
+import io.sluicemq.management.http.HttpRoute;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -23,18 +23,18 @@ class ConsoleFilesTest {
         try (Stream<Path> files = Files.walk(SOURCES)) {
             assertThat(files.filter(Files::isRegularFile).map(each -> SOURCES.relativize(each).toString()))
                     .containsExactlyInAnyOrderElementsOf(
-                            Stream.concat(Stream.of(Console.INDEX), Console.FILES.stream()).toList());
+                            Stream.concat(Stream.of(ConsoleRoutes.INDEX), ConsoleRoutes.FILES.stream()).toList());
         }
-        assertThat(Console.routes()).extracting(Route::path).contains("/", "/console/app.js").doesNotHaveDuplicates();
+        assertThat(ConsoleRoutes.routes()).extracting(HttpRoute::path).contains("/", "/console/app.js").doesNotHaveDuplicates();
     }
 
     @Test
     void shouldResolveAllImports() {
-        for (String name : Console.FILES.stream().filter(each -> each.endsWith(".js")).toList()) {
+        for (String name : ConsoleRoutes.FILES.stream().filter(each -> each.endsWith(".js")).toList()) {
             Matcher imports = IMPORT.matcher(text(name));
             while (imports.find()) {
                 Path imported = Path.of(name).resolveSibling(imports.group(1)).normalize();
-                assertThat(Console.FILES).as(name).contains(imported.toString());
+                assertThat(ConsoleRoutes.FILES).as(name).contains(imported.toString());
             }
         }
     }
@@ -42,13 +42,13 @@ class ConsoleFilesTest {
     /** The Content Security Policy forbids inline code and string-to-markup conversion. */
     @Test
     void shouldComplyWithContentSecurityPolicy() {
-        for (String name : Console.FILES) {
+        for (String name : ConsoleRoutes.FILES) {
             assertThat(text(name)).as(name)
                     .doesNotContain("innerHTML", "outerHTML", "insertAdjacentHTML", "document.write", "eval(",
                             "DOMParser")
                     .doesNotContainPattern("https?://(?!www\\.w3\\.org/2000/svg)");
         }
-        assertThat(text(Console.INDEX)).doesNotContain("<style", "style=", " on", "<script>");
+        assertThat(text(ConsoleRoutes.INDEX)).doesNotContain("<style", "style=", " on", "<script>");
     }
 
     private static String text(String name) {
@@ -59,9 +59,9 @@ class ConsoleFilesTest {
     void shouldMatchEtags() {
         StaticFile file = StaticFile.read("app.js");
 
-        assertThat(file.tag()).matches("\"[\\w-]{16}\"").isEqualTo(StaticFile.read("app.js").tag());
-        assertThat(List.of("*", file.tag(), "W/" + file.tag(), "\"x\", " + file.tag())).allMatch(file::isNamedBy);
-        assertThat(file.isNamedBy("\"x\"")).isFalse();
-        assertThat(file.isNamedBy(null)).isFalse();
+        assertThat(file.etag()).matches("\"[\\w-]{16}\"").isEqualTo(StaticFile.read("app.js").etag());
+        assertThat(List.of("*", file.etag(), "W/" + file.etag(), "\"x\", " + file.etag())).allMatch(file::matches);
+        assertThat(file.matches("\"x\"")).isFalse();
+        assertThat(file.matches(null)).isFalse();
     }
 }

@@ -21,17 +21,17 @@ class NameFilterTest {
         NameFilter filter = NameFilter.of("^o.*s$", true);
         assertThat(filter.test("orders")).isTrue();
         assertThat(filter.test("order")).isFalse();
-        assertThatThrownBy(() -> NameFilter.of("(", true)).isInstanceOf(ApiError.class);
-        assertThatThrownBy(() -> NameFilter.of("a".repeat(201), true)).isInstanceOf(ApiError.class);
+        assertThatThrownBy(() -> NameFilter.of("(", true)).isInstanceOf(ApiException.class);
+        assertThatThrownBy(() -> NameFilter.of("a".repeat(201), true)).isInstanceOf(ApiException.class);
     }
 
     @Test
     void shouldEndAnExpressionThatWouldNeverEnd() {
         // A reference backwards keeps the JVM from remembering what it has tried.
         assertThatThrownBy(() -> NameFilter.of("(a|aa|aaa)+(a+)+\\2!", true).test("a".repeat(200)))
-                .isInstanceOf(ApiError.class)
+                .isInstanceOf(ApiException.class)
                 .hasMessage("the regular expression takes too much work");
         assertThatThrownBy(() -> NameFilter.of("(x|y|.)*!", true).test("xy".repeat(100_000)))
-                .as("one that takes too much of the stack").isInstanceOf(ApiError.class);
+                .as("one that takes too much of the stack").isInstanceOf(ApiException.class);
     }
 }

@@ -41,13 +41,13 @@ class MetricsDocsTest {
                 .toList();
 
         assertThat(named).hasSizeGreaterThan(10);
-        assertThat(ScrapedNames.ofJvm()).containsAll(named);
+        assertThat(ExportedMetricNames.ofJvm()).containsAll(named);
     }
 
     @Test
     void shouldHaveUniqueNamesWithUnits() {
         Set<String> names = new HashSet<>();
-        for (Metric metric : BrokerMetrics.ALL) {
+        for (MetricDefinition metric : BrokerMetrics.ALL) {
             assertThat(names.add(metric.baseName())).as(metric.name()).isTrue();
             assertThat(metric.name()).matches("sluicemq_[a-z]+(_[a-z]+)*");
             assertThat(metric.help()).endsWith(".");

@@ -11,19 +11,19 @@ final class MetricsReference {
     private MetricsReference() {}
 
     static Path file(String path) {
-        Path folder = Path.of("").toAbsolutePath();
-        while (folder != null && !Files.isDirectory(folder.resolve("docs"))) {
-            folder = folder.getParent();
+        Path directory = Path.of("").toAbsolutePath();
+        while (directory != null && !Files.isDirectory(directory.resolve("docs"))) {
+            directory = directory.getParent();
         }
-        if (folder == null) {
+        if (directory == null) {
             throw new IllegalStateException("docs directory not found");
         }
-        return folder.resolve(path);
+        return directory.resolve(path);
     }
 
     static String table() {
         StringBuilder table = new StringBuilder("| Metric | Type | Labels | Description |\n| --- | --- | --- | --- |\n");
-        for (Metric metric : BrokerMetrics.ALL) {
+        for (MetricDefinition metric : BrokerMetrics.ALL) {
             table.append("| `").append(metric.name()).append("` | ")
                     .append(metric.type().name().toLowerCase(Locale.ROOT)).append(" | ")
                     .append(metric.labels().stream().map(label -> "`" + label + "`").collect(Collectors.joining(", ")))

@@ -1,6 +1,6 @@
 package io.sluicemq.server.config;
 
-import io.sluicemq.base.option.Problem;
+import io.sluicemq.base.option.ConfigProblem;
 import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -10,22 +10,22 @@ public final class ConfigException extends Exception {
 
     private static final long serialVersionUID = 1L;
 
-    private final transient List<Problem> problems;
+    private final transient List<ConfigProblem> problems;
 
-    public ConfigException(List<Problem> problems) {
-        super(sorted(problems).stream().map(Problem::toString).collect(Collectors.joining(System.lineSeparator())));
+    public ConfigException(List<ConfigProblem> problems) {
+        super(sorted(problems).stream().map(ConfigProblem::toString).collect(Collectors.joining(System.lineSeparator())));
         this.problems = sorted(problems);
     }
 
-    private static List<Problem> sorted(List<Problem> problems) {
-        Comparator<Problem> byPlace = Comparator.comparingInt(problem -> problem.place().line());
+    private static List<ConfigProblem> sorted(List<ConfigProblem> problems) {
+        Comparator<ConfigProblem> byPlace = Comparator.comparingInt(problem -> problem.location().line());
         return problems.stream()
-                .sorted(byPlace.thenComparingInt(problem -> problem.place().column()))
+                .sorted(byPlace.thenComparingInt(problem -> problem.location().column()))
                 .toList();
     }
 
     /** The problems in file order. Empty after deserialization; the message still lists them. */
-    public List<Problem> problems() {
+    public List<ConfigProblem> problems() {
         return problems == null ? List.of() : problems;
     }
 }

@@ -1,38 +1,38 @@
 package io.sluicemq.server.config;
 
 import io.sluicemq.base.option.HostPort;
-import io.sluicemq.base.option.Settings;
+import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.management.metrics.MetricsOptions;
-import io.sluicemq.server.config.HttpSection.MetricsAccess;
-import io.sluicemq.transport.Tls;
+import io.sluicemq.server.config.HttpConfigKeys.MetricsAccess;
+import io.sluicemq.transport.TlsServerContext;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
 
-/** The values of {@link HttpSection#HTTP}. Sizes are in bytes; {@code tls} is null for plain HTTP. */
+/** The values of {@link HttpConfigKeys#HTTP}. Sizes are in bytes; {@code tls} is null for plain HTTP. */
 public record HttpConfig(
-        boolean enabled, HostPort address, int maxConnections, int maxRequestSize, Duration requestTimeLimit,
+        boolean enabled, HostPort address, int maxConnections, int maxRequestSize, Duration requestTimeout,
         MetricsOptions metrics, TlsConfig tls) {
 
     public String scheme() {
         return tls == null ? "http" : "https";
     }
 
-    static HttpConfig of(Settings http) {
-        HostPort address = new HostPort(http.get(ListenersSection.LISTENER_HOST), http.get(HttpSection.HTTP_PORT));
+    static HttpConfig of(ConfigValues http) {
+        HostPort address = new HostPort(http.get(ListenerConfigKeys.LISTENER_HOST), http.get(HttpConfigKeys.HTTP_PORT));
         return new HttpConfig(
-                http.get(HttpSection.HTTP_ENABLED),
+                http.get(HttpConfigKeys.HTTP_ENABLED),
                 address,
-                http.get(HttpSection.HTTP_MAX_CONNECTIONS),
-                Math.toIntExact(http.get(HttpSection.HTTP_MAX_REQUEST_SIZE)),
-                http.get(HttpSection.HTTP_REQUEST_TIME_LIMIT),
+                http.get(HttpConfigKeys.HTTP_MAX_CONNECTIONS),
+                Math.toIntExact(http.get(HttpConfigKeys.HTTP_MAX_REQUEST_SIZE)),
+                http.get(HttpConfigKeys.HTTP_REQUEST_TIMEOUT),
                 new MetricsOptions(
-                        isOpen(http.get(HttpSection.HTTP_METRICS_ACCESS), address.host()),
-                        http.get(HttpSection.HTTP_METRICS_QUEUES),
-                        http.get(HttpSection.HTTP_METRICS_ADDRESSES)),
-                http.has(HttpSection.HTTP_TLS) ? tls(http.section(HttpSection.HTTP_TLS)) : null);
+                        isOpen(http.get(HttpConfigKeys.HTTP_METRICS_ACCESS), address.host()),
+                        http.get(HttpConfigKeys.HTTP_METRICS_MAX_QUEUES),
+                        http.get(HttpConfigKeys.HTTP_METRICS_MAX_ADDRESSES)),
+                http.has(HttpConfigKeys.HTTP_TLS) ? tls(http.section(HttpConfigKeys.HTTP_TLS)) : null);
     }
 
     private static boolean isOpen(MetricsAccess access, String host) {
@@ -52,12 +52,12 @@ public record HttpConfig(
     }
 
     /** Returns null if a required key is missing, which has already been reported. */
-    private static TlsConfig tls(Settings section) {
-        Optional<Path> certificate = section.find(ListenersSection.TLS_CERTIFICATE);
-        Optional<Path> key = section.find(ListenersSection.TLS_KEY);
+    private static TlsConfig tls(ConfigValues section) {
+        Optional<Path> certificate = section.find(ListenerConfigKeys.TLS_CERTIFICATE);
+        Optional<Path> key = section.find(ListenerConfigKeys.TLS_KEY);
         return certificate.isPresent() && key.isPresent()
                 ? new TlsConfig(
-                        certificate.get(), key.get(), null, Tls.ClientAuth.NONE, TlsConfig.minVersion(section))
+                        certificate.get(), key.get(), null, TlsServerContext.ClientAuth.NONE, TlsConfig.minVersion(section))
                 : null;
     }
 }

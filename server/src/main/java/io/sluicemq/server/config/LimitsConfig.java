@@ -1,35 +1,35 @@
 package io.sluicemq.server.config;
 
-import io.sluicemq.base.option.Settings;
+import io.sluicemq.base.option.ConfigValues;
 import java.time.Duration;
 
 /**
- * The values of {@link LimitsSection#LIMITS}. Sizes are in bytes.
+ * The values of {@link LimitConfigKeys#LIMITS}. Sizes are in bytes.
  *
- * @param loginFailures per minute and client address
+ * @param maxLoginFailures per minute and client address
  * @param heartbeat whole seconds; zero disables heartbeats
  */
 public record LimitsConfig(
         int maxConnections,
         int maxUnauthenticatedConnections,
-        Duration handshakeTimeLimit,
-        int loginFailures,
+        Duration handshakeTimeout,
+        int maxLoginFailures,
         int channelMax,
         int frameMax,
         Duration heartbeat,
         int maxMessageSize,
         long messageMemory) {
 
-    static LimitsConfig of(Settings limits) {
+    static LimitsConfig of(ConfigValues limits) {
         return new LimitsConfig(
-                limits.get(LimitsSection.MAX_CONNECTIONS),
-                limits.get(LimitsSection.MAX_UNAUTHENTICATED_CONNECTIONS),
-                limits.get(LimitsSection.HANDSHAKE_TIME_LIMIT),
-                limits.get(LimitsSection.LOGIN_FAILURES),
-                limits.get(LimitsSection.CHANNEL_MAX),
-                Math.toIntExact(limits.get(LimitsSection.FRAME_MAX)),
-                limits.get(LimitsSection.HEARTBEAT),
-                Math.toIntExact(limits.get(LimitsSection.MAX_MESSAGE_SIZE)),
-                limits.get(LimitsSection.MESSAGE_MEMORY));
+                limits.get(LimitConfigKeys.MAX_CONNECTIONS),
+                limits.get(LimitConfigKeys.MAX_UNAUTHENTICATED_CONNECTIONS),
+                limits.get(LimitConfigKeys.HANDSHAKE_TIMEOUT),
+                limits.get(LimitConfigKeys.MAX_LOGIN_FAILURES),
+                limits.get(LimitConfigKeys.CHANNEL_MAX),
+                Math.toIntExact(limits.get(LimitConfigKeys.FRAME_MAX)),
+                limits.get(LimitConfigKeys.HEARTBEAT),
+                Math.toIntExact(limits.get(LimitConfigKeys.MAX_MESSAGE_SIZE)),
+                limits.get(LimitConfigKeys.MESSAGE_MEMORY));
     }
 }

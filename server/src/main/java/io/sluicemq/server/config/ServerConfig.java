@@ -1,18 +1,18 @@
 package io.sluicemq.server.config;
 
-import io.sluicemq.api.users.Role;
+import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserLimits;
 import io.sluicemq.base.option.HostPort;
-import io.sluicemq.base.option.Nearest;
+import io.sluicemq.base.option.SpellingSuggester;
 import io.sluicemq.base.option.OptionType;
-import io.sluicemq.base.option.Place;
-import io.sluicemq.base.option.Problem;
-import io.sluicemq.base.option.Settings;
-import io.sluicemq.broker.engine.HostLimits;
+import io.sluicemq.base.option.ConfigLocation;
+import io.sluicemq.base.option.ConfigProblem;
+import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.broker.engine.VirtualHostQuotas;
 import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.AddressSettings;
-import io.sluicemq.security.Grant;
-import io.sluicemq.transport.Tls;
+import io.sluicemq.security.PermissionGrant;
+import io.sluicemq.transport.TlsServerContext;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -36,8 +36,8 @@ import java.util.Set;
  */
 public record ServerConfig(
         Path data,
-        int loops,
-        Duration longestRest,
+        int ioThreads,
+        Duration maxReadDelay,
         boolean anonymousLogin,
         List<ListenerConfig> listeners,
         List<String> virtualHosts,
@@ -50,11 +50,11 @@ public record ServerConfig(
         HttpConfig http,
         AddressSettings addressSettings,
         Map<String, AddressLimits> virtualHostLimits,
-        Map<String, HostLimits> hostLimits) {
+        Map<String, VirtualHostQuotas> hostLimits) {
 
     /** The default user: loopback only, and present only while no other user is defined. */
     public static final UserConfig GUEST =
-            new UserConfig("guest", "guest", null, true, Optional.of(Role.ADMINISTRATOR), null,
+            new UserConfig("guest", "guest", null, true, Optional.of(AdminRole.ADMINISTRATOR), null,
                     UserLimits.NONE);
 
     public ServerConfig {
@@ -66,13 +66,13 @@ public record ServerConfig(
     }
 
     /**
-     * Validates settings of {@link ServerOptions#ROOT}.
+     * Validates settings of {@link ServerConfigKeys#ROOT}.
      *
      * @param problems problems found while reading the settings; not modified
      * @throws ConfigException with those problems and any conflicts between values
      */
-    public static ServerConfig of(Settings settings, List<Problem> problems) throws ConfigException {
-        List<Problem> all = new ArrayList<>(problems);
+    public static ServerConfig of(ConfigValues settings, List<ConfigProblem> problems) throws ConfigException {
+        List<ConfigProblem> all = new ArrayList<>(problems);
         ServerConfig config = assemble(settings, all);
         if (!all.isEmpty()) {
             throw new ConfigException(all);
@@ -80,89 +80,89 @@ public record ServerConfig(
         return config;
     }
 
-    private static ServerConfig assemble(Settings settings, List<Problem> problems) {
+    private static ServerConfig assemble(ConfigValues settings, List<ConfigProblem> problems) {
         List<String> virtualHosts = virtualHosts(settings, problems);
-        LimitsConfig limits = LimitsConfig.of(settings.section(LimitsSection.LIMITS));
+        LimitsConfig limits = LimitsConfig.of(settings.section(LimitConfigKeys.LIMITS));
         return new ServerConfig(
-                settings.find(ServerOptions.DATA).orElse(null),
-                settings.get(ServerOptions.LOOPS),
-                settings.get(ServerOptions.LONGEST_REST),
-                settings.get(ServerOptions.ANONYMOUS_LOGIN),
+                settings.find(ServerConfigKeys.DATA).orElse(null),
+                settings.get(ServerConfigKeys.IO_THREADS),
+                settings.get(ServerConfigKeys.MAX_READ_DELAY),
+                settings.get(ServerConfigKeys.ANONYMOUS_LOGIN),
                 listeners(settings, problems),
                 virtualHosts,
                 users(settings, virtualHosts, problems),
-                settings.find(UsersSection.USERS_FILE)
-                        .or(() -> settings.find(ServerOptions.DATA)
-                                .map(data -> data.resolve(UsersSection.DEFAULT_USERS_FILE)))
+                settings.find(UserConfigKeys.USERS_FILE)
+                        .or(() -> settings.find(ServerConfigKeys.DATA)
+                                .map(data -> data.resolve(UserConfigKeys.DEFAULT_USERS_FILE)))
                         .orElse(null),
-                settings.has(UsersSection.USERS_FILE),
+                settings.has(UserConfigKeys.USERS_FILE),
                 limits,
-                storage(settings.section(StorageSection.STORAGE), limits, problems),
-                Amqp10Config.of(settings.section(Amqp10Section.AMQP10)),
-                HttpConfig.of(settings.section(HttpSection.HTTP)),
+                storage(settings.section(StorageConfigKeys.STORAGE), limits, problems),
+                Amqp10Config.of(settings.section(Amqp10ConfigKeys.AMQP10)),
+                HttpConfig.of(settings.section(HttpConfigKeys.HTTP)),
                 AddressSettingsReader.addresses(
-                        settings.list(AddressesSection.ADDRESS_SETTINGS), settings.list(AddressesSection.TOPICS),
+                        settings.list(AddressConfigKeys.ADDRESS_SETTINGS), settings.list(AddressConfigKeys.TOPICS),
                         problems),
                 AddressSettingsReader.virtualHosts(
-                        settings.list(VirtualHostsSection.VIRTUAL_HOST_LIMITS), virtualHosts, problems),
-                AddressSettingsReader.hostLimits(settings.list(VirtualHostsSection.VIRTUAL_HOST_LIMITS)));
+                        settings.list(VhostConfigKeys.VIRTUAL_HOST_LIMITS), virtualHosts, problems),
+                AddressSettingsReader.hostLimits(settings.list(VhostConfigKeys.VIRTUAL_HOST_LIMITS)));
     }
 
-    private static StorageConfig storage(Settings section, LimitsConfig limits, List<Problem> problems) {
+    private static StorageConfig storage(ConfigValues section, LimitsConfig limits, List<ConfigProblem> problems) {
         StorageConfig storage = StorageConfig.of(section);
         long segment = storage.segmentSize();
         // One active segment, one reserved for acknowledgements, and one that can be reclaimed.
-        long least = 3 * segment + Math.max(segment, (limits.maxMessageSize() / segment + 1) * segment);
-        if (storage.maxSize() != StorageSection.NO_MAX_SIZE && storage.maxSize() < least) {
-            String key = StorageSection.STORAGE.key() + "." + StorageSection.STORAGE_MAX_SIZE.key();
-            problems.add(Problem.of(
-                    section.place(StorageSection.STORAGE_MAX_SIZE),
+        long min = 3 * segment + Math.max(segment, (limits.maxMessageSize() / segment + 1) * segment);
+        if (storage.maxSize() != StorageConfigKeys.NO_MAX_SIZE && storage.maxSize() < min) {
+            String key = StorageConfigKeys.STORAGE.key() + "." + StorageConfigKeys.STORAGE_MAX_SIZE.key();
+            problems.add(ConfigProblem.of(
+                    section.location(StorageConfigKeys.STORAGE_MAX_SIZE),
                     key,
                     key + " is '" + OptionType.SIZE.format(storage.maxSize()) + "': expected at least "
-                            + OptionType.SIZE.format(least) + ", three segments of "
+                            + OptionType.SIZE.format(min) + ", three segments of "
                             + OptionType.SIZE.format(segment) + " plus the maximum message size of "
                             + OptionType.SIZE.format((long) limits.maxMessageSize())));
         }
         return storage;
     }
 
-    private static List<String> virtualHosts(Settings settings, List<Problem> problems) {
-        List<String> names = settings.get(ServerOptions.VIRTUAL_HOSTS);
-        Place place = settings.place(ServerOptions.VIRTUAL_HOSTS);
-        String key = ServerOptions.VIRTUAL_HOSTS.key();
+    private static List<String> virtualHosts(ConfigValues settings, List<ConfigProblem> problems) {
+        List<String> names = settings.get(ServerConfigKeys.VIRTUAL_HOSTS);
+        ConfigLocation location = settings.location(ServerConfigKeys.VIRTUAL_HOSTS);
+        String key = ServerConfigKeys.VIRTUAL_HOSTS.key();
         if (names.isEmpty()) {
-            problems.add(Problem.of(place, key, key + " is empty: expected at least one name"));
+            problems.add(ConfigProblem.of(location, key, key + " is empty: expected at least one name"));
         }
         Set<String> distinct = new LinkedHashSet<>();
         for (String name : names) {
             if (!distinct.add(name)) {
-                problems.add(Problem.of(place, key, key + " contains '" + name + "' twice"));
+                problems.add(ConfigProblem.of(location, key, key + " contains '" + name + "' twice"));
             }
         }
         return List.copyOf(distinct);
     }
 
-    private static List<ListenerConfig> listeners(Settings settings, List<Problem> problems) {
-        Map<String, Settings> sections = settings.sections(ListenersSection.LISTENERS);
+    private static List<ListenerConfig> listeners(ConfigValues settings, List<ConfigProblem> problems) {
+        Map<String, ConfigValues> sections = settings.sections(ListenerConfigKeys.LISTENERS);
         if (sections.isEmpty()) {
-            Settings absent = new Settings(ListenersSection.LISTENERS.item(), settings.place());
-            sections = Map.of(ListenersSection.DEFAULT_LISTENER, absent);
+            ConfigValues absent = new ConfigValues(ListenerConfigKeys.LISTENERS.item(), settings.location());
+            sections = Map.of(ListenerConfigKeys.DEFAULT_LISTENER, absent);
         }
         List<ListenerConfig> listeners = new ArrayList<>();
         Map<HostPort, String> taken = new HashMap<>();
         sections.forEach((name, section) -> {
-            boolean secure = section.has(ListenersSection.LISTENER_TLS);
-            int port = secure && !section.has(ListenersSection.LISTENER_PORT)
-                    ? ListenersSection.TLS_PORT
-                    : section.get(ListenersSection.LISTENER_PORT);
-            HostPort address = new HostPort(section.get(ListenersSection.LISTENER_HOST), port);
-            TlsConfig tls = secure ? tls(name, section.section(ListenersSection.LISTENER_TLS), problems) : null;
+            boolean secure = section.has(ListenerConfigKeys.LISTENER_TLS);
+            int port = secure && !section.has(ListenerConfigKeys.LISTENER_PORT)
+                    ? ListenerConfigKeys.TLS_PORT
+                    : section.get(ListenerConfigKeys.LISTENER_PORT);
+            HostPort address = new HostPort(section.get(ListenerConfigKeys.LISTENER_HOST), port);
+            TlsConfig tls = secure ? tls(name, section.section(ListenerConfigKeys.LISTENER_TLS), problems) : null;
             listeners.add(new ListenerConfig(name, address, tls));
             String other = address.port() == 0 ? null : taken.putIfAbsent(address, name);
             if (other != null) {
-                problems.add(Problem.of(
-                        section.place(ListenersSection.LISTENER_PORT),
-                        ListenersSection.LISTENERS.key() + "." + name,
+                problems.add(ConfigProblem.of(
+                        section.location(ListenerConfigKeys.LISTENER_PORT),
+                        ListenerConfigKeys.LISTENERS.key() + "." + name,
                         "listeners " + other + " and " + name + " both use " + address));
             }
         });
@@ -170,43 +170,43 @@ public record ServerConfig(
     }
 
     /** Returns null if a required key is missing. */
-    private static TlsConfig tls(String listener, Settings section, List<Problem> problems) {
-        Path clientCa = section.find(ListenersSection.TLS_CLIENT_CA).orElse(null);
-        Tls.ClientAuth clientAuth = section.get(ListenersSection.TLS_CLIENT_AUTH);
-        String key = ListenersSection.LISTENERS.key() + "." + listener + "." + ListenersSection.LISTENER_TLS.key();
-        if (clientAuth != Tls.ClientAuth.NONE && clientCa == null) {
-            problems.add(Problem.of(
-                    section.place(ListenersSection.TLS_CLIENT_AUTH), key,
+    private static TlsConfig tls(String listener, ConfigValues section, List<ConfigProblem> problems) {
+        Path clientCa = section.find(ListenerConfigKeys.TLS_CLIENT_CA).orElse(null);
+        TlsServerContext.ClientAuth clientAuth = section.get(ListenerConfigKeys.TLS_CLIENT_AUTH);
+        String key = ListenerConfigKeys.LISTENERS.key() + "." + listener + "." + ListenerConfigKeys.LISTENER_TLS.key();
+        if (clientAuth != TlsServerContext.ClientAuth.NONE && clientCa == null) {
+            problems.add(ConfigProblem.of(
+                    section.location(ListenerConfigKeys.TLS_CLIENT_AUTH), key,
                     key + " requests client certificates but has no client-ca"));
-        } else if (clientAuth == Tls.ClientAuth.NONE && clientCa != null) {
-            problems.add(Problem.of(
-                    section.place(ListenersSection.TLS_CLIENT_CA), key,
+        } else if (clientAuth == TlsServerContext.ClientAuth.NONE && clientCa != null) {
+            problems.add(ConfigProblem.of(
+                    section.location(ListenerConfigKeys.TLS_CLIENT_CA), key,
                     key + " has client-ca but requests no client certificates: set client-auth to optional or"
                             + " required"));
         }
-        Optional<Path> certificate = section.find(ListenersSection.TLS_CERTIFICATE);
-        Optional<Path> privateKey = section.find(ListenersSection.TLS_KEY);
+        Optional<Path> certificate = section.find(ListenerConfigKeys.TLS_CERTIFICATE);
+        Optional<Path> privateKey = section.find(ListenerConfigKeys.TLS_KEY);
         return certificate.isPresent() && privateKey.isPresent()
                 ? new TlsConfig(
                         certificate.get(), privateKey.get(), clientCa, clientAuth, TlsConfig.minVersion(section))
                 : null; // already reported by the YAML reader
     }
 
-    private static List<UserConfig> users(Settings settings, List<String> virtualHosts, List<Problem> problems) {
+    private static List<UserConfig> users(ConfigValues settings, List<String> virtualHosts, List<ConfigProblem> problems) {
         List<UserConfig> users = new ArrayList<>();
-        for (Settings section : settings.list(UsersSection.USERS)) {
-            Optional<String> name = section.find(UsersSection.USER_NAME);
-            Optional<String> password = section.find(UsersSection.USER_PASSWORD);
-            Optional<List<String>> allowed = section.find(UsersSection.USER_VIRTUAL_HOSTS);
-            Place place = section.place(UsersSection.USER_VIRTUAL_HOSTS);
+        for (ConfigValues section : settings.list(UserConfigKeys.USERS)) {
+            Optional<String> name = section.find(UserConfigKeys.USER_NAME);
+            Optional<String> password = section.find(UserConfigKeys.USER_PASSWORD);
+            Optional<List<String>> allowed = section.find(UserConfigKeys.USER_VIRTUAL_HOSTS);
+            ConfigLocation location = section.location(UserConfigKeys.USER_VIRTUAL_HOSTS);
             for (String virtualHost : allowed.orElse(List.of())) {
                 if (!virtualHosts.contains(virtualHost)) {
-                    String hint = Nearest.of(virtualHost, virtualHosts)
+                    String hint = SpellingSuggester.suggest(virtualHost, virtualHosts)
                             .map(nearest -> "did you mean '" + nearest + "'?")
                             .orElse("expected one of virtual-hosts: " + String.join(", ", virtualHosts));
-                    problems.add(Problem.of(
-                            place,
-                            UsersSection.USERS.key(),
+                    problems.add(ConfigProblem.of(
+                            location,
+                            UserConfigKeys.USERS.key(),
                             "user " + name.orElse("") + " refers to unknown virtual host '" + virtualHost + "': "
                                     + hint));
                 }
@@ -217,8 +217,8 @@ public record ServerConfig(
                         name.get(),
                         password.get(),
                         allowed.map(Set::copyOf).orElse(null),
-                        section.get(UsersSection.USER_LOOPBACK_ONLY),
-                        section.find(UsersSection.USER_ROLE),
+                        section.get(UserConfigKeys.USER_LOOPBACK_ONLY),
+                        section.find(UserConfigKeys.USER_ROLE),
                         permissions(section, name.get(), virtualHosts, problems),
                         PermissionsReader.limits(section)));
             }
@@ -227,19 +227,19 @@ public record ServerConfig(
     }
 
     /** Returns null if the user has no {@code permissions} key. */
-    private static Map<String, Grant> permissions(
-            Settings user, String name, List<String> virtualHosts, List<Problem> problems) {
-        if (!user.has(UsersSection.USER_PERMISSIONS)) {
+    private static Map<String, PermissionGrant> permissions(
+            ConfigValues user, String name, List<String> virtualHosts, List<ConfigProblem> problems) {
+        if (!user.has(UserConfigKeys.USER_PERMISSIONS)) {
             return null;
         }
-        Place place = user.place(UsersSection.USER_PERMISSIONS);
-        Map<String, Grant> grants = PermissionsReader.read(user);
-        List<String> entered = user.find(UsersSection.USER_VIRTUAL_HOSTS).orElse(virtualHosts);
-        grants.keySet().stream().filter(host -> !entered.contains(host)).forEach(host -> problems.add(Problem.of(
-                place, UsersSection.USERS.key(),
+        ConfigLocation location = user.location(UserConfigKeys.USER_PERMISSIONS);
+        Map<String, PermissionGrant> grants = PermissionsReader.read(user);
+        List<String> allowed = user.find(UserConfigKeys.USER_VIRTUAL_HOSTS).orElse(virtualHosts);
+        grants.keySet().stream().filter(host -> !allowed.contains(host)).forEach(host -> problems.add(ConfigProblem.of(
+                location, UserConfigKeys.USERS.key(),
                 "user " + name + " has permissions in '" + host + "', which is not among "
-                        + (user.has(UsersSection.USER_VIRTUAL_HOSTS) ? "their " : "") + "virtual-hosts: "
-                        + String.join(", ", entered))));
+                        + (user.has(UserConfigKeys.USER_VIRTUAL_HOSTS) ? "their " : "") + "virtual-hosts: "
+                        + String.join(", ", allowed))));
         return grants;
     }
 }

@@ -1,22 +1,22 @@
 package io.sluicemq.server.config;
 
-import io.sluicemq.base.option.Settings;
+import io.sluicemq.base.option.ConfigValues;
 import java.time.Duration;
 
 /**
- * The values of {@link StorageSection#STORAGE}. Sizes are in bytes.
+ * The values of {@link StorageConfigKeys#STORAGE}. Sizes are in bytes.
  *
- * @param sync one of {@link StorageSection#SYNC_MODES}
- * @param maxSize total size of all segments, or {@link StorageSection#NO_MAX_SIZE}
+ * @param sync one of {@link StorageConfigKeys#SYNC_MODES}
+ * @param maxSize total size of all segments, or {@link StorageConfigKeys#NO_MAX_SIZE}
  */
-public record StorageConfig(String sync, Duration syncInterval, long freeSpaceFloor, int segmentSize, long maxSize) {
+public record StorageConfig(String sync, Duration syncInterval, long diskFreeLimit, int segmentSize, long maxSize) {
 
-    static StorageConfig of(Settings storage) {
+    static StorageConfig of(ConfigValues storage) {
         return new StorageConfig(
-                storage.get(StorageSection.SYNC),
-                storage.get(StorageSection.SYNC_INTERVAL),
-                storage.get(StorageSection.FREE_SPACE_FLOOR),
-                Math.toIntExact(storage.get(StorageSection.SEGMENT_SIZE)),
-                storage.get(StorageSection.STORAGE_MAX_SIZE));
+                storage.get(StorageConfigKeys.SYNC),
+                storage.get(StorageConfigKeys.SYNC_INTERVAL),
+                storage.get(StorageConfigKeys.DISK_FREE_LIMIT),
+                Math.toIntExact(storage.get(StorageConfigKeys.SEGMENT_SIZE)),
+                storage.get(StorageConfigKeys.STORAGE_MAX_SIZE));
     }
 }

@@ -1,10 +1,10 @@
 package io.sluicemq.server.config;
 
-import io.sluicemq.api.Access;
-import io.sluicemq.api.Permissions;
-import io.sluicemq.api.users.Role;
+import io.sluicemq.api.UserAccess;
+import io.sluicemq.api.VirtualHostPermissions;
+import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserLimits;
-import io.sluicemq.security.Grant;
+import io.sluicemq.security.PermissionGrant;
 import io.sluicemq.security.User;
 import java.util.HashMap;
 import java.util.Map;
@@ -18,23 +18,23 @@ import java.util.Set;
  * @param permissions grants by virtual host, with no access elsewhere; null for unrestricted access
  */
 public record UserConfig(
-        String name, String password, Set<String> virtualHosts, boolean loopbackOnly, Optional<Role> role,
-        Map<String, Grant> permissions, UserLimits limits) {
+        String name, String password, Set<String> virtualHosts, boolean loopbackOnly, Optional<AdminRole> role,
+        Map<String, PermissionGrant> permissions, UserLimits limits) {
 
     /** Creates a user with all permissions. */
     public UserConfig(String name, String password, Set<String> virtualHosts, boolean loopbackOnly) {
         this(name, password, virtualHosts, loopbackOnly, Optional.empty(), null, UserLimits.NONE);
     }
 
-    public Access access() {
+    public UserAccess access() {
         if (permissions != null) {
-            Map<String, Permissions> all = new HashMap<>(permissions);
+            Map<String, VirtualHostPermissions> all = new HashMap<>(permissions);
             if (virtualHosts != null) {
-                virtualHosts.forEach(host -> all.putIfAbsent(host, Permissions.NONE));
+                virtualHosts.forEach(host -> all.putIfAbsent(host, VirtualHostPermissions.NONE));
             }
-            return new Access(all, null);
+            return new UserAccess(all, null);
         }
-        return virtualHosts == null ? Access.ALL : Access.inside(virtualHosts);
+        return virtualHosts == null ? UserAccess.ALL : UserAccess.allIn(virtualHosts);
     }
 
     /** Hashes the password, which takes a few milliseconds. */

@@ -1,5 +1,5 @@
 /**
- * Broker configuration: the option declarations ({@link io.sluicemq.server.config.ServerOptions}), the YAML reader, and
+ * Broker configuration: the option declarations ({@link io.sluicemq.server.config.ServerConfigKeys}), the YAML reader, and
  * the validated result ({@link io.sluicemq.server.config.ServerConfig}).
  */
 package io.sluicemq.server.config;

@@ -1,13 +1,13 @@
 package io.sluicemq.server.users;
 
-import io.sluicemq.api.Access;
+import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.users.PermissionPatterns;
-import io.sluicemq.api.users.Role;
+import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserLimits;
 import io.sluicemq.api.users.UserView;
-import io.sluicemq.security.Grant;
-import io.sluicemq.security.NamePattern;
-import io.sluicemq.security.StoredPassword;
+import io.sluicemq.security.PermissionGrant;
+import io.sluicemq.security.ResourceNamePattern;
+import io.sluicemq.security.HashedPassword;
 import io.sluicemq.security.User;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -22,14 +22,14 @@ import java.util.TreeMap;
  * @param permissions grants by virtual host, with no access elsewhere
  */
 public record StoredUser(
-        String name, StoredPassword password, Optional<Role> role, boolean loopbackOnly,
-        Map<String, Grant> permissions, UserLimits limits) {
+        String name, HashedPassword password, Optional<AdminRole> role, boolean loopbackOnly,
+        Map<String, PermissionGrant> permissions, UserLimits limits) {
 
     public StoredUser {
         permissions = Map.copyOf(permissions);
     }
 
-    StoredUser withPassword(StoredPassword other) {
+    StoredUser withPassword(HashedPassword other) {
         return new StoredUser(name, other, role, loopbackOnly, permissions, limits);
     }
 
@@ -38,8 +38,8 @@ public record StoredUser(
     }
 
     /** @param grant null revokes access to the virtual host */
-    StoredUser withPermissions(String virtualHost, Grant grant) {
-        Map<String, Grant> all = new LinkedHashMap<>(permissions);
+    StoredUser withPermissions(String virtualHost, PermissionGrant grant) {
+        Map<String, PermissionGrant> all = new LinkedHashMap<>(permissions);
         if (grant == null) {
             all.remove(virtualHost);
         } else {
@@ -49,7 +49,7 @@ public record StoredUser(
     }
 
     User toUser() {
-        return User.stored(name, password, role, loopbackOnly, new Access(Map.copyOf(permissions), null))
+        return User.stored(name, password, role, loopbackOnly, new UserAccess(Map.copyOf(permissions), null))
                 .withLimits(limits);
     }
 
@@ -58,14 +58,14 @@ public record StoredUser(
                 name, role, loopbackOnly, password != null, true, Optional.of(patterns(permissions)), limits);
     }
 
-    static Map<String, PermissionPatterns> patterns(Map<String, Grant> grants) {
+    static Map<String, PermissionPatterns> patterns(Map<String, PermissionGrant> grants) {
         Map<String, PermissionPatterns> patterns = new TreeMap<>();
         grants.forEach((host, grant) -> patterns.put(host, new PermissionPatterns(
                 texts(grant.configure()), texts(grant.write()), texts(grant.read()))));
         return patterns;
     }
 
-    private static List<String> texts(List<NamePattern> patterns) {
-        return patterns.stream().map(NamePattern::toString).toList();
+    private static List<String> texts(List<ResourceNamePattern> patterns) {
+        return patterns.stream().map(ResourceNamePattern::toString).toList();
     }
 }

@@ -2,26 +2,26 @@ package io.sluicemq.server.users;
 
 import io.sluicemq.api.Authenticator.Peer;
 import io.sluicemq.api.users.PermissionPatterns;
-import io.sluicemq.api.users.Role;
+import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserChange;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.api.users.UserLimits;
-import io.sluicemq.api.users.UserRefused;
+import io.sluicemq.api.users.UserChangeException;
 import io.sluicemq.api.users.UserView;
-import io.sluicemq.base.Audit;
+import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
-import io.sluicemq.base.Published;
-import io.sluicemq.base.option.InvalidValue;
-import io.sluicemq.security.Grant;
-import io.sluicemq.security.NamePattern;
+import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.option.InvalidOptionValueException;
+import io.sluicemq.security.PermissionGrant;
+import io.sluicemq.security.ResourceNamePattern;
 import io.sluicemq.security.SaslAuthenticator;
-import io.sluicemq.security.StoredPassword;
+import io.sluicemq.security.HashedPassword;
 import io.sluicemq.security.User;
-import io.sluicemq.security.Users;
+import io.sluicemq.security.UserSnapshot;
 import io.sluicemq.server.config.ConfigException;
 import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.UserConfig;
-import io.sluicemq.server.config.UsersSection;
+import io.sluicemq.server.config.UserConfigKeys;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -44,14 +44,14 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(UserRegistry.class);
 
-    private final Published<Users> published;
+    private final SnapshotRef<UserSnapshot> published;
     private final SaslAuthenticator authenticator;
     private final Runnable accessChanged;
     /** Replaced under this object's lock; read without it. */
-    private volatile State state;
+    private volatile UserSources state;
 
     /** {@code stored} is null if the users file has never existed; {@code file} is null if users cannot be stored. */
-    private record State(List<UserConfig> configured, StoredUsers stored, UsersFile file) {
+    private record UserSources(List<UserConfig> configured, UsersFileContents stored, UsersFile file) {
 
         static UsersFile fileOf(ServerConfig config) {
             return config.usersFile() == null ? null : new UsersFile(config.usersFile());
@@ -71,14 +71,14 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
      * @param users the result of {@link #assemble}
      * @param accessChanged applies changed permissions to open connections
      */
-    public UserRegistry(ServerConfig config, StoredUsers stored, Users users, Runnable accessChanged) {
-        this.state = new State(config.users(), stored, State.fileOf(config));
+    public UserRegistry(ServerConfig config, UsersFileContents stored, UserSnapshot users, Runnable accessChanged) {
+        this.state = new UserSources(config.users(), stored, UserSources.fileOf(config));
         this.accessChanged = accessChanged;
-        users.takeEffect(users);
-        this.published = new Published<>(users);
+        users.apply(users);
+        this.published = new SnapshotRef<>(users);
         this.authenticator = new SaslAuthenticator(
-                published, config.anonymousLogin(), config.limits().loginFailures());
-        warnOfOpenFile();
+                published, config.anonymousLogin(), config.limits().maxLoginFailures());
+        warnIfFileExposed();
     }
 
     public SaslAuthenticator authenticator() {
@@ -86,23 +86,23 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
     }
 
     /** Combines configured and stored users; throws {@link IllegalArgumentException} for a duplicate name. */
-    public static Users assemble(List<UserConfig> configured, StoredUsers stored) {
+    public static UserSnapshot assemble(List<UserConfig> configured, UsersFileContents stored) {
         List<UserConfig> all = configured.isEmpty() && stored == null ? List.of(ServerConfig.GUEST) : configured;
         List<User> users = new ArrayList<>(all.stream().map(UserConfig::toUser).toList());
         if (stored != null) {
             stored.users().stream().map(StoredUser::toUser).forEach(users::add);
         }
-        return Users.of(users, stored == null ? null : stored.decoySecret());
+        return UserSnapshot.of(users, stored == null ? null : stored.decoySecret());
     }
 
     public boolean hasOnlyGuest() {
         return state.hasOnlyGuest();
     }
 
-    private void warnOfOpenFile() {
+    private void warnIfFileExposed() {
         try {
             if (state.stored != null && state.file.isOpenToOthers()) {
-                LogEvent.USERS_FILE_OPEN.log(LOG,
+                LogEvent.USERS_FILE_INSECURE.log(LOG,
                         "Users file {} contains password hashes and is accessible to other users; set mode 600",
                         state.file.path());
             }
@@ -119,95 +119,95 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
      * @param now the contents of the users file, or null
      * @param all the result of {@link #assemble}
      */
-    public synchronized void replace(ServerConfig config, StoredUsers now, Users all, String by) {
+    public synchronized void replace(ServerConfig config, UsersFileContents now, UserSnapshot all, String actor) {
         // Losing the users file must not re-enable guest.
         boolean lost = now == null && state.stored != null;
-        StoredUsers kept = lost ? StoredUsers.none() : now;
-        Users users = lost ? assemble(config.users(), kept) : all;
-        tell(kept, by);
+        UsersFileContents kept = lost ? UsersFileContents.empty() : now;
+        UserSnapshot users = lost ? assemble(config.users(), kept) : all;
+        auditChanges(kept, actor);
         if (!config.users().equals(state.configured)) {
-            Audit.changed(LogEvent.USERS_CHANGED, by, "configured users changed to: "
+            AuditLogger.logChange(LogEvent.USERS_CHANGED, actor, "configured users changed to: "
                     + String.join(", ", config.users().stream().map(UserConfig::name).toList()));
         }
-        state = new State(config.users(), kept, State.fileOf(config));
+        state = new UserSources(config.users(), kept, UserSources.fileOf(config));
         publish(users);
-        warnOfOpenFile();
+        warnIfFileExposed();
     }
 
     /**
      * Reloads the users file and returns its number of users.
      *
      * @throws ConfigException if the file is invalid; nothing is changed
-     * @throws UserRefused if two users have the same name
+     * @throws UserChangeException if two users have the same name
      */
-    public synchronized int readAgain(String by) throws ConfigException {
+    public synchronized int reloadFile(String actor) throws ConfigException {
         if (state.file == null || !state.file.exists()) {
             return 0;
         }
-        StoredUsers now = state.file.read();
-        install(now, by);
+        UsersFileContents now = state.file.read();
+        install(now, actor);
         return now.users().size();
     }
 
-    private void install(StoredUsers now, String by) {
-        Users users;
+    private void install(UsersFileContents now, String actor) {
+        UserSnapshot users;
         try {
             users = assemble(state.configured, now);
         } catch (IllegalArgumentException e) {
-            throw new UserRefused(UserRefused.Reason.EXISTS, e.getMessage(), e);
+            throw new UserChangeException(UserChangeException.Reason.EXISTS, e.getMessage(), e);
         }
-        tell(now, by);
-        state = new State(state.configured, now, state.file);
+        auditChanges(now, actor);
+        state = new UserSources(state.configured, now, state.file);
         publish(users);
     }
 
-    private void publish(Users next) {
-        Users before = published.get();
-        Users users = next.succeeding(before);
+    private void publish(UserSnapshot next) {
+        UserSnapshot before = published.get();
+        UserSnapshot users = next.inheritingFrom(before);
         published.publish(users);
-        users.takeEffect(before);
+        users.apply(before);
         accessChanged.run();
     }
 
-    private void tell(StoredUsers now, String by) {
+    private void auditChanges(UsersFileContents now, String actor) {
         List<StoredUser> before = state.stored == null ? List.of() : state.stored.users();
         List<StoredUser> after = now == null ? List.of() : now.users();
         for (StoredUser user : after) {
             Optional<StoredUser> old = before.stream().filter(each -> each.name().equals(user.name())).findFirst();
             if (old.isEmpty()) {
-                Audit.changed(LogEvent.USERS_CHANGED, by, "user '" + user.name() + "' added" + facts(user));
+                AuditLogger.logChange(LogEvent.USERS_CHANGED, actor, "user '" + user.name() + "' added" + describe(user));
             } else if (!old.get().equals(user)) {
                 boolean password = !Objects.equals(old.get().password(), user.password());
-                Audit.changed(LogEvent.USERS_CHANGED, by,
+                AuditLogger.logChange(LogEvent.USERS_CHANGED, actor,
                         "user '" + user.name() + "' changed" + (password ? ", with a new password" : "")
-                                + facts(user));
+                                + describe(user));
             }
         }
         before.stream().filter(user -> after.stream().noneMatch(each -> each.name().equals(user.name())))
-                .forEach(user -> Audit.changed(LogEvent.USERS_CHANGED, by, "user '" + user.name() + "' removed"));
+                .forEach(user -> AuditLogger.logChange(LogEvent.USERS_CHANGED, actor, "user '" + user.name() + "' removed"));
     }
 
-    private static String facts(StoredUser user) {
-        StringBuilder facts = new StringBuilder(", role ").append(word(user.role()))
+    private static String describe(StoredUser user) {
+        StringBuilder text = new StringBuilder(", role ").append(roleName(user.role()))
                 .append(user.loopbackOnly() ? ", from loopback only" : "")
                 .append(user.password() == null ? ", without a password" : "");
         user.limits().limits()
-                .forEach((limit, most) -> facts.append(", ").append(limit.key()).append(' ').append(most));
-        StoredUser.patterns(user.permissions()).forEach((host, patterns) -> facts.append(", in vhost '").append(host)
+                .forEach((limit, max) -> text.append(", ").append(limit.key()).append(' ').append(max));
+        StoredUser.patterns(user.permissions()).forEach((host, patterns) -> text.append(", in vhost '").append(host)
                 .append("' configure ").append(patterns.configure()).append(" write ").append(patterns.write())
                 .append(" read ").append(patterns.read()));
-        return facts.toString();
+        return text.toString();
     }
 
-    private static String word(Optional<Role> role) {
-        return role.map(Role::word).orElse("none");
+    private static String roleName(Optional<AdminRole> role) {
+        return role.map(AdminRole::label).orElse("none");
     }
 
     // ---- admin operations
 
     @Override
     public List<UserView> list() {
-        State now = state;
+        UserSources now = state;
         return Stream.concat(
                 now.inConfiguration().stream().map(UserRegistry::view),
                 now.stored == null ? Stream.of() : now.stored.users().stream().map(StoredUser::toView))
@@ -232,7 +232,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
 
     @Override
     public Optional<UserView> find(String name) {
-        State now = state;
+        UserSources now = state;
         Optional<UserView> found = now.inConfiguration().stream()
                 .filter(user -> user.name().equals(name))
                 .findFirst()
@@ -241,14 +241,14 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
     }
 
     @Override
-    public void put(String name, UserChange change, String by) {
-        UnaryOperator<StoredUser> applied = applied(change);
-        change(name, by, users -> users.with(applied.apply(users.find(name).orElseGet(() -> newUser(name)))));
+    public void put(String name, UserChange change, String actor) {
+        UnaryOperator<StoredUser> update = toUpdate(change);
+        change(name, actor, users -> users.with(update.apply(users.find(name).orElseGet(() -> newUser(name)))));
     }
 
     /** Hashes the new password, if any, and returns a function that applies the change. */
-    static UnaryOperator<StoredUser> applied(UserChange change) {
-        StoredPassword password = change.password() == null || change.password().isEmpty()
+    static UnaryOperator<StoredUser> toUpdate(UserChange change) {
+        HashedPassword password = change.password() == null || change.password().isEmpty()
                 ? null
                 : stored(change.password().get());
         return user -> new StoredUser(
@@ -262,72 +262,72 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
 
     static StoredUser newUser(String name) {
         try {
-            UsersSection.USER_NAME.check(name);
-        } catch (InvalidValue e) {
-            throw new UserRefused(UserRefused.Reason.INVALID,
+            UserConfigKeys.USER_NAME.check(name);
+        } catch (InvalidOptionValueException e) {
+            throw new UserChangeException(UserChangeException.Reason.INVALID,
                     "invalid user name '" + name + "': expected " + e.expected(), e);
         }
         return new StoredUser(name, null, Optional.empty(), false, Map.of(), UserLimits.NONE);
     }
 
-    private static StoredPassword stored(String password) {
+    private static HashedPassword stored(String password) {
         try {
-            return StoredPassword.of(password);
+            return HashedPassword.of(password);
         } catch (IllegalArgumentException e) {
-            throw new UserRefused(UserRefused.Reason.INVALID, e.getMessage(), e);
+            throw new UserChangeException(UserChangeException.Reason.INVALID, e.getMessage(), e);
         }
     }
 
     @Override
-    public void remove(String name, String by) {
-        change(name, by, users -> {
+    public void remove(String name, String actor) {
+        change(name, actor, users -> {
             required(users, name);
             return users.without(name);
         });
     }
 
     @Override
-    public void grant(String name, String virtualHost, PermissionPatterns patterns, String by) {
-        Grant grant = grant(patterns);
-        change(name, by, users -> users.with(required(users, name).withPermissions(virtualHost, grant)));
+    public void grant(String name, String virtualHost, PermissionPatterns patterns, String actor) {
+        PermissionGrant grant = grant(patterns);
+        change(name, actor, users -> users.with(required(users, name).withPermissions(virtualHost, grant)));
     }
 
-    static Grant grant(PermissionPatterns patterns) {
+    static PermissionGrant grant(PermissionPatterns patterns) {
         try {
-            return Grant.of(patterns.configure(), patterns.write(), patterns.read());
+            return PermissionGrant.of(patterns.configure(), patterns.write(), patterns.read());
         } catch (IllegalArgumentException e) {
-            throw new UserRefused(UserRefused.Reason.INVALID, e.getMessage(), e);
+            throw new UserChangeException(UserChangeException.Reason.INVALID, e.getMessage(), e);
         }
     }
 
     @Override
-    public void revoke(String name, String virtualHost, String by) {
-        change(name, by, users -> users.with(required(users, name).withPermissions(virtualHost, null)));
+    public void revoke(String name, String virtualHost, String actor) {
+        change(name, actor, users -> users.with(required(users, name).withPermissions(virtualHost, null)));
     }
 
-    static StoredUser required(StoredUsers users, String name) {
+    static StoredUser required(UsersFileContents users, String name) {
         return users.find(name).orElseThrow(
-                () -> new UserRefused(UserRefused.Reason.NOT_FOUND, "user '" + name + "' not found"));
+                () -> new UserChangeException(UserChangeException.Reason.NOT_FOUND, "user '" + name + "' not found"));
     }
 
-    private synchronized void change(String name, String by, UsersFile.Change change) {
+    private synchronized void change(String name, String actor, UsersFile.UsersUpdate change) {
         if (state.configured.stream().anyMatch(user -> user.name().equals(name))) {
-            throw new UserRefused(UserRefused.Reason.NOT_CHANGEABLE,
+            throw new UserChangeException(UserChangeException.Reason.NOT_CHANGEABLE,
                     "user '" + name + "' is defined in the broker's configuration and must be changed there");
         }
         UsersFile file = state.file;
         if (file == null) {
-            throw new UserRefused(UserRefused.Reason.NOT_CHANGEABLE,
+            throw new UserChangeException(UserChangeException.Reason.NOT_CHANGEABLE,
                     "cannot store users: the broker has neither a data directory nor a users-file");
         }
         try {
-            install(file.change(change), by);
+            install(file.change(change), actor);
         } catch (IOException e) {
-            LogEvent.USERS_FILE_UNCHANGED.log(LOG, "Cannot update users file {}: {}", file.path(), e.toString());
-            throw new UserRefused(UserRefused.Reason.NOT_CHANGEABLE, "cannot update " + file.path() + ": " + e, e);
+            LogEvent.USERS_FILE_IO_FAILED.log(LOG, "Cannot update users file {}: {}", file.path(), e.toString());
+            throw new UserChangeException(UserChangeException.Reason.NOT_CHANGEABLE, "cannot update " + file.path() + ": " + e, e);
         } catch (ConfigException e) {
             e.problems().forEach(problem -> LogEvent.USERS_FILE_INVALID.log(LOG, "{}", problem));
-            throw new UserRefused(UserRefused.Reason.NOT_CHANGEABLE, file.path() + " is invalid: " + e.problems(), e);
+            throw new UserChangeException(UserChangeException.Reason.NOT_CHANGEABLE, file.path() + " is invalid: " + e.problems(), e);
         }
     }
 
@@ -339,7 +339,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
 
     @Override
     public String regex(List<String> patterns) {
-        return NamePattern.regexOf(patterns);
+        return ResourceNamePattern.regexOf(patterns);
     }
 
     /** Pending logins never complete. */

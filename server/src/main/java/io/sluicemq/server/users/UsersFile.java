@@ -1,16 +1,16 @@
 package io.sluicemq.server.users;
 
 import io.sluicemq.base.option.Option;
-import io.sluicemq.base.option.Place;
-import io.sluicemq.base.option.Problem;
-import io.sluicemq.base.option.Settings;
-import io.sluicemq.security.Grant;
-import io.sluicemq.security.NamePattern;
-import io.sluicemq.security.StoredPassword;
+import io.sluicemq.base.option.ConfigLocation;
+import io.sluicemq.base.option.ConfigProblem;
+import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.security.PermissionGrant;
+import io.sluicemq.security.ResourceNamePattern;
+import io.sluicemq.security.HashedPassword;
 import io.sluicemq.server.config.ConfigException;
 import io.sluicemq.server.config.PermissionsReader;
-import io.sluicemq.server.config.UsersSection;
-import io.sluicemq.server.config.YamlReader;
+import io.sluicemq.server.config.UserConfigKeys;
+import io.sluicemq.server.config.YamlConfigReader;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -57,9 +57,9 @@ public final class UsersFile {
 
     private static final String LOCK = ".lock";
     private static final String NEW = ".new";
-    private static final Object CHANGING = new Object();
-    private static final Set<PosixFilePermission> OWN = PosixFilePermissions.fromString("rw-------");
-    private static final Set<PosixFilePermission> OF_OTHERS = Set.of(
+    private static final Object UPDATE_LOCK = new Object();
+    private static final Set<PosixFilePermission> OWNER_ONLY = PosixFilePermissions.fromString("rw-------");
+    private static final Set<PosixFilePermission> NON_OWNER_ACCESS = Set.of(
             PosixFilePermission.GROUP_READ, PosixFilePermission.GROUP_WRITE, PosixFilePermission.OTHERS_READ,
             PosixFilePermission.OTHERS_WRITE);
 
@@ -78,10 +78,10 @@ public final class UsersFile {
     }
 
     @FunctionalInterface
-    public interface Change {
+    public interface UsersUpdate {
 
         /** May throw to reject the change, leaving the file unmodified. */
-        StoredUsers apply(StoredUsers stored);
+        UsersFileContents apply(UsersFileContents stored);
     }
 
     /** Whether group or others can read or write the file; false on non-POSIX file systems. */
@@ -89,21 +89,21 @@ public final class UsersFile {
         if (!Files.getFileStore(path).supportsFileAttributeView("posix")) {
             return false;
         }
-        return Files.getPosixFilePermissions(path).stream().anyMatch(OF_OTHERS::contains);
+        return Files.getPosixFilePermissions(path).stream().anyMatch(NON_OWNER_ACCESS::contains);
     }
 
 
     /** @throws ConfigException if the file is unreadable or invalid; problems give file and line, never a secret */
-    public StoredUsers read() throws ConfigException {
-        List<Problem> problems = new ArrayList<>();
-        Settings settings = YamlReader.read(path, UsersSection.USERS_FILE_ROOT, problems);
+    public UsersFileContents read() throws ConfigException {
+        List<ConfigProblem> problems = new ArrayList<>();
+        ConfigValues settings = YamlConfigReader.read(path, UserConfigKeys.USERS_FILE_ROOT, problems);
         List<StoredUser> users = new ArrayList<>();
-        for (Settings section : settings.list(UsersSection.STORED_USERS)) {
-            section.find(UsersSection.USER_NAME).ifPresent(name -> users.add(new StoredUser(
+        for (ConfigValues section : settings.list(UserConfigKeys.STORED_USERS)) {
+            section.find(UserConfigKeys.USER_NAME).ifPresent(name -> users.add(new StoredUser(
                     name,
                     password(section, name, problems),
-                    section.find(UsersSection.USER_ROLE),
-                    section.get(UsersSection.USER_LOOPBACK_ONLY),
+                    section.find(UserConfigKeys.USER_ROLE),
+                    section.get(UserConfigKeys.USER_LOOPBACK_ONLY),
                     PermissionsReader.read(section),
                     PermissionsReader.limits(section))));
         }
@@ -111,46 +111,46 @@ public final class UsersFile {
         if (!problems.isEmpty()) {
             throw new ConfigException(problems);
         }
-        return new StoredUsers(secret, users);
+        return new UsersFileContents(secret, users);
     }
 
-    private static byte[] secret(Settings settings, List<Problem> problems) {
-        Optional<String> text = settings.find(UsersSection.DECOY_SECRET);
+    private static byte[] secret(ConfigValues settings, List<ConfigProblem> problems) {
+        Optional<String> text = settings.find(UserConfigKeys.DECOY_SECRET);
         if (text.isEmpty()) {
-            return StoredUsers.none().decoySecret();
+            return UsersFileContents.empty().decoySecret();
         }
         try {
             return Base64.getDecoder().decode(text.get());
         } catch (IllegalArgumentException e) {
-            problems.add(wrong(settings, UsersSection.DECOY_SECRET, "expected base 64"));
+            problems.add(error(settings, UserConfigKeys.DECOY_SECRET, "expected base 64"));
             return new byte[0];
         }
     }
 
     /** Returns null if absent or invalid. */
-    private static StoredPassword password(Settings user, String name, List<Problem> problems) {
-        Optional<String> sha256 = user.find(UsersSection.STORED_SHA_256);
-        Optional<String> sha512 = user.find(UsersSection.STORED_SHA_512);
+    private static HashedPassword password(ConfigValues user, String name, List<ConfigProblem> problems) {
+        Optional<String> sha256 = user.find(UserConfigKeys.STORED_SHA_256);
+        Optional<String> sha512 = user.find(UserConfigKeys.STORED_SHA_512);
         if (sha256.isEmpty() && sha512.isEmpty()) {
             return null;
         }
-        Option<String> option = sha256.isPresent() ? UsersSection.STORED_SHA_256 : UsersSection.STORED_SHA_512;
+        Option<String> option = sha256.isPresent() ? UserConfigKeys.STORED_SHA_256 : UserConfigKeys.STORED_SHA_512;
         if (sha256.isEmpty() || sha512.isEmpty()) {
-            problems.add(wrong(user, option,
+            problems.add(error(user, option,
                     "user " + name + " has only one of password-sha-256 and password-sha-512: expected both or none"));
             return null;
         }
         try {
-            return StoredPassword.parse(sha256.get(), sha512.get());
+            return HashedPassword.parse(sha256.get(), sha512.get());
         } catch (IllegalArgumentException e) {
-            problems.add(wrong(user, option, "the stored password of user " + name + " is corrupt: " + e.getMessage()));
+            problems.add(error(user, option, "the stored password of user " + name + " is corrupt: " + e.getMessage()));
             return null;
         }
     }
 
-    private static Problem wrong(Settings settings, Option<String> option, String message) {
-        Place place = settings.place(option);
-        return Problem.of(place, option.key(), message);
+    private static ConfigProblem error(ConfigValues settings, Option<String> option, String message) {
+        ConfigLocation location = settings.location(option);
+        return ConfigProblem.of(location, option.key(), message);
     }
 
 
@@ -159,17 +159,17 @@ public final class UsersFile {
      *
      * @throws IOException if the file cannot be written; nothing is changed
      */
-    public StoredUsers change(Change change) throws IOException, ConfigException {
+    public UsersFileContents change(UsersUpdate change) throws IOException, ConfigException {
         Path target = exists() ? path.toRealPath() : path.toAbsolutePath();
-        Path folder = target.getParent();
-        if (!Files.isDirectory(folder)) {
-            Files.createDirectories(folder);
+        Path dir = target.getParent();
+        if (!Files.isDirectory(dir)) {
+            Files.createDirectories(dir);
         }
-        synchronized (CHANGING) {
+        synchronized (UPDATE_LOCK) {
             try (FileChannel lockFile = open(target.resolveSibling(target.getFileName() + LOCK));
                     FileLock lock = lockFile.lock()) {
-                StoredUsers before = exists() ? read() : StoredUsers.none();
-                StoredUsers after = change.apply(before);
+                UsersFileContents before = exists() ? read() : UsersFileContents.empty();
+                UsersFileContents after = change.apply(before);
                 if (!lock.isValid()) {
                     throw new IOException("the lock on " + target + " was lost");
                 }
@@ -182,72 +182,72 @@ public final class UsersFile {
     }
 
     private static FileChannel open(Path file) throws IOException {
-        Set<OpenOption> how = Set.of(StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+        Set<OpenOption> options = Set.of(StandardOpenOption.CREATE, StandardOpenOption.WRITE);
         boolean posix = Files.getFileStore(file.getParent()).supportsFileAttributeView("posix");
         FileAttribute<?>[] mode = posix
-                ? new FileAttribute<?>[] {PosixFilePermissions.asFileAttribute(OWN)}
+                ? new FileAttribute<?>[] {PosixFilePermissions.asFileAttribute(OWNER_ONLY)}
                 : new FileAttribute<?>[0];
-        return FileChannel.open(file, how, mode);
+        return FileChannel.open(file, options, mode);
     }
 
     private static void replace(Path target, String text) throws IOException {
-        Path fresh = target.resolveSibling(target.getFileName() + NEW);
-        Files.deleteIfExists(fresh);
+        Path temp = target.resolveSibling(target.getFileName() + NEW);
+        Files.deleteIfExists(temp);
         try {
-            try (FileChannel channel = open(fresh)) {
+            try (FileChannel channel = open(temp)) {
                 ByteBuffer bytes = StandardCharsets.UTF_8.encode(text);
                 while (bytes.hasRemaining()) {
                     channel.write(bytes);
                 }
                 channel.force(true);
             }
-            Files.move(fresh, target, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+            Files.move(temp, target, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
         } finally {
-            Files.deleteIfExists(fresh);
+            Files.deleteIfExists(temp);
         }
-        try (FileChannel folder = FileChannel.open(target.getParent(), StandardOpenOption.READ)) {
-            folder.force(true); // makes the rename durable
+        try (FileChannel dir = FileChannel.open(target.getParent(), StandardOpenOption.READ)) {
+            dir.force(true); // makes the rename durable
         }
     }
 
 
-    private static String text(StoredUsers stored) {
+    private static String text(UsersFileContents stored) {
         StringBuilder out = new StringBuilder();
         out.append("# The users of SluiceMQ, written by 'sluicemq user' and by the broker: comments are not kept.\n");
-        out.append(UsersSection.DECOY_SECRET.key()).append(": ")
+        out.append(UserConfigKeys.DECOY_SECRET.key()).append(": ")
                 .append(quoted(Base64.getEncoder().encodeToString(stored.decoySecret()))).append('\n');
-        out.append(UsersSection.STORED_USERS.key()).append(stored.users().isEmpty() ? ": []\n" : ":\n");
+        out.append(UserConfigKeys.STORED_USERS.key()).append(stored.users().isEmpty() ? ": []\n" : ":\n");
         for (StoredUser user : stored.users()) {
-            out.append("  - ").append(UsersSection.USER_NAME.key()).append(": ").append(quoted(user.name()))
+            out.append("  - ").append(UserConfigKeys.USER_NAME.key()).append(": ").append(quoted(user.name()))
                     .append('\n');
             user.role().ifPresent(
-                    role -> line(out, "    ", UsersSection.USER_ROLE, role.word()));
+                    role -> line(out, "    ", UserConfigKeys.USER_ROLE, role.label()));
             if (user.loopbackOnly()) {
-                line(out, "    ", UsersSection.USER_LOOPBACK_ONLY, "true");
+                line(out, "    ", UserConfigKeys.USER_LOOPBACK_ONLY, "true");
             }
             if (user.password() != null) {
-                line(out, "    ", UsersSection.STORED_SHA_256, quoted(user.password().sha256()));
-                line(out, "    ", UsersSection.STORED_SHA_512, quoted(user.password().sha512()));
+                line(out, "    ", UserConfigKeys.STORED_SHA_256, quoted(user.password().sha256()));
+                line(out, "    ", UserConfigKeys.STORED_SHA_512, quoted(user.password().sha512()));
             }
-            user.limits().limits().forEach((limit, most) -> {
-                Option<Long> option = UsersSection.USER_LIMITS.get(limit);
-                line(out, "    ", option, option.type().format(most));
+            user.limits().limits().forEach((limit, max) -> {
+                Option<Long> option = UserConfigKeys.USER_LIMITS.get(limit);
+                line(out, "    ", option, option.type().format(max));
             });
             permissions(out, user.permissions());
         }
         return out.toString();
     }
 
-    private static void permissions(StringBuilder out, Map<String, Grant> permissions) {
+    private static void permissions(StringBuilder out, Map<String, PermissionGrant> permissions) {
         if (permissions.isEmpty()) {
             return;
         }
-        out.append("    ").append(UsersSection.USER_PERMISSIONS.key()).append(":\n");
+        out.append("    ").append(UserConfigKeys.USER_PERMISSIONS.key()).append(":\n");
         new TreeMap<>(permissions).forEach((host, grant) -> {
-            line(out, "      - ", UsersSection.PERMISSION_HOST, quoted(host));
-            line(out, "        ", UsersSection.CONFIGURE, list(grant.configure()));
-            line(out, "        ", UsersSection.WRITE, list(grant.write()));
-            line(out, "        ", UsersSection.READ, list(grant.read()));
+            line(out, "      - ", UserConfigKeys.PERMISSION_HOST, quoted(host));
+            line(out, "        ", UserConfigKeys.CONFIGURE, list(grant.configure()));
+            line(out, "        ", UserConfigKeys.WRITE, list(grant.write()));
+            line(out, "        ", UserConfigKeys.READ, list(grant.read()));
         });
     }
 
@@ -255,7 +255,7 @@ public final class UsersFile {
         out.append(indent).append(option.key()).append(": ").append(value).append('\n');
     }
 
-    private static String list(List<NamePattern> patterns) {
+    private static String list(List<ResourceNamePattern> patterns) {
         return patterns.stream()
                 .map(pattern -> quoted(pattern.toString()))
                 .collect(Collectors.joining(", ", "[", "]"));

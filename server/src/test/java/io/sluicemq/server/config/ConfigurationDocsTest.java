@@ -2,14 +2,14 @@ package io.sluicemq.server.config;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.base.option.Entry;
-import io.sluicemq.base.option.NamedSections;
+import io.sluicemq.base.option.ConfigEntry;
+import io.sluicemq.base.option.ConfigSectionMap;
 import io.sluicemq.base.option.Option;
-import io.sluicemq.base.option.Place;
-import io.sluicemq.base.option.Problem;
-import io.sluicemq.base.option.Section;
-import io.sluicemq.base.option.SectionList;
-import io.sluicemq.base.option.Settings;
+import io.sluicemq.base.option.ConfigLocation;
+import io.sluicemq.base.option.ConfigProblem;
+import io.sluicemq.base.option.ConfigSection;
+import io.sluicemq.base.option.ConfigSectionList;
+import io.sluicemq.base.option.ConfigValues;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,8 +27,8 @@ class ConfigurationDocsTest {
 
     @Test
     void shouldHaveCurrentOptionReference() throws IOException {
-        String document = Files.readString(Repository.file("docs/configuration.md"));
-        String reference = OptionReference.of(ServerOptions.ROOT);
+        String document = Files.readString(RepositoryFiles.file("docs/configuration.md"));
+        String reference = ConfigReferenceWriter.of(ServerConfigKeys.ROOT);
         String written = document.substring(document.indexOf(BEGIN) + BEGIN.length(), document.indexOf(END));
 
         if (!written.equals(reference)) {
@@ -41,7 +41,7 @@ class ConfigurationDocsTest {
 
     @Test
     void shouldReadTheExamplesInTheDocumentation() throws Exception {
-        String document = Files.readString(Repository.file("docs/configuration.md"));
+        String document = Files.readString(RepositoryFiles.file("docs/configuration.md"));
         List<String> examples = Pattern.compile("```yaml\n(.*?)```", Pattern.DOTALL)
                 .matcher(document)
                 .results()
@@ -56,12 +56,12 @@ class ConfigurationDocsTest {
 
     @Test
     void shouldShipCurrentSampleAndSchema() throws IOException {
-        sameAsWritten("dist/src/main/conf/sluicemq.yaml", ShippedFile.of(ServerOptions.ROOT));
-        sameAsWritten("dist/src/main/conf/sluicemq.schema.json", JsonSchema.of(ServerOptions.ROOT));
+        sameAsWritten("dist/src/main/conf/sluicemq.yaml", SampleConfigWriter.of(ServerConfigKeys.ROOT));
+        sameAsWritten("dist/src/main/conf/sluicemq.schema.json", ConfigSchemaWriter.of(ServerConfigKeys.ROOT));
     }
 
     private static void sameAsWritten(String path, String expected) throws IOException {
-        Path file = Repository.file(path);
+        Path file = RepositoryFiles.file(path);
         String written = Files.exists(file) ? Files.readString(file) : "";
         Path made = Path.of("target", file.getFileName().toString());
         if (!written.equals(expected)) {
@@ -73,7 +73,7 @@ class ConfigurationDocsTest {
     @Test
     void shouldShipSampleEqualToDefaults() throws Exception {
         assertThat(read(shippedFile()))
-                .isEqualTo(ServerConfig.of(new Settings(ServerOptions.ROOT, Place.of("")), List.of()));
+                .isEqualTo(ServerConfig.of(new ConfigValues(ServerConfigKeys.ROOT, ConfigLocation.of("")), List.of()));
     }
 
     /** In the sample, {@code #key} is a commented-out option and {@code # word} is prose. */
@@ -83,9 +83,9 @@ class ConfigurationDocsTest {
 
         ServerConfig config = read(all);
 
-        assertThat(keys(ServerOptions.ROOT))
+        assertThat(keys(ServerConfigKeys.ROOT))
                 .allSatisfy(key -> assertThat(all).containsPattern("(?m)^[ -]*" + key + ":"));
-        ServerConfig defaults = ServerConfig.of(new Settings(ServerOptions.ROOT, Place.of("")), List.of());
+        ServerConfig defaults = ServerConfig.of(new ConfigValues(ServerConfigKeys.ROOT, ConfigLocation.of("")), List.of());
         assertThat(config.limits()).isEqualTo(defaults.limits());
         assertThat(config.virtualHosts()).isEqualTo(defaults.virtualHosts());
         assertThat(config.listeners()).singleElement().satisfies(listener -> {
@@ -96,27 +96,27 @@ class ConfigurationDocsTest {
     }
 
     private static String shippedFile() throws IOException {
-        return Files.readString(Repository.file("dist/src/main/conf/sluicemq.yaml"));
+        return Files.readString(RepositoryFiles.file("dist/src/main/conf/sluicemq.yaml"));
     }
 
     private static ServerConfig read(String yaml) throws ConfigException {
-        List<Problem> problems = new ArrayList<>();
-        Settings settings = YamlReader.read(yaml, "example", ServerOptions.ROOT, problems);
+        List<ConfigProblem> problems = new ArrayList<>();
+        ConfigValues settings = YamlConfigReader.read(yaml, "example", ServerConfigKeys.ROOT, problems);
         return ServerConfig.of(settings, problems);
     }
 
-    private static List<String> keys(Section section) {
+    private static List<String> keys(ConfigSection section) {
         return section.entries().stream()
                 .flatMap(entry -> Stream.concat(Stream.of(entry.key()), below(entry)))
                 .toList();
     }
 
-    private static Stream<String> below(Entry entry) {
+    private static Stream<String> below(ConfigEntry entry) {
         return switch (entry) {
             case Option<?> option -> Stream.empty();
-            case Section inner -> keys(inner).stream();
-            case NamedSections named -> keys(named.item()).stream();
-            case SectionList list -> keys(list.item()).stream();
+            case ConfigSection inner -> keys(inner).stream();
+            case ConfigSectionMap named -> keys(named.item()).stream();
+            case ConfigSectionList list -> keys(list.item()).stream();
         };
     }
 }

@@ -4,14 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.assertj.core.api.Assertions.within;
 
-import io.sluicemq.api.Undeliverable;
+import io.sluicemq.api.DeadLetterSettings;
 import io.sluicemq.base.option.HostPort;
-import io.sluicemq.base.option.Problem;
-import io.sluicemq.base.option.Settings;
+import io.sluicemq.base.option.ConfigProblem;
+import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.AddressSettings;
-import io.sluicemq.broker.flow.FullPolicy;
-import io.sluicemq.transport.Tls;
+import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.transport.TlsServerContext;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -41,7 +41,7 @@ class ServerConfigTest {
                     + " (memory)";
 
     @TempDir
-    Path folder;
+    Path dir;
 
     @ParameterizedTest
     @ValueSource(strings = {"", "# nothing but a comment\n", "---\n", "limits:\nlisteners:\nusers:\n",
@@ -50,8 +50,8 @@ class ServerConfigTest {
         ServerConfig config = read(yaml);
 
         assertThat(config.data()).isNull();
-        assertThat(config.longestRest()).isEqualTo(Duration.ofMillis(1));
-        assertThat(config.loops()).isEqualTo(Runtime.getRuntime().availableProcessors());
+        assertThat(config.maxReadDelay()).isEqualTo(Duration.ofMillis(1));
+        assertThat(config.ioThreads()).isEqualTo(Runtime.getRuntime().availableProcessors());
         assertThat(config.anonymousLogin()).isFalse();
         assertThat(config.listeners())
                 .containsExactly(new ListenerConfig("amqp", new HostPort("127.0.0.1", 5672), null));
@@ -97,8 +97,8 @@ class ServerConfigTest {
                 """);
 
         assertThat(config.data()).isEqualTo(Path.of("/var/lib/sluicemq"));
-        assertThat(config.loops()).isEqualTo(3);
-        assertThat(config.longestRest()).isEqualTo(Duration.ofMillis(5));
+        assertThat(config.ioThreads()).isEqualTo(3);
+        assertThat(config.maxReadDelay()).isEqualTo(Duration.ofMillis(5));
         assertThat(config.anonymousLogin()).isTrue();
         assertThat(config.listeners())
                 .containsExactly(
@@ -138,13 +138,13 @@ class ServerConfigTest {
                                 "plain-tls",
                                 new HostPort("127.0.0.1", 5671),
                                 new TlsConfig(
-                                        Path.of("server.pem"), Path.of("/etc/server.key"), null, Tls.ClientAuth.NONE,
-                                        Tls.Version.V1_2)),
+                                        Path.of("server.pem"), Path.of("/etc/server.key"), null, TlsServerContext.ClientAuth.NONE,
+                                        TlsServerContext.Version.V1_2)),
                         new ListenerConfig(
                                 "asking",
                                 new HostPort("127.0.0.1", 1),
-                                new TlsConfig(Path.of("c"), Path.of("k"), Path.of("i"), Tls.ClientAuth.OPTIONAL,
-                                        Tls.Version.V1_2)));
+                                new TlsConfig(Path.of("c"), Path.of("k"), Path.of("i"), TlsServerContext.ClientAuth.OPTIONAL,
+                                        TlsServerContext.Version.V1_2)));
         assertThat(config.listeners()).extracting(ListenerConfig::scheme).containsExactly("amqp", "amqps", "amqps");
     }
 
@@ -175,18 +175,18 @@ class ServerConfigTest {
 
         assertThat(config.addressSettings().rules())
                 .containsExactly(
-                        new AddressSettings.Rule("#", null, null, FullPolicy.BLOCK, 0, null, null, null),
+                        new AddressSettings.Rule("#", null, null, AddressFullPolicy.BLOCK, 0, null, null, null),
                         new AddressSettings.Rule(
                                 "jms.queue.#", 10L << 20, 1000L, null, null, null, 25_000_000_000L, true),
                         new AddressSettings.Rule(
-                                "jms.queue.news", null, AddressLimits.NONE, FullPolicy.PAGE, null, 1L << 30,
+                                "jms.queue.news", null, AddressLimits.NONE, AddressFullPolicy.PAGE, null, 1L << 30,
                                 AddressLimits.NONE, null));
         assertThat(config.addressSettings().limitsOf("jms.queue.news"))
                 .isEqualTo(new AddressLimits(
-                        10 << 20, AddressLimits.NONE, FullPolicy.PAGE, 0, 1 << 30, AddressLimits.NONE, true));
+                        10 << 20, AddressLimits.NONE, AddressFullPolicy.PAGE, 0, 1 << 30, AddressLimits.NONE, true));
         assertThat(config.virtualHostLimits())
                 .isEqualTo(Map.of("orders", new AddressLimits(
-                        AddressLimits.NONE, 7, FullPolicy.BLOCK, 80, AddressLimits.NONE, AddressLimits.NONE, false)));
+                        AddressLimits.NONE, 7, AddressFullPolicy.BLOCK, 80, AddressLimits.NONE, AddressLimits.NONE, false)));
         assertThat(config.storage().maxSize()).isEqualTo(1L << 30);
     }
 
@@ -210,22 +210,22 @@ class ServerConfigTest {
                     dead-letter-address: none
                 """);
 
-        assertThat(config.addressSettings().undeliverableOf("invoices"))
-                .isEqualTo(new Undeliverable(10, "DLQ", "EXPIRED"));
-        assertThat(config.addressSettings().undeliverableOf("orders"))
-                .isEqualTo(new Undeliverable(Undeliverable.UNLIMITED, null, "EXPIRED"));
+        assertThat(config.addressSettings().deadLetterSettingsOf("invoices"))
+                .isEqualTo(new DeadLetterSettings(10, "DLQ", "EXPIRED"));
+        assertThat(config.addressSettings().deadLetterSettingsOf("orders"))
+                .isEqualTo(new DeadLetterSettings(DeadLetterSettings.UNLIMITED, null, "EXPIRED"));
     }
 
     @Test
     void shouldDiffConfigurations() {
-        Settings one = settings("""
+        ConfigValues one = settings("""
                 loops: 2
                 limits: {heartbeat: 60s, frame-max: 128KiB}
                 users: [{name: a, password: b}]
                 listeners: {amqp: {port: 1}}
                 address-settings: [{match: a, max-messages: 1}]
                 """);
-        Settings two = settings("""
+        ConfigValues two = settings("""
                 loops: 2
                 limits: {heartbeat: 30s}
                 users: [{name: a, password: c}]
@@ -234,15 +234,15 @@ class ServerConfigTest {
                 storage: {sync: os}
                 """);
 
-        assertThat(ConfigDifference.keys(one, one)).isEmpty();
-        assertThat(ConfigDifference.keys(one, two))
+        assertThat(ConfigDiff.keys(one, one)).isEmpty();
+        assertThat(ConfigDiff.keys(one, two))
                 .containsExactly("storage.sync", "listeners", "users", "limits.heartbeat", "address-settings");
-        assertThat(ConfigDifference.keys(two, one)).isEqualTo(ConfigDifference.keys(one, two));
+        assertThat(ConfigDiff.keys(two, one)).isEqualTo(ConfigDiff.keys(one, two));
     }
 
-    private static Settings settings(String yaml) {
-        List<Problem> problems = new ArrayList<>();
-        Settings settings = YamlReader.read(yaml, "sluicemq.yaml", ServerOptions.ROOT, problems);
+    private static ConfigValues settings(String yaml) {
+        List<ConfigProblem> problems = new ArrayList<>();
+        ConfigValues settings = YamlConfigReader.read(yaml, "sluicemq.yaml", ServerConfigKeys.ROOT, problems);
         assertThat(problems).isEmpty();
         return settings;
     }
@@ -472,12 +472,12 @@ class ServerConfigTest {
     @ParameterizedTest
     @MethodSource("wrong")
     void shouldReportErrorWithLocation(String yaml, String error) {
-        assertThat(problems(yaml)).extracting(Problem::toString).containsExactly("sluicemq.yaml:" + error);
+        assertThat(problems(yaml)).extracting(ConfigProblem::toString).containsExactly("sluicemq.yaml:" + error);
     }
 
     @Test
     void shouldReportAllErrorsInFileOrder() {
-        List<Problem> problems = problems("""
+        List<ConfigProblem> problems = problems("""
                 users:
                   - name: ann
                     pasword: x
@@ -488,21 +488,21 @@ class ServerConfigTest {
                 """);
 
         assertThat(problems)
-                .extracting(problem -> problem.place().line() + " " + problem.key())
+                .extracting(problem -> problem.location().line() + " " + problem.key())
                 .containsExactly(
                         "2 users[0].password",
                         "3 users[0].pasword",
                         "4 users",
                         "5 loops",
                         "7 listeners.amqp.port");
-        assertThat(problems.get(1).nearest()).isEqualTo("password");
+        assertThat(problems.get(1).suggestion()).isEqualTo("password");
         assertThat(problems.get(3).value()).isEqualTo("none");
         assertThat(problems.get(3).expected()).isEqualTo("a whole number from 1 to 1024");
     }
 
     @Test
     void shouldNeverShowAPassword() throws ConfigException {
-        List<Problem> problems = problems("users: [{name: ann, password: [hunter2]}]");
+        List<ConfigProblem> problems = problems("users: [{name: ann, password: [hunter2]}]");
         ServerConfig config = read("users: [{name: ann, password: hunter2}]");
 
         assertThat(problems).hasSize(1).allSatisfy(problem -> assertThat(problem.toString())
@@ -513,7 +513,7 @@ class ServerConfigTest {
 
     @Test
     void shouldShortenLongValuesAndKeepThemOnOneLine() {
-        List<Problem> problems = problems("loops: \"" + "x\\n".repeat(500) + "\"");
+        List<ConfigProblem> problems = problems("loops: \"" + "x\\n".repeat(500) + "\"");
 
         assertThat(problems).hasSize(1);
         assertThat(problems.getFirst().toString()).hasSizeLessThan(150).doesNotContain("\n");
@@ -521,27 +521,27 @@ class ServerConfigTest {
 
     @Test
     void shouldReportUnreadableFile() throws IOException {
-        Path missing = folder.resolve("missing.yaml");
-        Path binary = Files.write(folder.resolve("binary.yaml"), "data: ä".getBytes(StandardCharsets.ISO_8859_1));
+        Path missing = dir.resolve("missing.yaml");
+        Path binary = Files.write(dir.resolve("binary.yaml"), "data: ä".getBytes(StandardCharsets.ISO_8859_1));
 
         assertThat(problems(missing)).containsExactly(missing + ": no such file");
-        assertThat(problems(folder)).containsExactly(folder + ": is a directory, not a file");
+        assertThat(problems(dir)).containsExactly(dir + ": is a directory, not a file");
         assertThat(problems(binary)).containsExactly(binary + ": file is not valid UTF-8");
     }
 
     private static List<String> problems(Path file) {
-        List<Problem> problems = new ArrayList<>();
-        YamlReader.read(file, ServerOptions.ROOT, problems);
-        return problems.stream().map(Problem::toString).toList();
+        List<ConfigProblem> problems = new ArrayList<>();
+        YamlConfigReader.read(file, ServerConfigKeys.ROOT, problems);
+        return problems.stream().map(ConfigProblem::toString).toList();
     }
 
-    private static List<Problem> problems(String yaml) {
+    private static List<ConfigProblem> problems(String yaml) {
         return catchThrowableOfType(ConfigException.class, () -> read(yaml)).problems();
     }
 
     private static ServerConfig read(String yaml) throws ConfigException {
-        List<Problem> problems = new ArrayList<>();
-        Settings settings = YamlReader.read(yaml, "sluicemq.yaml", ServerOptions.ROOT, problems);
+        List<ConfigProblem> problems = new ArrayList<>();
+        ConfigValues settings = YamlConfigReader.read(yaml, "sluicemq.yaml", ServerConfigKeys.ROOT, problems);
         return ServerConfig.of(settings, problems);
     }
 }

@@ -2,10 +2,10 @@ package io.sluicemq.server.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.users.Role;
+import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.server.SluiceMQ;
-import io.sluicemq.server.config.HttpSection;
-import io.sluicemq.server.config.LimitsSection;
+import io.sluicemq.server.config.HttpConfigKeys;
+import io.sluicemq.server.config.LimitConfigKeys;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.net.Socket;
@@ -24,27 +24,27 @@ import tools.jackson.databind.JsonNode;
 class HttpAccessTest {
 
     private static SluiceMQ broker;
-    private static Http http;
+    private static HttpTestClient http;
 
     @BeforeAll
     static void start() {
         broker = SluiceMQ.builder()
                 .port(0)
                 .httpPort(0)
-                .http(HttpSection.HTTP_MAX_REQUEST_SIZE, 64L << 10)
-                .http(HttpSection.HTTP_REQUEST_TIME_LIMIT, Duration.ofSeconds(2))
+                .http(HttpConfigKeys.HTTP_MAX_REQUEST_SIZE, 64L << 10)
+                .http(HttpConfigKeys.HTTP_REQUEST_TIMEOUT, Duration.ofSeconds(2))
                 // These tests fail logins on purpose, all from one address.
-                .limit(LimitsSection.LOGIN_FAILURES, 10_000)
+                .limit(LimitConfigKeys.MAX_LOGIN_FAILURES, 10_000)
                 .virtualHosts("/", "shop")
                 .user("ann", "secret")
-                .role("ann", Role.ADMINISTRATOR)
+                .role("ann", AdminRole.ADMINISTRATOR)
                 .user("shopper", "s p:ä", Set.of("shop"))
-                .role("shopper", Role.OPERATOR)
+                .role("shopper", AdminRole.OPERATOR)
                 .user("looker", "look")
-                .role("looker", Role.MONITOR)
+                .role("looker", AdminRole.MONITOR)
                 .user("client", "only")
                 .start();
-        http = new Http(broker).as("ann", "secret");
+        http = new HttpTestClient(broker).as("ann", "secret");
     }
 
     @AfterAll
@@ -73,14 +73,14 @@ class HttpAccessTest {
         assertThat(paths.size()).isGreaterThan(40);
         paths.forEachEntry((path, methods) -> methods.forEachEntry((method, operation) -> assertThat(
                 operation.path("security").isEmpty()).as(path).isEqualTo(OPEN.contains(path))));
-        try (Http nobody = new Http(broker).as(null, null); Http wrong = new Http(broker).as("ann", "guess")) {
+        try (HttpTestClient nobody = new HttpTestClient(broker).as(null, null); HttpTestClient wrong = new HttpTestClient(broker).as("ann", "guess")) {
             paths.forEachEntry((path, methods) -> methods.forEachEntry((method, operation) -> {
                 String filled = path.replaceAll("\\{[^}]*}", "x");
                 if (OPEN.contains(path)) {
                     assertThat(nobody.get(path).status()).as(path).isEqualTo(200);
                     return;
                 }
-                Http.Response refused = nobody.send(method.toUpperCase(java.util.Locale.ROOT), filled, "{}");
+                HttpTestClient.Response refused = nobody.send(method.toUpperCase(java.util.Locale.ROOT), filled, "{}");
                 assertThat(refused.status()).as(method + " " + path).isEqualTo(401);
                 assertThat(refused.header("WWW-Authenticate")).startsWith("Basic ");
                 assertThat(wrong.send(method.toUpperCase(java.util.Locale.ROOT), filled, "{}").status())
@@ -98,7 +98,7 @@ class HttpAccessTest {
                 assertThat(status).as(method + " " + path).isIn(200, 201, 204, 400, 404, 409);
                 assertThat(operation.path("summary").asString()).isNotEmpty();
             });
-            Http.Response wrong = http.send("PATCH", filled, "{}");
+            HttpTestClient.Response wrong = http.send("PATCH", filled, "{}");
             assertThat(wrong.status()).as("PATCH " + path).isEqualTo(405);
             assertThat(wrong.header("Allow")).isNotEmpty();
         });
@@ -107,13 +107,13 @@ class HttpAccessTest {
 
     @Test
     void shouldShowOnlyAccessibleVirtualHosts() {
-        try (Http shopper = new Http(broker).as("shopper", "s p:ä")) {
+        try (HttpTestClient shopper = new HttpTestClient(broker).as("shopper", "s p:ä")) {
             http.put("/api/queues/shop/theirs", "{}");
             http.put("/api/queues/%2F/others", "{}");
 
             assertThat(shopper.get("/api/vhosts").json()).hasSize(1);
             assertThat(shopper.get("/api/queues?columns=name").http().body()).isEqualTo("[{\"name\":\"theirs\"}]");
-            Http.Response closed = shopper.get("/api/queues/%2F");
+            HttpTestClient.Response closed = shopper.get("/api/queues/%2F");
             assertThat(closed.status()).isEqualTo(403);
             assertThat(closed.reason()).startsWith("user 'shopper' has no access to vhost '/'; an administrator can run"
                     + " 'sluicemq user grant shopper --vhost /'");
@@ -129,16 +129,16 @@ class HttpAccessTest {
 
     @Test
     void shouldReportUnknownVirtualHostToAdministrator() {
-        Http.Response missing = http.get("/api/queues/nix");
+        HttpTestClient.Response missing = http.get("/api/queues/nix");
         assertThat(missing.status()).isEqualTo(404);
         assertThat(missing.reason()).isEqualTo("no vhost 'nix'");
     }
 
     @Test
     void shouldPointToHealthEndpointsWithoutLogin() {
-        try (Http nobody = new Http(broker).as(null, null)) {
+        try (HttpTestClient nobody = new HttpTestClient(broker).as(null, null)) {
             for (String path : new String[] {"/health", "/health/"}) {
-                Http.Response found = nobody.get(path);
+                HttpTestClient.Response found = nobody.get(path);
                 assertThat(found.status()).isEqualTo(404);
                 assertThat(found.reason()).isEqualTo("health checks are at /health/live and /health/ready");
             }
@@ -148,7 +148,7 @@ class HttpAccessTest {
     @Test
     void shouldEnforceRoles() {
         http.put("/api/queues/%2F/roles", "{}");
-        try (Http looker = new Http(broker).as("looker", "look"); Http client = new Http(broker).as("client", "only")) {
+        try (HttpTestClient looker = new HttpTestClient(broker).as("looker", "look"); HttpTestClient client = new HttpTestClient(broker).as("client", "only")) {
             assertThat(looker.get("/api/queues/%2F/roles").status()).isEqualTo(200);
             assertThat(looker.post("/api/queues/%2F/roles/get", "{}").status()).isEqualTo(403);
             assertThat(looker.delete("/api/queues/%2F/roles").status()).isEqualTo(403);
@@ -162,14 +162,14 @@ class HttpAccessTest {
         assertThat(http.get("/api/users/looker").json().path("tags").toString()).isEqualTo("[\"monitor\"]");
         assertThat(http.get("/api/permissions/shop/shopper").json().path("write").asString()).isEqualTo(".*");
         assertThat(http.get("/api/permissions/%2F/shopper").status()).isEqualTo(404);
-        Http.Response fixed = http.put("/api/users/looker", "{\"tags\":\"administrator\"}");
+        HttpTestClient.Response fixed = http.put("/api/users/looker", "{\"tags\":\"administrator\"}");
         assertThat(fixed.status()).as("they stand in the configuration").isEqualTo(409);
         assertThat(http.put("/api/users/new", "{\"tags\":\"king\"}").status()).isEqualTo(400);
     }
 
     @Test
     void shouldSendSecurityHeaders() {
-        Http.Response overview = http.get("/api/overview");
+        HttpTestClient.Response overview = http.get("/api/overview");
 
         assertThat(overview.header("X-Content-Type-Options")).isEqualTo("nosniff");
         assertThat(overview.header("Content-Security-Policy")).contains("frame-ancestors 'none'");
@@ -207,16 +207,16 @@ class HttpAccessTest {
             "/..%2f..%2fetc/passwd", "/%2e%2e/etc/passwd", "/../etc/passwd", "/api/..%2f..%2f", "//etc/passwd",
             "/api/queues/%2F/..%2f..%2fetc%2fpasswd", "/api/%00", "/api/queues/%c0%ae"
         }) {
-            String answer =
+            String response =
                     raw("GET " + path + " HTTP/1.1\r\nHost: 127.0.0.1\r\nAuthorization: Basic YW5uOnNlY3JldA==\r\n"
                             + "Connection: close\r\n\r\n");
-            assertThat(answer).as(path).matches("(?s)HTTP/1\\.1 40[04] .*").doesNotContain("root:");
+            assertThat(response).as(path).matches("(?s)HTTP/1\\.1 40[04] .*").doesNotContain("root:");
         }
     }
 
     @Test
     void shouldRejectOversizedRequests() throws IOException {
-        Http.Response tooLarge =
+        HttpTestClient.Response tooLarge =
                 http.put("/api/queues/%2F/large", "{\"arguments\":{\"x\":\"" + "a".repeat(70_000) + "\"}}");
         assertThat(tooLarge.status()).isEqualTo(413);
         assertThat(raw("GET / HTTP/1.1\r\nHost: 127.0.0.1\r\nX-Long: " + "a".repeat(20_000) + "\r\n\r\n"))
@@ -256,9 +256,9 @@ class HttpAccessTest {
 
     @Test
     void shouldOmitBodyForHeadRequest() throws IOException {
-        String answer = raw("HEAD /api/whoami HTTP/1.1\r\nHost: 127.0.0.1\r\nAuthorization: Basic YW5uOnNlY3JldA==\r\n"
+        String response = raw("HEAD /api/whoami HTTP/1.1\r\nHost: 127.0.0.1\r\nAuthorization: Basic YW5uOnNlY3JldA==\r\n"
                 + "Connection: close\r\n\r\n");
-        assertThat(answer).startsWith("HTTP/1.1 200 ").endsWith("\r\n\r\n");
+        assertThat(response).startsWith("HTTP/1.1 200 ").endsWith("\r\n\r\n");
     }
 
     /** More unauthenticated clients than body buffers each announce a maximum-size body and send nothing. */
@@ -280,7 +280,7 @@ class HttpAccessTest {
                 each.close();
             }
         }
-        try (Http wrong = new Http(broker).as("ann", "guess")) {
+        try (HttpTestClient wrong = new HttpTestClient(broker).as("ann", "guess")) {
             assertThat(wrong.put("/api/queues/%2F/x", " ".repeat(60_000)).status())
                     .as("who sends on is told all the same").isEqualTo(401);
         }

@@ -23,7 +23,7 @@ class RabbitmqadminTest {
     private static final Path SCRIPT = Path.of("/usr/bin/rabbitmqadmin");
 
     @TempDir
-    static Path folder;
+    static Path dir;
 
     private static SluiceMQ broker;
 
@@ -45,7 +45,7 @@ class RabbitmqadminTest {
         List<String> command = new ArrayList<>(List.of(
                 "python3", SCRIPT.toString(), "--host", uri.getHost(), "--port", Integer.toString(uri.getPort())));
         command.addAll(List.of(arguments));
-        Path out = Files.createTempFile(folder, "out", ".txt");
+        Path out = Files.createTempFile(dir, "out", ".txt");
         Process process = new ProcessBuilder(command)
                 .redirectErrorStream(true)
                 .redirectOutput(out.toFile())
@@ -85,7 +85,7 @@ class RabbitmqadminTest {
                 "properties_key=us.%23")).contains("deleted");
         assertThat(run("delete", "queue", "name=orders")).contains("deleted");
         assertThat(run("delete", "exchange", "name=stocks")).contains("deleted");
-        Path file = folder.resolve("definitions.json");
+        Path file = dir.resolve("definitions.json");
         assertThat(run("export", file.toString())).contains("Exported");
         assertThat(file).content().contains("\"vhosts\"");
     }

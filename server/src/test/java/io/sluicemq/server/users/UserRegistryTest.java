@@ -7,11 +7,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import ch.qos.logback.classic.Level;
 import io.sluicemq.api.Authenticator.Peer;
 import io.sluicemq.api.users.PermissionPatterns;
-import io.sluicemq.api.users.Role;
+import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserChange;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.api.users.UserLimits;
-import io.sluicemq.api.users.UserRefused;
+import io.sluicemq.api.users.UserChangeException;
 import io.sluicemq.api.users.UserView;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.testkit.LogCapture;
@@ -27,12 +27,12 @@ import org.junit.jupiter.api.io.TempDir;
 
 class UserRegistryTest {
 
-    private static final Peer NEAR = new Peer("127.0.0.1:50123", true);
-    private static final Peer FAR = new Peer("192.0.2.7:50123", false);
-    private static final String BY = "the test";
+    private static final Peer LOCAL = new Peer("127.0.0.1:50123", true);
+    private static final Peer REMOTE = new Peer("192.0.2.7:50123", false);
+    private static final String ACTOR = "the test";
 
     @TempDir
-    private Path folder;
+    private Path dir;
 
     private SluiceMQ broker;
     private UserDirectory users;
@@ -40,7 +40,7 @@ class UserRegistryTest {
 
     @BeforeEach
     void start() {
-        broker = SluiceMQ.builder().port(0).data(folder.resolve("data")).start();
+        broker = SluiceMQ.builder().port(0).data(dir.resolve("data")).start();
         users = broker.users();
     }
 
@@ -61,65 +61,65 @@ class UserRegistryTest {
     @Test
     void shouldHaveGuestOnlyWithoutOtherUsers() {
         assertThat(users.list()).extracting(UserView::name).containsExactly("guest");
-        assertThat(users.find("guest")).get().extracting(UserView::role).isEqualTo(Optional.of(Role.ADMINISTRATOR));
-        assertThat(login("guest", "guest", NEAR)).contains("guest");
-        assertThat(login("guest", "guest", FAR)).isEmpty();
-        users.put("ann", password("pencil"), BY);
+        assertThat(users.find("guest")).get().extracting(UserView::role).isEqualTo(Optional.of(AdminRole.ADMINISTRATOR));
+        assertThat(login("guest", "guest", LOCAL)).contains("guest");
+        assertThat(login("guest", "guest", REMOTE)).isEmpty();
+        users.put("ann", password("pencil"), ACTOR);
         assertThat(users.list()).extracting(UserView::name).containsExactly("ann");
-        assertThat(login("guest", "guest", NEAR)).isEmpty();
-        users.remove("ann", BY);
+        assertThat(login("guest", "guest", LOCAL)).isEmpty();
+        users.remove("ann", ACTOR);
         assertThat(users.list()).isEmpty();
-        assertThat(login("guest", "guest", NEAR)).isEmpty();
+        assertThat(login("guest", "guest", LOCAL)).isEmpty();
     }
 
     @Test
     void shouldChangeOnlyGivenAttributes() {
-        users.put("ann", new UserChange(Optional.of("pencil"), Optional.of(Role.MONITOR), true), BY);
-        assertThat(login("ann", "pencil", NEAR)).contains("ann");
-        assertThat(login("ann", "pencil", FAR)).isEmpty();
-        users.put("ann", new UserChange(null, Optional.of(Role.OPERATOR), false), BY);
-        assertThat(login("ann", "pencil", FAR)).contains("ann");
-        users.put("ann", password("brush"), BY);
-        assertThat(login("ann", "pencil", FAR)).isEmpty();
-        assertThat(login("ann", "brush", FAR)).contains("ann");
-        users.put("ann", new UserChange(Optional.empty(), null, null), BY);
-        assertThat(login("ann", "brush", FAR)).isEmpty();
+        users.put("ann", new UserChange(Optional.of("pencil"), Optional.of(AdminRole.MONITOR), true), ACTOR);
+        assertThat(login("ann", "pencil", LOCAL)).contains("ann");
+        assertThat(login("ann", "pencil", REMOTE)).isEmpty();
+        users.put("ann", new UserChange(null, Optional.of(AdminRole.OPERATOR), false), ACTOR);
+        assertThat(login("ann", "pencil", REMOTE)).contains("ann");
+        users.put("ann", password("brush"), ACTOR);
+        assertThat(login("ann", "pencil", REMOTE)).isEmpty();
+        assertThat(login("ann", "brush", REMOTE)).contains("ann");
+        users.put("ann", new UserChange(Optional.empty(), null, null), ACTOR);
+        assertThat(login("ann", "brush", REMOTE)).isEmpty();
         assertThat(users.find("ann")).contains(
-                new UserView("ann", Optional.of(Role.OPERATOR), false, false, true, Optional.of(Map.of()),
+                new UserView("ann", Optional.of(AdminRole.OPERATOR), false, false, true, Optional.of(Map.of()),
                         UserLimits.NONE));
     }
 
     @Test
     void shouldKeepPermissionsByVirtualHost() {
-        users.put("ann", password("pencil"), BY);
+        users.put("ann", password("pencil"), ACTOR);
         var patterns = new PermissionPatterns(List.of(), List.of("orders.#"), List.of("regex:^orders"));
-        users.grant("ann", "/", patterns, BY);
+        users.grant("ann", "/", patterns, ACTOR);
         assertThat(users.find("ann").orElseThrow().permissions().orElseThrow()).containsEntry("/", patterns);
         assertThat(users.regex(patterns.write())).isEqualTo("^orders(\\.[^.]*)*$");
         assertThat(users.regex(List.of())).isEqualTo("^$");
-        users.revoke("ann", "/", BY);
+        users.revoke("ann", "/", ACTOR);
         assertThat(users.find("ann").orElseThrow().permissions().orElseThrow()).isEmpty();
     }
 
     @Test
     void shouldRejectInvalidChanges() {
-        assertThatThrownBy(() -> users.remove("nobody", BY)).isInstanceOfSatisfying(UserRefused.class,
-                refused -> assertThat(refused.reason()).isEqualTo(UserRefused.Reason.NOT_FOUND));
-        assertThatThrownBy(() -> users.put("a\nb", password("pencil"), BY)).isInstanceOf(UserRefused.class);
-        assertThatThrownBy(() -> users.put("ann", password("\u0007bell"), BY)).isInstanceOf(UserRefused.class)
+        assertThatThrownBy(() -> users.remove("nobody", ACTOR)).isInstanceOfSatisfying(UserChangeException.class,
+                refused -> assertThat(refused.reason()).isEqualTo(UserChangeException.Reason.NOT_FOUND));
+        assertThatThrownBy(() -> users.put("a\nb", password("pencil"), ACTOR)).isInstanceOf(UserChangeException.class);
+        assertThatThrownBy(() -> users.put("ann", password("\u0007bell"), ACTOR)).isInstanceOf(UserChangeException.class)
                 .hasMessageNotContaining("bell");
-        users.put("ann", password("pencil"), BY);
+        users.put("ann", password("pencil"), ACTOR);
         assertThatThrownBy(
-                () -> users.grant("ann", "/", new PermissionPatterns(List.of("a..b"), List.of(), List.of()), BY))
-                .isInstanceOf(UserRefused.class).hasMessageContaining("'a..b' has an empty word");
+                () -> users.grant("ann", "/", new PermissionPatterns(List.of("a..b"), List.of(), List.of()), ACTOR))
+                .isInstanceOf(UserChangeException.class).hasMessageContaining("'a..b' has an empty word");
     }
 
     @Test
     void shouldAuditChanges() {
-        users.put("ann", new UserChange(Optional.of("pencil"), Optional.of(Role.MONITOR), null), BY);
-        users.grant("ann", "/", new PermissionPatterns(List.of(), List.of("a"), List.of()), BY);
-        users.put("ann", password("brush"), BY);
-        users.remove("ann", BY);
+        users.put("ann", new UserChange(Optional.of("pencil"), Optional.of(AdminRole.MONITOR), null), ACTOR);
+        users.grant("ann", "/", new PermissionPatterns(List.of(), List.of("a"), List.of()), ACTOR);
+        users.put("ann", password("brush"), ACTOR);
+        users.remove("ann", ACTOR);
         assertThat(log.messages(Level.INFO)).containsSubsequence(
                 "the test: user 'ann' added, role monitor",
                 "the test: user 'ann' changed, role monitor, in vhost '/' configure [] write [a] read []",
@@ -131,22 +131,22 @@ class UserRegistryTest {
 
     @Test
     void shouldHaveTheSameUsersAfterARestart() throws Exception {
-        users.put("ann", password("pencil"), BY);
+        users.put("ann", password("pencil"), ACTOR);
         broker.stop();
-        assertThat(Files.readString(folder.resolve("data/users.yaml"))).doesNotContain("pencil");
-        broker = SluiceMQ.builder().port(0).data(folder.resolve("data")).start();
+        assertThat(Files.readString(dir.resolve("data/users.yaml"))).doesNotContain("pencil");
+        broker = SluiceMQ.builder().port(0).data(dir.resolve("data")).start();
         users = broker.users();
-        assertThat(login("ann", "pencil", FAR)).contains("ann");
+        assertThat(login("ann", "pencil", REMOTE)).contains("ann");
     }
 
     @Test
     void shouldNotChangeConfiguredUsers() {
         try (SluiceMQ other =
-                SluiceMQ.builder().port(0).data(folder.resolve("other")).user("bob", "secret").start()) {
+                SluiceMQ.builder().port(0).data(dir.resolve("other")).user("bob", "secret").start()) {
             assertThat(other.users().list()).extracting(UserView::changeable).containsExactly(false);
-            assertThatThrownBy(() -> other.users().remove("bob", BY)).isInstanceOfSatisfying(UserRefused.class,
-                    refused -> assertThat(refused.reason()).isEqualTo(UserRefused.Reason.NOT_CHANGEABLE));
-            other.users().put("ann", password("pencil"), BY);
+            assertThatThrownBy(() -> other.users().remove("bob", ACTOR)).isInstanceOfSatisfying(UserChangeException.class,
+                    refused -> assertThat(refused.reason()).isEqualTo(UserChangeException.Reason.NOT_CHANGEABLE));
+            other.users().put("ann", password("pencil"), ACTOR);
             assertThat(other.users().list()).extracting(UserView::name).containsExactly("ann", "bob");
         }
     }

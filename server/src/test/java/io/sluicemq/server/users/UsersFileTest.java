@@ -4,12 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
-import io.sluicemq.api.users.Role;
+import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.api.users.UserLimits;
-import io.sluicemq.base.option.Problem;
-import io.sluicemq.security.Grant;
-import io.sluicemq.security.StoredPassword;
+import io.sluicemq.base.option.ConfigProblem;
+import io.sluicemq.security.PermissionGrant;
+import io.sluicemq.security.HashedPassword;
 import io.sluicemq.server.config.ConfigException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -26,34 +26,34 @@ import org.junit.jupiter.api.io.TempDir;
 
 class UsersFileTest {
 
-    private static StoredPassword password;
+    private static HashedPassword password;
 
     @TempDir
-    private Path folder;
+    private Path dir;
 
     private UsersFile file;
 
     @BeforeAll
     static void hash() {
-        password = StoredPassword.of("pencil");
+        password = HashedPassword.of("pencil");
     }
 
     @BeforeEach
     void name() {
-        file = new UsersFile(folder.resolve("users.yaml"));
+        file = new UsersFile(dir.resolve("users.yaml"));
     }
 
     private static StoredUser user(String name) {
-        return new StoredUser(name, password, Optional.of(Role.OPERATOR), true, Map.of(
-                "/", Grant.of(List.of("#"), List.of("orders.#", "regex:^a\\\\b\"$"), List.of()),
-                "b c", Grant.of(List.of(), List.of(), List.of("x"))),
+        return new StoredUser(name, password, Optional.of(AdminRole.OPERATOR), true, Map.of(
+                "/", PermissionGrant.of(List.of("#"), List.of("orders.#", "regex:^a\\\\b\"$"), List.of()),
+                "b c", PermissionGrant.of(List.of(), List.of(), List.of("x"))),
                 new UserLimits(Map.of(
                         UserLimit.CONNECTIONS, 7L, UserLimit.MESSAGE_BYTES, 65_536L, UserLimit.QUEUES, 0L)));
     }
 
     @Test
     void shouldRoundTripUsers() throws Exception {
-        StoredUsers written = file.change(users -> users
+        UsersFileContents written = file.change(users -> users
                 .with(user("ann"))
                 .with(user("\"quo\\ted\": é\u200b#"))
                 .with(new StoredUser("certified", null, Optional.empty(), false, Map.of(), UserLimits.NONE)));
@@ -75,7 +75,7 @@ class UsersFileTest {
     @Test
     void shouldLeaveNoTemporaryFiles() throws Exception {
         file.change(users -> users.with(user("ann")));
-        try (var files = Files.list(folder)) {
+        try (var files = Files.list(dir)) {
             assertThat(files.map(each -> each.getFileName().toString()))
                     .containsExactlyInAnyOrder("users.yaml", "users.yaml.lock");
         }
@@ -83,7 +83,7 @@ class UsersFileTest {
 
     @Test
     void shouldFollowALinkToTheFile() throws Exception {
-        Path real = folder.resolve("elsewhere/real.yaml");
+        Path real = dir.resolve("elsewhere/real.yaml");
         new UsersFile(real).change(users -> users.with(user("ann")));
         Files.createSymbolicLink(file.path(), real);
         file.change(users -> users.with(user("bob")));
@@ -125,7 +125,7 @@ class UsersFileTest {
         String salt = password.sha256().split(":")[1];
         Files.writeString(file.path(), text.replace("password-sha-256: \"600000:", "password-sha-256: \"6:"));
         ConfigException wrong = catchThrowableOfType(ConfigException.class, file::read);
-        assertThat(wrong.problems()).extracting(Problem::toString)
+        assertThat(wrong.problems()).extracting(ConfigProblem::toString)
                 .containsExactly(file.path() + ":7:23: the stored password of user ann is corrupt: expected 4096 to"
                         + " 10000000 iterations");
         assertThat(wrong.problems().toString()).doesNotContain(salt);

@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.util.List;
 
 /**
- * A flat directory of files. Thread-safe. Methods throw {@link DiskFull} when space runs out.
+ * A flat directory of files. Thread-safe. Methods throw {@link DiskFullException} when space runs out.
  *
  * <p>After a crash, a file holds all data written before its last {@link DiskFile#sync} and any subset of later writes.
  * The directory reflects the last {@link #syncDirectory} and any prefix of later changes.

@@ -2,7 +2,7 @@ package io.sluicemq.store.sim;
 
 import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.disk.DiskFile;
-import io.sluicemq.store.disk.DiskFull;
+import io.sluicemq.store.disk.DiskFullException;
 import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -272,7 +272,7 @@ public final class SimulatedDisk implements Disk {
                 }
                 long growth = offset + source.remaining() - content.seen.length;
                 if (growth > usableBytes()) {
-                    throw new DiskFull("simulated", null);
+                    throw new DiskFullException("simulated", null);
                 }
                 byte[] bytes = new byte[source.remaining()];
                 source.get(bytes);

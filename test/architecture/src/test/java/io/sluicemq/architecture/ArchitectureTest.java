@@ -13,24 +13,24 @@ class ArchitectureTest {
 
     private static final String LOG_EVENT = "io.sluicemq.base.LogEvent";
 
-    private final ModuleTable table = Product.modules();
+    private final ModuleTable table = ProductionCode.modules();
 
     @Test
     void shouldHaveARowForEveryModuleOfTheBuild() {
-        List<String> built = Product.builtModules().stream().filter(name -> !name.startsWith("test/")).toList();
-        assertThat(table.modules()).extracting(Module::folder).containsExactlyInAnyOrderElementsOf(built);
+        List<String> built = ProductionCode.builtModules().stream().filter(name -> !name.startsWith("test/")).toList();
+        assertThat(table.modules()).extracting(ModuleDefinition::directory).containsExactlyInAnyOrderElementsOf(built);
     }
 
     /** A module missing from this module's dependencies would silently pass every rule. */
     @Test
     void shouldSeeTheClassesOfEveryModule() {
-        for (Module module : table.modules()) {
-            for (Path source : Product.sources(module.folder(), "src/main/java")) {
+        for (ModuleDefinition module : table.modules()) {
+            for (Path source : ProductionCode.sources(module.directory(), "src/main/java")) {
                 String name = source.getFileName().toString().replace(".java", "");
-                Path folder = Product.ROOT.resolve(module.folder()).resolve("src/main/java")
+                Path directory = ProductionCode.ROOT.resolve(module.directory()).resolve("src/main/java")
                         .relativize(source.getParent());
                 if (!name.endsWith("-info")) {
-                    assertThat(Product.CLASSES.contain(folder.toString().replace('/', '.') + "." + name))
+                    assertThat(ProductionCode.CLASSES.contain(directory.toString().replace('/', '.') + "." + name))
                             .as("the class of %s is among those checked", source)
                             .isTrue();
                 }
@@ -40,35 +40,35 @@ class ArchitectureTest {
 
     @Test
     void shouldImportOnlyWhatTheTableAllows() {
-        Rules.arrowsOf(table).allowEmptyShould(true).check(Product.CLASSES);
+        ArchitectureRules.dependenciesOf(table).allowEmptyShould(true).check(ProductionCode.CLASSES);
     }
 
     @Test
     void shouldHaveNoPackageCycles() {
-        Rules.noPackageCyclesBelow("io.sluicemq").check(Product.CLASSES);
+        ArchitectureRules.noPackageCyclesBelow("io.sluicemq").check(ProductionCode.CLASSES);
     }
 
     @Test
     void shouldKeepProtocolsApart() {
-        Rules.noArrowsBetweenPartsOf("io.sluicemq.protocol").check(Product.CLASSES);
+        ArchitectureRules.noDependenciesBetweenPartsOf("io.sluicemq.protocol").check(ProductionCode.CLASSES);
     }
 
     @Test
     void shouldKeepChannelsInTheTransport() {
-        Rules.channelsOnlyIn("io.sluicemq.transport").check(Product.CLASSES);
+        ArchitectureRules.channelsOnlyIn("io.sluicemq.transport").check(ProductionCode.CLASSES);
     }
 
     @Test
     void shouldShareNothingInTheCore() {
-        Rules.noSharingIn(OWNED_BY_LOOPS).check(Product.CLASSES);
-        Rules.noOrderedAccessIn(OWNED_BY_LOOPS).check(Product.CLASSES);
-        Rules.noVolatileIn(OWNED_BY_LOOPS).check(Product.CLASSES);
-        Rules.noMonitorsIn(OWNED_BY_LOOPS).check(Product.CLASSES);
+        ArchitectureRules.noSharingIn(OWNED_BY_LOOPS).check(ProductionCode.CLASSES);
+        ArchitectureRules.noOrderedAccessIn(OWNED_BY_LOOPS).check(ProductionCode.CLASSES);
+        ArchitectureRules.noVolatileIn(OWNED_BY_LOOPS).check(ProductionCode.CLASSES);
+        ArchitectureRules.noMonitorsIn(OWNED_BY_LOOPS).check(ProductionCode.CLASSES);
     }
 
     @Test
     void shouldTakeTheTimeFromTheLoopInTheCore() {
-        Rules.noClockAndSleepIn(OWNED_BY_LOOPS).check(Product.CLASSES);
+        ArchitectureRules.noClockAndSleepIn(OWNED_BY_LOOPS).check(ProductionCode.CLASSES);
     }
 
     /** No message may enter a queue without passing admission control. */
@@ -78,33 +78,33 @@ class ArchitectureTest {
         String queue = "io.sluicemq.broker.queue.Queue";
         assertThat(methodsOf(queue)).contains("enqueue", "enqueuePromised");
         assertThat(methodsOf(engine + "QueueProxy")).contains("enqueue");
-        Rules.onlyFrom(queue, "enqueue", engine + "QueueProxy").check(Product.CLASSES);
-        Rules.onlyFrom(queue, "enqueuePromised", engine + "TransactionWork").check(Product.CLASSES);
-        Rules.onlyFrom(engine + "QueueProxy", "enqueue", engine + "Publishes", engine + "DeadLetters")
-                .check(Product.CLASSES);
+        ArchitectureRules.onlyFrom(queue, "enqueue", engine + "QueueProxy").check(ProductionCode.CLASSES);
+        ArchitectureRules.onlyFrom(queue, "enqueuePromised", engine + "TransactionWork").check(ProductionCode.CLASSES);
+        ArchitectureRules.onlyFrom(engine + "QueueProxy", "enqueue", engine + "Publishes", engine + "DeadLetters")
+                .check(ProductionCode.CLASSES);
         // These enqueue only after capacity has been reserved.
-        Rules.onlyFrom(engine + "Arrival", "admitted", engine + "Entrance").check(Product.CLASSES);
+        ArchitectureRules.onlyFrom(engine + "Arrival", "admitted", engine + "Entrance").check(ProductionCode.CLASSES);
     }
 
     /** Operators search and alert by the IDs in docs/log-events.md. */
     @Test
     void shouldGiveEveryLogLineAnId() {
-        Rules.linesOnlyBy(LOG_EVENT).check(Product.CLASSES);
+        ArchitectureRules.loggingOnlyThrough(LOG_EVENT).check(ProductionCode.CLASSES);
         assertThat(methodsOf(LOG_EVENT)).contains("log");
     }
 
     @Test
     void shouldUseEveryLogEvent() {
-        Rules.constantsInUse(LOG_EVENT).check(Product.CLASSES);
+        ArchitectureRules.constantsInUse(LOG_EVENT).check(ProductionCode.CLASSES);
     }
 
     /** A renamed method would silently pass its rule. */
     private static List<String> methodsOf(String type) {
-        return Product.CLASSES.get(type).getMethods().stream().map(method -> method.getName()).toList();
+        return ProductionCode.CLASSES.get(type).getMethods().stream().map(method -> method.getName()).toList();
     }
 
     @Test
     void shouldNameClassesForWhatTheyDo() {
-        Rules.noEmptyNamesIn("io.sluicemq").check(Product.CLASSES);
+        ArchitectureRules.noVagueNamesIn("io.sluicemq").check(ProductionCode.CLASSES);
     }
 }

@@ -11,7 +11,7 @@ import java.util.stream.Stream;
  * out cycles. A name with a dot is a library package; a library without one ({@code picocli}) must not share a module's
  * name.
  */
-record ModuleTable(List<Module> modules) {
+record ModuleTable(List<ModuleDefinition> modules) {
     static final String BEGIN = "<!-- modules:begin -->";
     static final String END = "<!-- modules:end -->";
 
@@ -27,31 +27,31 @@ record ModuleTable(List<Module> modules) {
             throw new IllegalArgumentException("the table of modules has no rows");
         }
         List<String> folders = rows.stream().map(row -> cell(row, 1)).toList();
-        List<Module> modules = new ArrayList<>();
+        List<ModuleDefinition> modules = new ArrayList<>();
         for (int i = 0; i < rows.size(); i++) {
             modules.add(parseRow(rows.get(i), folders.subList(0, i), folders.subList(i, folders.size())));
         }
         return new ModuleTable(List.copyOf(modules));
     }
 
-    private static Module parseRow(String row, List<String> above, List<String> below) {
-        String folder = cell(row, 1);
+    private static ModuleDefinition parseRow(String row, List<String> above, List<String> below) {
+        String directory = cell(row, 1);
         String packageName = cell(row, 2);
-        if (folder.isEmpty() || !packageName.equals("io.sluicemq." + folder.replace('/', '.'))) {
+        if (directory.isEmpty() || !packageName.equals("io.sluicemq." + directory.replace('/', '.'))) {
             throw new IllegalArgumentException("folder and package differ: " + row);
         }
-        if (above.contains(folder)) {
-            throw new IllegalArgumentException("the module " + folder + " has two rows");
+        if (above.contains(directory)) {
+            throw new IllegalArgumentException("the module " + directory + " has two rows");
         }
         List<String> modules = new ArrayList<>();
         List<String> libraries = new ArrayList<>();
         for (String name : imports(cell(row, 3)).toList()) {
             if (name.startsWith("io.sluicemq") || name.contains("/") && !above.contains(name) || below.contains(name)) {
-                throw new IllegalArgumentException(folder + " may import only modules of rows above it, not " + name);
+                throw new IllegalArgumentException(directory + " may import only modules of rows above it, not " + name);
             }
             (above.contains(name) ? modules : libraries).add(name);
         }
-        return new Module(folder, packageName, List.copyOf(modules), List.copyOf(libraries));
+        return new ModuleDefinition(directory, packageName, List.copyOf(modules), List.copyOf(libraries));
     }
 
     private static String cell(String row, int index) {
@@ -67,16 +67,16 @@ record ModuleTable(List<Module> modules) {
     }
 
     /** Returns the module that contains the package. */
-    Optional<Module> owner(String packageName) {
+    Optional<ModuleDefinition> owner(String packageName) {
         return modules.stream().filter(module -> module.owns(packageName)).findFirst();
     }
 
     /** Returns whether the module may import from the package. */
-    boolean allows(Module from, String packageName) {
-        Optional<Module> target = owner(packageName);
+    boolean allows(ModuleDefinition from, String packageName) {
+        Optional<ModuleDefinition> target = owner(packageName);
         if (target.isPresent()) {
-            return target.get().equals(from) || from.modules().contains(target.get().folder());
+            return target.get().equals(from) || from.modules().contains(target.get().directory());
         }
-        return from.libraries().stream().anyMatch(library -> Module.isWithin(packageName, library));
+        return from.libraries().stream().anyMatch(library -> ModuleDefinition.isWithin(packageName, library));
     }
 }

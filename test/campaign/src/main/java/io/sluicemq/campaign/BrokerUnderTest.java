@@ -3,7 +3,7 @@ package io.sluicemq.campaign;
 import java.net.URI;
 
 /** The target of a test or campaign: an embedded SluiceMQ or any external broker. Thread-safe. */
-public sealed interface BrokerUnderTest extends AutoCloseable permits EmbeddedBroker, RunningBroker {
+public sealed interface BrokerUnderTest extends AutoCloseable permits EmbeddedBroker, ExternalBroker {
 
     String host();
 
@@ -28,6 +28,6 @@ public sealed interface BrokerUnderTest extends AutoCloseable permits EmbeddedBr
         if (uri == null || uri.isBlank()) {
             return EmbeddedBroker.start();
         }
-        return RunningBroker.at(URI.create(uri));
+        return ExternalBroker.at(URI.create(uri));
     }
 }

@@ -2,7 +2,7 @@ package io.sluicemq.campaign;
 
 import io.sluicemq.broker.engine.BrokerCounters;
 import io.sluicemq.broker.flow.AddressState;
-import io.sluicemq.server.AddressSetting;
+import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.SluiceMQBuilder;
 import java.io.IOException;
@@ -18,10 +18,10 @@ import java.util.stream.Stream;
 public final class EmbeddedBroker implements BrokerUnderTest {
 
     private final SluiceMQ broker;
-    private final BrokerLog log;
+    private final BrokerWarningLog log;
     private final Path data;
 
-    private EmbeddedBroker(SluiceMQ broker, BrokerLog log, Path data) {
+    private EmbeddedBroker(SluiceMQ broker, BrokerWarningLog log, Path data) {
         this.broker = broker;
         this.log = log;
         this.data = data;
@@ -35,7 +35,7 @@ public final class EmbeddedBroker implements BrokerUnderTest {
     public static EmbeddedBroker start(UnaryOperator<SluiceMQBuilder> settings) {
         try {
             Path data = Files.createTempDirectory("sluicemq-embedded-");
-            BrokerLog log = BrokerLog.listen();
+            BrokerWarningLog log = BrokerWarningLog.listen();
             return new EmbeddedBroker(settings.apply(SluiceMQ.builder().port(0).data(data)).start(), log, data);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -47,7 +47,7 @@ public final class EmbeddedBroker implements BrokerUnderTest {
     }
 
     /** Replaces all address settings. */
-    public void addressSettings(List<AddressSetting> settings) {
+    public void addressSettings(List<AddressOptions> settings) {
         broker.addressSettings(settings);
     }
 
@@ -60,7 +60,7 @@ public final class EmbeddedBroker implements BrokerUnderTest {
         return broker.failedTasks();
     }
 
-    public BrokerLog log() {
+    public BrokerWarningLog log() {
         return log;
     }
 
@@ -101,8 +101,8 @@ public final class EmbeddedBroker implements BrokerUnderTest {
     }
 
     /** Deletes a directory recursively. */
-    static void delete(Path folder) throws IOException {
-        try (Stream<Path> files = Files.walk(folder)) {
+    static void delete(Path dir) throws IOException {
+        try (Stream<Path> files = Files.walk(dir)) {
             for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
                 Files.delete(file);
             }

@@ -24,7 +24,7 @@ import java.util.function.BooleanSupplier;
 
 /**
  * Performs random valid operations on one connection with up to four channels, reconnecting after each close or abort.
- * Runs on one thread; the connection's threads only record deliveries and {@link Findings}.
+ * Runs on one thread; the connection's threads only record deliveries and {@link RandomOperationResults}.
  *
  * <p>Errors caused by another client's deletions are expected. Any other error, a timeout, or a message settled twice
  * is a fault.
@@ -32,7 +32,7 @@ import java.util.function.BooleanSupplier;
 final class RandomClient {
 
     private static final int CHANNELS = 4;
-    private static final int ANSWER_LIMIT_MILLIS = 20_000;
+    private static final int TIMEOUT_MILLIS = 20_000;
     private static final byte[][] BODIES =
             {new byte[0], new byte[10], new byte[1_000], new byte[4_096], new byte[140_000]};
 
@@ -43,19 +43,19 @@ final class RandomClient {
     }
 
     /** The id is null for untracked queues. */
-    private record Held(long tag, String queue, String trackedId) {}
+    private record UnackedDelivery(long tag, String queue, String trackedId) {}
 
     /** The connection's thread adds the deliveries. */
-    private static final class Line {
+    private static final class ChannelState {
         private final Channel channel;
         private final Mode mode;
         /** A channel uses either basic.get or consumers, so that its delivery tags arrive in order. */
         private final boolean gets;
-        private final Queue<Held> held = new ConcurrentLinkedQueue<>();
+        private final Queue<UnackedDelivery> unacked = new ConcurrentLinkedQueue<>();
         private final List<String> consumers = new ArrayList<>();
-        private final List<Held> settledUnknown = new ArrayList<>();
+        private final List<UnackedDelivery> pendingSettlements = new ArrayList<>();
 
-        Line(Channel channel, Mode mode, boolean gets) {
+        ChannelState(Channel channel, Mode mode, boolean gets) {
             this.channel = channel;
             this.mode = mode;
             this.gets = gets;
@@ -63,21 +63,21 @@ final class RandomClient {
     }
 
     private final BrokerUnderTest broker;
-    private final Field field;
-    private final Findings findings;
+    private final RandomTopology topology;
+    private final RandomOperationResults results;
     private final Random random;
     private final String name;
-    private final List<Line> lines = new ArrayList<>();
+    private final List<ChannelState> channels = new ArrayList<>();
     private Connection connection;
     private Socket socket;
     private String ownQueue;
     /** Set before this client ends the connection on purpose. One flag per connection. */
-    private AtomicBoolean leaving = new AtomicBoolean();
+    private AtomicBoolean disconnecting = new AtomicBoolean();
 
-    RandomClient(BrokerUnderTest broker, Field field, Findings findings, String name, long seed) {
+    RandomClient(BrokerUnderTest broker, RandomTopology topology, RandomOperationResults results, String name, long seed) {
         this.broker = broker;
-        this.field = field;
-        this.findings = findings;
+        this.topology = topology;
+        this.results = results;
         this.name = name;
         this.random = new Random(seed);
     }
@@ -89,21 +89,21 @@ final class RandomClient {
                 step();
             } catch (ShutdownSignalException e) {
                 // the shutdown listener has recorded the cause
-                lines.removeIf(line -> !line.channel.isOpen());
+                channels.removeIf(state -> !state.channel.isOpen());
             } catch (IOException e) {
                 if (!(e.getCause() instanceof ShutdownSignalException)) {
-                    findings.fault(name + ": " + e);
+                    results.fault(name + ": " + e);
                 }
-                lines.removeIf(line -> !line.channel.isOpen());
+                channels.removeIf(state -> !state.channel.isOpen());
             } catch (TimeoutException | InterruptedException e) {
-                findings.fault(name + ": no response in " + ANSWER_LIMIT_MILLIS + " ms: " + e);
+                results.fault(name + ": no response in " + TIMEOUT_MILLIS + " ms: " + e);
                 return;
             }
         }
         try {
-            leave();
+            disconnect();
         } catch (IOException | ShutdownSignalException e) {
-            findings.count("connection gone before it was closed");
+            results.count("connection gone before it was closed");
         }
     }
 
@@ -111,33 +111,33 @@ final class RandomClient {
         if (connection == null || !connection.isOpen()) {
             connect();
         }
-        if (lines.isEmpty() || lines.size() < CHANNELS && random.nextInt(50) == 0) {
+        if (channels.isEmpty() || channels.size() < CHANNELS && random.nextInt(50) == 0) {
             openChannel();
         }
-        Line line = lines.get(random.nextInt(lines.size()));
+        ChannelState state = channels.get(random.nextInt(channels.size()));
         int dice = random.nextInt(1_000);
         if (dice < 450) {
-            publish(line);
+            publish(state);
         } else if (dice < 650) {
-            settle(line);
+            settle(state);
         } else if (dice < 760) {
-            if (line.gets) {
-                get(line);
+            if (state.gets) {
+                get(state);
             } else if (dice < 690) {
-                consume(line);
+                consume(state);
             } else if (dice < 710) {
-                cancel(line);
+                cancel(state);
             }
         } else if (dice < 880) {
-            changeTopology(line);
+            changeTopology(state);
         } else if (dice < 940) {
-            finish(line);
+            finish(state);
         } else if (dice < 955) {
-            recover(line);
+            recover(state);
         } else if (dice < 985) {
-            closeChannel(line);
+            closeChannel(state);
         } else if (random.nextInt(4) == 0) {
-            leave();
+            disconnect();
         }
     }
 
@@ -151,23 +151,23 @@ final class RandomClient {
         factory.setPassword(broker.password());
         factory.setVirtualHost(broker.virtualHost());
         factory.setAutomaticRecoveryEnabled(false);
-        factory.setChannelRpcTimeout(ANSWER_LIMIT_MILLIS);
-        factory.setConnectionTimeout(ANSWER_LIMIT_MILLIS);
-        factory.setHandshakeTimeout(ANSWER_LIMIT_MILLIS);
-        factory.setShutdownTimeout(ANSWER_LIMIT_MILLIS);
-        factory.setExceptionHandler(new NoComplaints());
+        factory.setChannelRpcTimeout(TIMEOUT_MILLIS);
+        factory.setConnectionTimeout(TIMEOUT_MILLIS);
+        factory.setHandshakeTimeout(TIMEOUT_MILLIS);
+        factory.setShutdownTimeout(TIMEOUT_MILLIS);
+        factory.setExceptionHandler(new SilentExceptionHandler());
         factory.setSocketConfigurator(SocketConfigurators.defaultConfigurator().andThen(opened -> socket = opened));
         AtomicBoolean expected = new AtomicBoolean();
-        leaving = expected;
+        disconnecting = expected;
         connection = factory.newConnection(name);
         connection.addShutdownListener(signal -> {
             if (!expected.get()) {
-                findings.fault(name + ": the connection ended: " + signal.getMessage());
+                results.fault(name + ": the connection ended: " + signal.getMessage());
             }
         });
-        lines.clear();
+        channels.clear();
         ownQueue = null;
-        findings.count("connect");
+        results.count("connect");
     }
 
     private void openChannel() throws IOException {
@@ -184,10 +184,10 @@ final class RandomClient {
                 // no setup needed
             }
         }
-        channel.addReturnListener(returned -> findings.count("returned"));
+        channel.addReturnListener(returned -> results.count("returned"));
         channel.basicQos(1 + random.nextInt(50), random.nextInt(4) == 0);
-        lines.add(new Line(channel, mode, random.nextBoolean()));
-        findings.count("open channel");
+        channels.add(new ChannelState(channel, mode, random.nextBoolean()));
+        results.count("open channel");
     }
 
     private void channelEnded(ShutdownSignalException signal) {
@@ -205,148 +205,148 @@ final class RandomClient {
             default -> false;
         };
         if (expected) {
-            findings.count("refused: " + close.getReplyCode());
+            results.count("refused: " + close.getReplyCode());
         } else {
-            findings.fault(name + ": the channel was closed: " + close.getReplyCode() + " " + text);
+            results.fault(name + ": the channel was closed: " + close.getReplyCode() + " " + text);
         }
     }
 
-    private void closeChannel(Line line) throws IOException, TimeoutException {
-        lines.remove(line);
+    private void closeChannel(ChannelState state) throws IOException, TimeoutException {
+        channels.remove(state);
         // flush pending errors first: one that crosses the close would hit the next channel with this number
-        line.channel.exchangeDeclarePassive("amq.direct");
-        line.channel.close();
-        findings.count("close channel");
+        state.channel.exchangeDeclarePassive("amq.direct");
+        state.channel.close();
+        results.count("close channel");
     }
 
-    private void leave() throws IOException {
+    private void disconnect() throws IOException {
         if (connection == null) {
             return;
         }
-        leaving.set(true);
-        lines.clear();
+        disconnecting.set(true);
+        channels.clear();
         if (random.nextBoolean()) {
             connection.close();
-            findings.count("close connection");
+            results.count("close connection");
         } else {
             socket.setSoLinger(true, random.nextBoolean() ? 0 : 1);
             socket.close();
-            findings.count("abort connection");
+            results.count("abort connection");
         }
         connection = null;
     }
 
     // ---- messages
 
-    private void publish(Line line) throws IOException {
+    private void publish(ChannelState state) throws IOException {
         boolean mandatory = random.nextInt(4) == 0;
-        BasicProperties.Builder properties = new BasicProperties.Builder().messageId(findings.nextMessageId())
-                .deliveryMode(1 + random.nextInt(2)).priority(random.nextInt(8)).headers(Field.anyHeaders(random));
+        BasicProperties.Builder properties = new BasicProperties.Builder().messageId(results.nextMessageId())
+                .deliveryMode(1 + random.nextInt(2)).priority(random.nextInt(8)).headers(RandomTopology.anyHeaders(random));
         if (random.nextInt(10) == 0) {
             properties.expiration(Integer.toString(random.nextInt(500)));
         }
         byte[] body = BODIES[random.nextInt(20) == 0 ? 4 : random.nextInt(4)];
         if (random.nextInt(3) == 0) {
-            line.channel.basicPublish(field.anyExchange(random).name(), Field.anyKey(random), mandatory,
+            state.channel.basicPublish(topology.anyExchange(random).name(), RandomTopology.anyKey(random), mandatory,
                     properties.build(), body);
         } else {
-            String queue = ownQueue != null && random.nextInt(4) == 0 ? ownQueue : field.anyQueue(random).name();
-            line.channel.basicPublish("", queue, mandatory, properties.build(), body);
+            String queue = ownQueue != null && random.nextInt(4) == 0 ? ownQueue : topology.anyQueue(random).name();
+            state.channel.basicPublish("", queue, mandatory, properties.build(), body);
         }
-        findings.count("publish");
+        results.count("publish");
     }
 
     /** Waits for the channel's confirms, or commits or rolls back its transaction. */
-    private void finish(Line line) throws IOException, InterruptedException, TimeoutException {
-        switch (line.mode) {
+    private void finish(ChannelState state) throws IOException, InterruptedException, TimeoutException {
+        switch (state.mode) {
             case CONFIRM -> {
-                line.channel.exchangeDeclarePassive("amq.direct");
-                findings.count(
-                        line.channel.waitForConfirms(ANSWER_LIMIT_MILLIS) ? "confirmed" : "confirmed, some refused");
-                known(line);
+                state.channel.exchangeDeclarePassive("amq.direct");
+                results.count(
+                        state.channel.waitForConfirms(TIMEOUT_MILLIS) ? "confirmed" : "confirmed, some refused");
+                recordSettlements(state);
             }
             case TRANSACTION -> {
                 if (random.nextInt(3) == 0) {
-                    line.settledUnknown.clear();
-                    line.channel.txRollback();
+                    state.pendingSettlements.clear();
+                    state.channel.txRollback();
                     // rolled-back settlements are unacknowledged again, under tags no longer tracked here
-                    lines.remove(line);
-                    line.channel.close();
-                    findings.count("roll back");
+                    channels.remove(state);
+                    state.channel.close();
+                    results.count("roll back");
                 } else {
-                    line.channel.txCommit();
-                    known(line);
-                    findings.count("commit");
+                    state.channel.txCommit();
+                    recordSettlements(state);
+                    results.count("commit");
                 }
             }
             case PLAIN -> {
-                line.channel.exchangeDeclarePassive("amq.direct");
-                known(line);
+                state.channel.exchangeDeclarePassive("amq.direct");
+                recordSettlements(state);
             }
         }
     }
 
     /** Records earlier settlements as processed, because the broker has responded to a later command. */
-    private void known(Line line) {
-        for (Held each : line.settledUnknown) {
+    private void recordSettlements(ChannelState state) {
+        for (UnackedDelivery each : state.pendingSettlements) {
             if (each.trackedId != null) {
-                findings.settled(each.queue, each.trackedId);
+                results.settled(each.queue, each.trackedId);
             }
         }
-        line.settledUnknown.clear();
+        state.pendingSettlements.clear();
     }
 
-    private void get(Line line) throws IOException {
-        Field.QueueKind queue = field.anyQueue(random);
+    private void get(ChannelState state) throws IOException {
+        RandomTopology.QueueTemplate queue = topology.anyQueue(random);
         boolean autoAck = random.nextInt(3) == 0;
-        GetResponse got = line.channel.basicGet(queue.name(), autoAck);
-        if (line.mode != Mode.TRANSACTION) {
-            known(line);
+        GetResponse got = state.channel.basicGet(queue.name(), autoAck);
+        if (state.mode != Mode.TRANSACTION) {
+            recordSettlements(state);
         }
         if (got == null) {
-            findings.count("get nothing");
+            results.count("get nothing");
             return;
         }
-        arrived(line, queue, got.getEnvelope().getDeliveryTag(), got.getProps(), autoAck);
-        findings.count("get");
+        onDelivery(state, queue, got.getEnvelope().getDeliveryTag(), got.getProps(), autoAck);
+        results.count("get");
     }
 
-    private void arrived(Line line, Field.QueueKind queue, long tag, BasicProperties properties, boolean autoAck) {
+    private void onDelivery(ChannelState state, RandomTopology.QueueTemplate queue, long tag, BasicProperties properties, boolean autoAck) {
         String id = queue != null && queue.tracked() ? properties.getMessageId() : null;
         if (!autoAck) {
-            line.held.add(new Held(tag, queue == null ? null : queue.name(), id));
+            state.unacked.add(new UnackedDelivery(tag, queue == null ? null : queue.name(), id));
         } else if (id != null) {
-            findings.settled(queue.name(), id);
+            results.settled(queue.name(), id);
         }
     }
 
-    private void consume(Line line) throws IOException {
-        if (line.consumers.size() >= 3) {
+    private void consume(ChannelState state) throws IOException {
+        if (state.consumers.size() >= 3) {
             return;
         }
         boolean own = ownQueue != null && random.nextInt(4) == 0;
-        Field.QueueKind queue = own ? null : field.anyQueue(random);
+        RandomTopology.QueueTemplate queue = own ? null : topology.anyQueue(random);
         boolean autoAck = random.nextInt(4) == 0;
         DeliverCallback deliver = (tag, delivery) -> {
-            arrived(line, queue, delivery.getEnvelope().getDeliveryTag(), delivery.getProperties(), autoAck);
-            findings.count("delivered");
+            onDelivery(state, queue, delivery.getEnvelope().getDeliveryTag(), delivery.getProperties(), autoAck);
+            results.count("delivered");
         };
-        CancelCallback cancelled = tag -> findings.count("cancelled by the broker");
+        CancelCallback cancelled = tag -> results.count("cancelled by the broker");
         Map<String, Object> arguments = random.nextInt(3) == 0 ? Map.of("x-priority", random.nextInt(3)) : Map.of();
         boolean exclusive =
                 random.nextInt(10) == 0 && (own || !queue.arguments().containsKey("x-single-active-consumer"));
-        line.consumers
-                .add(line.channel.basicConsume(own ? ownQueue : queue.name(), autoAck, "", false, exclusive, arguments,
+        state.consumers
+                .add(state.channel.basicConsume(own ? ownQueue : queue.name(), autoAck, "", false, exclusive, arguments,
                         deliver, cancelled));
-        findings.count("consume");
+        results.count("consume");
     }
 
-    private void cancel(Line line) throws IOException {
-        if (!line.consumers.isEmpty()) {
-            String tag = line.consumers.remove(random.nextInt(line.consumers.size()));
+    private void cancel(ChannelState state) throws IOException {
+        if (!state.consumers.isEmpty()) {
+            String tag = state.consumers.remove(random.nextInt(state.consumers.size()));
             try {
-                line.channel.basicCancel(tag);
-                findings.count("cancel");
+                state.channel.basicCancel(tag);
+                results.count("cancel");
             } catch (IOException e) {
                 // the client library forgets consumers that the broker cancelled
                 if (!"Unknown consumerTag".equals(e.getMessage())) {
@@ -356,100 +356,100 @@ final class RandomClient {
         }
     }
 
-    private void settle(Line line) throws IOException {
-        Held first = line.held.poll();
+    private void settle(ChannelState state) throws IOException {
+        UnackedDelivery first = state.unacked.poll();
         if (first == null) {
             return;
         }
         boolean multiple = random.nextInt(4) == 0;
         switch (random.nextInt(8)) {
             case 0 -> {
-                line.channel.basicNack(first.tag, false, true);
-                findings.count("requeue");
+                state.channel.basicNack(first.tag, false, true);
+                results.count("requeue");
             }
             case 1 -> {
-                line.channel.basicReject(first.tag, true);
-                findings.count("requeue");
+                state.channel.basicReject(first.tag, true);
+                results.count("requeue");
             }
             case 2 -> {
-                line.channel.basicReject(first.tag, false);
-                line.settledUnknown.add(first);
-                findings.count("reject");
+                state.channel.basicReject(first.tag, false);
+                state.pendingSettlements.add(first);
+                results.count("reject");
             }
             default -> {
                 // tags arrive in order, so a multiple ack covers all that were polled
-                Held last = first;
-                line.settledUnknown.add(first);
+                UnackedDelivery last = first;
+                state.pendingSettlements.add(first);
                 for (int more = multiple ? random.nextInt(20) : 0; more > 0; more--) {
-                    Held next = line.held.poll();
+                    UnackedDelivery next = state.unacked.poll();
                     if (next == null) {
                         break;
                     }
                     last = next;
-                    line.settledUnknown.add(next);
+                    state.pendingSettlements.add(next);
                 }
-                line.channel.basicAck(last.tag, multiple);
-                findings.count(multiple ? "acknowledge several" : "acknowledge");
+                state.channel.basicAck(last.tag, multiple);
+                results.count(multiple ? "acknowledge several" : "acknowledge");
             }
         }
     }
 
-    private void recover(Line line) throws IOException {
-        if (line.mode != Mode.TRANSACTION) {
+    private void recover(ChannelState state) throws IOException {
+        if (state.mode != Mode.TRANSACTION) {
             // discard the channel: in-flight deliveries would arrive with tags that are no longer valid
-            lines.remove(line);
-            line.channel.basicRecover(true);
-            line.channel.exchangeDeclarePassive("amq.direct");
-            line.channel.abort();
-            findings.count("recover");
+            channels.remove(state);
+            state.channel.basicRecover(true);
+            state.channel.exchangeDeclarePassive("amq.direct");
+            state.channel.abort();
+            results.count("recover");
         }
     }
 
     // ---- topology
 
-    private void changeTopology(Line line) throws IOException {
-        Channel channel = line.channel;
-        Field.QueueKind queue = field.anyQueue(random);
-        Field.ExchangeKind exchange = field.anyExchange(random);
+    private void changeTopology(ChannelState state) throws IOException {
+        Channel channel = state.channel;
+        RandomTopology.QueueTemplate queue = topology.anyQueue(random);
+        RandomTopology.ExchangeTemplate exchange = topology.anyExchange(random);
         int dice = random.nextInt(100);
         if (dice < 35) {
             queue.declare(channel);
-            findings.count("declare queue");
+            results.count("declare queue");
         } else if (dice < 50) {
             exchange.declare(channel);
-            findings.count("declare exchange");
+            results.count("declare exchange");
         } else if (dice < 72) {
             queue.declare(channel);
             exchange.declare(channel);
-            channel.queueBind(queue.name(), exchange.name(), Field.anyBindingKey(random),
-                    Field.anyBindingArguments(random));
-            findings.count("bind");
+            channel.queueBind(queue.name(), exchange.name(), RandomTopology.anyBindingKey(random),
+                    RandomTopology.anyBindingArguments(random));
+            results.count("bind");
         } else if (dice < 78) {
-            channel.queueUnbind(queue.name(), exchange.name(), Field.anyBindingKey(random));
-            findings.count("unbind");
+            channel.queueUnbind(queue.name(), exchange.name(), RandomTopology.anyBindingKey(random));
+            results.count("unbind");
         } else if (dice < 82) {
-            channel.exchangeBind(exchange.name(), field.anyExchange(random).name(), Field.anyBindingKey(random));
-            findings.count("bind exchange");
+            channel.exchangeBind(exchange.name(), topology.anyExchange(random).name(), RandomTopology.anyBindingKey(random));
+            results.count("bind exchange");
         } else if (dice < 85) {
-            channel.exchangeUnbind(exchange.name(), field.anyExchange(random).name(), Field.anyBindingKey(random));
-            findings.count("unbind exchange");
+            channel.exchangeUnbind(exchange.name(), topology.anyExchange(random).name(), RandomTopology.anyBindingKey(random));
+            results.count("unbind exchange");
         } else if (dice < 88) {
             channel.queuePurge(queue.name());
-            findings.count("purge");
+            results.count("purge");
         } else if (dice < 92) {
             channel.queueDelete(queue.name(), random.nextInt(4) == 0, random.nextInt(4) == 0);
-            findings.count("delete queue");
+            results.count("delete queue");
         } else if (dice < 94) {
             channel.exchangeDelete(exchange.name(), random.nextInt(4) == 0);
-            findings.count("delete exchange");
+            results.count("delete exchange");
         } else if (ownQueue == null) {
             ownQueue =
                     channel.queueDeclare("", false, true, random.nextBoolean(), Map.of("x-max-length", 100)).getQueue();
-            findings.count("declare own queue");
+            results.count("declare own queue");
         } else {
             channel.queueDelete(ownQueue);
             ownQueue = null;
-            findings.count("delete own queue");
+            results.count("delete own queue");
         }
     }
 }

@@ -14,17 +14,17 @@ import java.util.concurrent.TimeoutException;
  * Consumes a queue with single and multiple acks, occasional requeues and rejects, and channel closes with
  * unacknowledged messages. A periodic synchronous request proves that the broker has read the acks.
  */
-final class AckingConsumer implements Client {
+final class AckingConsumer implements CrashLoadClient {
 
     private static final long WAIT_MILLIS = 20;
 
-    private record Held(long tag, Copy copy) {}
+    private record UnackedDelivery(long tag, TrackedQueueMessage copy) {}
 
     private final String queue;
-    private final Ledger ledger;
-    private final Findings findings;
+    private final DurabilityChecker ledger;
+    private final CrashReport findings;
 
-    AckingConsumer(String queue, Ledger ledger, Findings findings) {
+    AckingConsumer(String queue, DurabilityChecker ledger, CrashReport findings) {
         this.queue = queue;
         this.ledger = ledger;
         this.findings = findings;
@@ -35,7 +35,7 @@ final class AckingConsumer implements Client {
         while (true) {
             Channel channel = connection.createChannel();
             channel.basicQos(1 + random.nextInt(100));
-            Inbox inbox = new Inbox(channel);
+            DeliveryBuffer inbox = new DeliveryBuffer(channel);
             channel.basicConsume(queue, false, inbox);
             consume(channel, inbox, random);
             channel.close();
@@ -43,38 +43,38 @@ final class AckingConsumer implements Client {
         }
     }
 
-    private void consume(Channel channel, Inbox inbox, Random random) throws IOException, InterruptedException {
-        Deque<Held> unacked = new ArrayDeque<>();
-        Settlement settlement = new Settlement(null);
+    private void consume(Channel channel, DeliveryBuffer inbox, Random random) throws IOException, InterruptedException {
+        Deque<UnackedDelivery> unacked = new ArrayDeque<>();
+        TrackedAckBatch settlement = new TrackedAckBatch(null);
         int unread = 0;
-        long pauseNanos = Client.anyPause(random);
+        long pauseNanos = CrashLoadClient.anyPause(random);
         do {
-            Inbox.Delivery delivery = inbox.next(WAIT_MILLIS);
+            DeliveryBuffer.Delivery delivery = inbox.next(WAIT_MILLIS);
             if (delivery == null) {
-                Client.pause(channel, 0);
+                CrashLoadClient.pause(channel, 0);
                 settleAll(channel, unacked, settlement);
                 unread += 1;
             } else {
-                Client.pause(channel, pauseNanos);
-                Copy copy = ledger.deliver(queue, delivery.body(), delivery.redelivered());
+                CrashLoadClient.pause(channel, pauseNanos);
+                TrackedQueueMessage copy = ledger.deliver(queue, delivery.body(), delivery.redelivered());
                 findings.count("delivered");
                 if (copy != null) {
-                    unacked.addLast(new Held(delivery.tag(), copy));
+                    unacked.addLast(new UnackedDelivery(delivery.tag(), copy));
                 }
                 unread += settle(channel, unacked, settlement, random);
             }
             if (unread > 50 || unread > 0 && delivery == null) {
                 channel.queueDeclarePassive(queue);
                 ledger.read(settlement);
-                settlement = new Settlement(null);
+                settlement = new TrackedAckBatch(null);
                 unread = 0;
             }
         } while (random.nextInt(2_000) != 0);
     }
 
-    private void settleAll(Channel channel, Deque<Held> unacked, Settlement settlement) throws IOException {
+    private void settleAll(Channel channel, Deque<UnackedDelivery> unacked, TrackedAckBatch settlement) throws IOException {
         if (!unacked.isEmpty()) {
-            ledger.settle(unacked.stream().map(Held::copy).toList(), settlement);
+            ledger.settle(unacked.stream().map(UnackedDelivery::copy).toList(), settlement);
             channel.basicAck(unacked.getLast().tag(), true);
             findings.count("acked", unacked.size());
             unacked.clear();
@@ -82,13 +82,13 @@ final class AckingConsumer implements Client {
     }
 
     /** Returns how many messages it has settled. */
-    private int settle(Channel channel, Deque<Held> unacked, Settlement settlement, Random random) throws IOException {
+    private int settle(Channel channel, Deque<UnackedDelivery> unacked, TrackedAckBatch settlement, Random random) throws IOException {
         if (unacked.isEmpty()) {
             return 0;
         }
         int choice = random.nextInt(100);
         if (choice < 50) {
-            Held held = random.nextBoolean() ? unacked.pollFirst() : unacked.pollLast();
+            UnackedDelivery held = random.nextBoolean() ? unacked.pollFirst() : unacked.pollLast();
             ledger.settle(List.of(held.copy()), settlement);
             channel.basicAck(held.tag(), false);
             findings.count("acked");
@@ -96,10 +96,10 @@ final class AckingConsumer implements Client {
         }
         if (choice < 70) {
             int several = 1 + random.nextInt(unacked.size());
-            List<Copy> copies = new ArrayList<>();
+            List<TrackedQueueMessage> copies = new ArrayList<>();
             long tag = 0;
             for (int i = 0; i < several; i++) {
-                Held held = unacked.pollFirst();
+                UnackedDelivery held = unacked.pollFirst();
                 copies.add(held.copy());
                 tag = held.tag();
             }
@@ -109,7 +109,7 @@ final class AckingConsumer implements Client {
             return several;
         }
         if (choice < 73) {
-            Held held = unacked.pollFirst();
+            UnackedDelivery held = unacked.pollFirst();
             ledger.settle(List.of(held.copy()), settlement);
             channel.basicReject(held.tag(), false);
             findings.count("discarded");

@@ -17,18 +17,18 @@ import java.util.concurrent.ConcurrentSkipListMap;
  * Publishes with confirms to queues and a fanout exchange. Most messages are persistent; some are mandatory or
  * unroutable. Confirms and returns are recorded on the connection's thread.
  */
-final class ConfirmingProducer implements Client {
+final class ConfirmingProducer implements CrashLoadClient {
 
     private static final long PAUSE_NANOS = 500_000;
 
     private final int producer;
     private final int backlogLimit;
-    private final Ledger ledger;
-    private final Findings findings;
+    private final DurabilityChecker ledger;
+    private final CrashReport findings;
     private long sequence;
 
     /** @param backlogLimit the target queue length above which the producer pauses */
-    ConfirmingProducer(int producer, int backlogLimit, Ledger ledger, Findings findings) {
+    ConfirmingProducer(int producer, int backlogLimit, DurabilityChecker ledger, CrashReport findings) {
         this.producer = producer;
         this.backlogLimit = backlogLimit;
         this.ledger = ledger;
@@ -39,29 +39,29 @@ final class ConfirmingProducer implements Client {
     public void run(Connection connection, Random random) throws IOException {
         Channel channel = connection.createChannel();
         channel.confirmSelect();
-        NavigableMap<Long, Publication> unconfirmed = new ConcurrentSkipListMap<>();
-        Map<Long, Publication> toNowhere = new ConcurrentHashMap<>();
+        NavigableMap<Long, TrackedPublish> unconfirmed = new ConcurrentSkipListMap<>();
+        Map<Long, TrackedPublish> toNowhere = new ConcurrentHashMap<>();
         Set<Long> returned = ConcurrentHashMap.newKeySet();
-        channel.addReturnListener(message -> returned.add(Body.read(message.getBody())));
+        channel.addReturnListener(message -> returned.add(VerifiableBody.read(message.getBody())));
         channel.addConfirmListener(
                 (tag, multiple) -> confirmed(tag, multiple, unconfirmed, toNowhere, returned),
                 (tag, multiple) -> findings.fault("publish " + tag + " of producer " + producer + " was refused"));
         int window = 1 + random.nextInt(200);
         while (true) {
-            Queues.Route route = random.nextInt(50) == 0 ? Queues.nowhere() : Queues.anyRoute(random);
+            WorkloadQueues.Route route = random.nextInt(50) == 0 ? WorkloadQueues.unroutable() : WorkloadQueues.anyRoute(random);
             boolean mandatory = route.queues().isEmpty() || random.nextInt(5) == 0;
             while (unconfirmed.size() >= window || isFull(route)) {
-                Client.pause(channel, PAUSE_NANOS);
+                CrashLoadClient.pause(channel, PAUSE_NANOS);
             }
             boolean persistent = random.nextInt(10) != 0;
-            long id = Body.id(producer, ++sequence);
-            Publication publication = ledger.publish(id, persistent, route.queues(), null);
+            long id = VerifiableBody.id(producer, ++sequence);
+            TrackedPublish publication = ledger.publish(id, persistent, route.queues(), null);
             if (route.queues().isEmpty()) {
                 toNowhere.put(id, publication);
             }
             unconfirmed.put(channel.getNextPublishSeqNo(), publication);
             channel.basicPublish(route.exchange(), route.key(), mandatory, properties(persistent),
-                    Body.of(id, Queues.anySize(random)));
+                    VerifiableBody.of(id, WorkloadQueues.anySize(random)));
             findings.count("published for confirms");
         }
     }
@@ -70,23 +70,23 @@ final class ConfirmingProducer implements Client {
         return new BasicProperties.Builder().deliveryMode(persistent ? 2 : 1).build();
     }
 
-    private boolean isFull(Queues.Route route) {
+    private boolean isFull(WorkloadQueues.Route route) {
         return route.queues().stream().anyMatch(queue -> ledger.backlog(queue) > backlogLimit);
     }
 
     /** Exactly the unroutable messages must be returned before their confirm. */
-    private void confirmed(long tag, boolean multiple, NavigableMap<Long, Publication> unconfirmed,
-            Map<Long, Publication> toNowhere, Set<Long> returned) {
-        Map<Long, Publication> these =
+    private void confirmed(long tag, boolean multiple, NavigableMap<Long, TrackedPublish> unconfirmed,
+            Map<Long, TrackedPublish> toNowhere, Set<Long> returned) {
+        Map<Long, TrackedPublish> these =
                 multiple ? unconfirmed.headMap(tag, true) : unconfirmed.subMap(tag, true, tag, true);
-        Collection<Publication> publications = new ArrayList<>(these.values());
+        Collection<TrackedPublish> publications = new ArrayList<>(these.values());
         if (publications.isEmpty()) {
             findings.fault("confirm " + tag + " of producer " + producer + " matches no publish");
         }
-        for (Publication publication : publications) {
+        for (TrackedPublish publication : publications) {
             boolean nowhere = toNowhere.remove(publication.id) != null;
             if (returned.remove(publication.id) != nowhere) {
-                findings.fault("message " + Body.name(publication.id)
+                findings.fault("message " + VerifiableBody.name(publication.id)
                         + (nowhere
                                 ? " is unroutable but was confirmed without a return"
                                         : " is routable but was returned"));

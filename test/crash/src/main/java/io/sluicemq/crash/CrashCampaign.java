@@ -37,9 +37,9 @@ import picocli.CommandLine.Spec;
             "Exit code: 0 on success, 1 on faults, 2 on usage errors."})
 public final class CrashCampaign implements Callable<Integer> {
 
-    private static final int SHORTEST_LOAD_MILLIS = 300;
+    private static final int MIN_LOAD_MILLIS = 300;
     private static final int BACKLOG_LIMIT = 2_000;
-    private static final Pattern CUT = Pattern.compile("\\b(torn|truncated)\\b", Pattern.CASE_INSENSITIVE);
+    private static final Pattern TRUNCATION = Pattern.compile("\\b(torn|truncated)\\b", Pattern.CASE_INSENSITIVE);
 
     enum Sync {
         ALWAYS, INTERVAL, OS
@@ -65,23 +65,23 @@ public final class CrashCampaign implements Callable<Integer> {
 
     @Option(names = "--max-load-millis", defaultValue = "3000", paramLabel = "MILLIS",
             description = "Maximum load duration before a kill (default: ${DEFAULT-VALUE}).")
-    private int longestMillis;
+    private int maxLoadMillis;
 
     @Option(names = "--dir", paramLabel = "DIR",
             description = "New or empty directory for data and logs, deleted on success (default: temporary).")
-    private Path folder;
+    private Path dir;
 
     @Option(names = "--copy", description = "Copy the data directory before each restart, for inspection.")
     private boolean copy;
 
     private final PrintStream out;
-    private final Findings findings = new Findings();
-    private final Ledger ledger = new Ledger(findings);
-    private final TopologyClient topology = new TopologyClient(findings);
-    private final List<Client> clients = clients();
+    private final CrashReport findings = new CrashReport();
+    private final DurabilityChecker ledger = new DurabilityChecker(findings);
+    private final TopologyChangeClient topology = new TopologyChangeClient(findings);
+    private final List<CrashLoadClient> clients = clients();
     private long endedAt;
-    private boolean endedInOrder;
-    private int lives;
+    private boolean endedGracefully;
+    private int starts;
 
     public CrashCampaign(PrintStream out) {
         this.out = out;
@@ -95,7 +95,7 @@ public final class CrashCampaign implements Callable<Integer> {
         return new CommandLine(new CrashCampaign(out)).setCaseInsensitiveEnumValuesAllowed(true);
     }
 
-    private List<Client> clients() {
+    private List<CrashLoadClient> clients() {
         return List.of(
                 new ConfirmingProducer(1, BACKLOG_LIMIT, ledger, findings),
                 new ConfirmingProducer(2, BACKLOG_LIMIT, ledger, findings),
@@ -116,76 +116,76 @@ public final class CrashCampaign implements Callable<Integer> {
     public Integer call() throws IOException, InterruptedException, TimeoutException {
         checkOptions();
         long chosen = seed == null ? System.nanoTime() : seed;
-        Path place = folder == null ? Files.createTempDirectory("sluicemq-crash-") : Files.createDirectories(folder);
-        String repeat = "bin/crash --rounds " + rounds + " --seed " + chosen + " --max-load-millis " + longestMillis
+        Path workDir = dir == null ? Files.createTempDirectory("sluicemq-crash-") : Files.createDirectories(dir);
+        String repeat = "bin/crash --rounds " + rounds + " --seed " + chosen + " --max-load-millis " + maxLoadMillis
                 + (sync == null ? "" : " --sync " + sync.name().toLowerCase(Locale.ROOT))
                 + (config == null ? "" : " --config " + config);
-        out.println("Running in " + place + "; to repeat: " + repeat);
-        play(place, new Random(chosen));
+        out.println("Running in " + workDir + "; to repeat: " + repeat);
+        runRounds(workDir, new Random(chosen));
         findings.count("messages sent to queues", ledger.copies());
-        findings.counts().forEach((what, count) -> out.printf("%,12d  %s%n", count, what));
+        findings.counts().forEach((text, count) -> out.printf("%,12d  %s%n", count, text));
         findings.faults().forEach(fault -> out.println("FAULT: " + fault));
         if (findings.faultCount() == 0) {
             out.println("No confirmed message was lost and no settled message reappeared.");
-            delete(place);
+            delete(workDir);
             return 0;
         }
-        out.println(findings.faultCount() + " faults; the data directory and broker logs are in " + place);
+        out.println(findings.faultCount() + " faults; the data directory and broker logs are in " + workDir);
         out.println("repeat with " + repeat);
         return 1;
     }
 
     private void checkOptions() throws IOException {
-        if (rounds < 1 || longestMillis < SHORTEST_LOAD_MILLIS) {
-            throw wrong("--rounds must be 1 or more, --max-load-millis " + SHORTEST_LOAD_MILLIS + " or more");
+        if (rounds < 1 || maxLoadMillis < MIN_LOAD_MILLIS) {
+            throw usageError("--rounds must be 1 or more, --max-load-millis " + MIN_LOAD_MILLIS + " or more");
         }
         if (config != null && sync != null) {
-            throw wrong("--config and --sync exclude each other");
+            throw usageError("--config and --sync exclude each other");
         }
-        if (folder != null && Files.exists(folder)) {
-            try (Stream<Path> files = Files.list(folder)) {
+        if (dir != null && Files.exists(dir)) {
+            try (Stream<Path> files = Files.list(dir)) {
                 if (files.findAny().isPresent()) {
-                    throw wrong("--dir " + folder + " is not empty");
+                    throw usageError("--dir " + dir + " is not empty");
                 }
             }
         }
     }
 
-    private ParameterException wrong(String what) {
-        return new ParameterException(spec.commandLine(), what);
+    private ParameterException usageError(String text) {
+        return new ParameterException(spec.commandLine(), text);
     }
 
-    private void play(Path place, Random random) throws IOException, InterruptedException, TimeoutException {
-        String[] options = options(place);
+    private void runRounds(Path workDir, Random random) throws IOException, InterruptedException, TimeoutException {
+        String[] options = options(workDir);
         for (int round = 1; round <= rounds + 1 && findings.faultCount() == 0; round++) {
-            boolean fromRest = round > 1 && endedInOrder;
+            boolean afterGracefulStop = round > 1 && endedGracefully;
             if (round > 1 && random.nextInt(4) == 0) {
-                fromRest = false;
-                BrokerProcess.startAndKill(log(place), random.nextInt(1_500), options);
-                inspectLog(place, false);
+                afterGracefulStop = false;
+                KillableBrokerProcess.startAndKill(log(workDir), random.nextInt(1_500), options);
+                inspectLog(workDir, false);
                 findings.count("brokers killed while they started");
             }
-            try (BrokerProcess broker = BrokerProcess.start(log(place), options)) {
+            try (KillableBrokerProcess broker = KillableBrokerProcess.start(log(workDir), options)) {
                 begin(broker, round);
                 if (findings.faultCount() == 0) {
                     end(broker, round, random);
                 }
-            } catch (BrokerRefused e) {
+            } catch (BrokerExitedException e) {
                 findings.fault("restart " + (round - 1) + ": " + e.getMessage());
             }
-            inspectLog(place, fromRest);
+            inspectLog(workDir, afterGracefulStop);
             if (copy && round <= rounds && findings.faultCount() == 0) {
-                delete(place.resolve("crashed"));
-                copy(place.resolve("data"), place.resolve("crashed"));
+                delete(workDir.resolve("crashed"));
+                copy(workDir.resolve("data"), workDir.resolve("crashed"));
             }
         }
     }
 
-    private String[] options(Path place) throws IOException {
-        List<String> options = new ArrayList<>(List.of("--data", place.resolve("data").toString()));
+    private String[] options(Path workDir) throws IOException {
+        List<String> options = new ArrayList<>(List.of("--data", workDir.resolve("data").toString()));
         Path file = config;
         if (sync != null) {
-            file = Files.writeString(place.resolve("broker.yaml"),
+            file = Files.writeString(workDir.resolve("broker.yaml"),
                     "storage:\n  sync: " + sync.name().toLowerCase(Locale.ROOT) + "\n");
         }
         if (file != null) {
@@ -194,41 +194,41 @@ public final class CrashCampaign implements Callable<Integer> {
         return options.toArray(String[]::new);
     }
 
-    private Path log(Path place) {
-        return place.resolve("broker-" + ++lives + ".log");
+    private Path log(Path workDir) {
+        return workDir.resolve("broker-" + ++starts + ".log");
     }
 
     /** Declares the queues in the first round; verifies the recovered state in later ones. */
-    private void begin(BrokerProcess broker, int round) throws IOException, InterruptedException, TimeoutException {
-        try (Connection connection = Client.connect(broker.port())) {
+    private void begin(KillableBrokerProcess broker, int round) throws IOException, InterruptedException, TimeoutException {
+        try (Connection connection = CrashLoadClient.connect(broker.port())) {
             if (round == 1) {
                 try (Channel channel = connection.createChannel()) {
-                    Queues.declare(channel);
+                    WorkloadQueues.declare(channel);
                 }
                 return;
             }
-            ledger.audit(Audit.read(connection, findings), endedAt, endedInOrder);
+            ledger.audit(QueueContentReader.read(connection, findings), endedAt, endedGracefully);
             topology.audit(connection);
         }
         out.printf("restart %d: ready in %,d ms%n", round - 1, broker.startMillis());
     }
 
-    private void end(BrokerProcess broker, int round, Random random) throws IOException, InterruptedException {
-        long millis = SHORTEST_LOAD_MILLIS + random.nextInt(longestMillis - SHORTEST_LOAD_MILLIS + 1);
-        boolean inOrder = round > rounds || random.nextInt(6) == 0;
+    private void end(KillableBrokerProcess broker, int round, Random random) throws IOException, InterruptedException {
+        long millis = MIN_LOAD_MILLIS + random.nextInt(maxLoadMillis - MIN_LOAD_MILLIS + 1);
+        boolean graceful = round > rounds || random.nextInt(6) == 0;
         // The last start only verifies.
-        Load load = Load.start(round > rounds ? List.of() : clients, broker.port(), new Random(random.nextLong()),
+        CrashWorkload load = CrashWorkload.start(round > rounds ? List.of() : clients, broker.port(), new Random(random.nextLong()),
                 findings);
         if (round <= rounds) {
-            load.letRun(millis);
+            load.runFor(millis);
         }
         if (!broker.isAlive()) {
             findings.fault("the broker exited unexpectedly");
         }
-        load.ending();
+        load.expectDisconnect();
         endedAt = System.nanoTime();
-        endedInOrder = inOrder;
-        if (inOrder) {
+        endedGracefully = graceful;
+        if (graceful) {
             ledger.stopping();
             int code = broker.stop();
             if (code != 0) {
@@ -243,15 +243,15 @@ public final class CrashCampaign implements Callable<Integer> {
         if (round > rounds) {
             return;
         }
-        out.printf("round %d: %s after %,d ms of load%n", round, inOrder ? "stopped" : "killed", millis);
+        out.printf("round %d: %s after %,d ms of load%n", round, graceful ? "stopped" : "killed", millis);
     }
 
     /** No run may log an error, and a graceful stop must not leave a torn journal tail. */
-    private void inspectLog(Path place, boolean afterAnOrderlyStop) {
-        for (String line : BrokerProcess.lines(place.resolve("broker-" + lives + ".log"))) {
+    private void inspectLog(Path workDir, boolean afterAnOrderlyStop) {
+        for (String line : KillableBrokerProcess.lines(workDir.resolve("broker-" + starts + ".log"))) {
             if (line.contains(" ERROR ")) {
                 findings.fault("in the broker's log: " + line);
-            } else if (afterAnOrderlyStop && CUT.matcher(line).find()) {
+            } else if (afterAnOrderlyStop && TRUNCATION.matcher(line).find()) {
                 findings.fault("after an orderly stop: " + line);
             }
         }

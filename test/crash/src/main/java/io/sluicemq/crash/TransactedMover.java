@@ -12,18 +12,18 @@ import java.util.concurrent.TimeoutException;
  * Consumes in transactions, usually publishing one message to another queue per ack. Some transactions are rolled back,
  * which leaves their deliveries unacknowledged, or aborted by closing the channel.
  */
-final class TransactedMover implements Client {
+final class TransactedMover implements CrashLoadClient {
 
     private static final long WAIT_MILLIS = 20;
 
     private final int producer;
     private final String from;
     private final int backlogLimit;
-    private final Ledger ledger;
-    private final Findings findings;
+    private final DurabilityChecker ledger;
+    private final CrashReport findings;
     private long sequence;
 
-    TransactedMover(int producer, String from, int backlogLimit, Ledger ledger, Findings findings) {
+    TransactedMover(int producer, String from, int backlogLimit, DurabilityChecker ledger, CrashReport findings) {
         this.producer = producer;
         this.from = from;
         this.backlogLimit = backlogLimit;
@@ -37,7 +37,7 @@ final class TransactedMover implements Client {
             Channel channel = connection.createChannel();
             channel.txSelect();
             channel.basicQos(30);
-            Inbox inbox = new Inbox(channel);
+            DeliveryBuffer inbox = new DeliveryBuffer(channel);
             channel.basicConsume(from, false, inbox);
             move(channel, inbox, random);
             channel.close();
@@ -45,27 +45,27 @@ final class TransactedMover implements Client {
         }
     }
 
-    private void move(Channel channel, Inbox inbox, Random random) throws IOException, InterruptedException {
+    private void move(Channel channel, DeliveryBuffer inbox, Random random) throws IOException, InterruptedException {
         List<Long> tags = new ArrayList<>();
-        List<Copy> copies = new ArrayList<>();
-        long pauseNanos = Client.anyPause(random);
+        List<TrackedQueueMessage> copies = new ArrayList<>();
+        long pauseNanos = CrashLoadClient.anyPause(random);
         while (true) {
             int wanted = 1 + random.nextInt(10);
             while (copies.size() < wanted) {
-                Inbox.Delivery delivery = inbox.next(WAIT_MILLIS);
+                DeliveryBuffer.Delivery delivery = inbox.next(WAIT_MILLIS);
                 if (delivery == null) {
-                    Client.pause(channel, 0);
+                    CrashLoadClient.pause(channel, 0);
                     continue;
                 }
-                Client.pause(channel, pauseNanos);
-                Copy copy = ledger.deliver(from, delivery.body(), delivery.redelivered());
+                CrashLoadClient.pause(channel, pauseNanos);
+                TrackedQueueMessage copy = ledger.deliver(from, delivery.body(), delivery.redelivered());
                 findings.count("delivered");
                 if (copy != null) {
                     tags.add(delivery.tag());
                     copies.add(copy);
                 }
             }
-            Transaction transaction = new Transaction();
+            TrackedTransaction transaction = new TrackedTransaction();
             acknowledge(channel, transaction, tags, copies, random.nextBoolean());
             if (random.nextInt(4) != 0) {
                 publish(channel, transaction, copies.size(), random);
@@ -90,9 +90,9 @@ final class TransactedMover implements Client {
         }
     }
 
-    private void acknowledge(Channel channel, Transaction transaction, List<Long> tags, List<Copy> copies,
+    private void acknowledge(Channel channel, TrackedTransaction transaction, List<Long> tags, List<TrackedQueueMessage> copies,
             boolean multiple) throws IOException {
-        ledger.settle(copies, new Settlement(transaction));
+        ledger.settle(copies, new TrackedAckBatch(transaction));
         if (multiple) {
             channel.basicAck(tags.getLast(), true);
         } else {
@@ -103,14 +103,14 @@ final class TransactedMover implements Client {
         findings.count("acked in transactions", tags.size());
     }
 
-    private void publish(Channel channel, Transaction transaction, int messages, Random random) throws IOException {
+    private void publish(Channel channel, TrackedTransaction transaction, int messages, Random random) throws IOException {
         for (int i = 0; i < messages; i++) {
-            String queue = Queues.any(Queues.MOVED, random);
+            String queue = WorkloadQueues.any(WorkloadQueues.MOVED, random);
             if (ledger.backlog(queue) <= backlogLimit) {
-                long id = Body.id(producer, ++sequence);
+                long id = VerifiableBody.id(producer, ++sequence);
                 ledger.publish(id, true, List.of(queue), transaction);
                 channel.basicPublish("", queue, ConfirmingProducer.properties(true),
-                        Body.of(id, Queues.anySize(random)));
+                        VerifiableBody.of(id, WorkloadQueues.anySize(random)));
             }
         }
     }

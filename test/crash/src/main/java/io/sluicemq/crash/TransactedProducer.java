@@ -8,17 +8,17 @@ import java.util.Random;
 import java.util.concurrent.TimeoutException;
 
 /** Publishes in transactions, some of which are rolled back or aborted by closing the channel. */
-final class TransactedProducer implements Client {
+final class TransactedProducer implements CrashLoadClient {
 
     private static final long PAUSE_NANOS = 2_000_000;
 
     private final int producer;
     private final int backlogLimit;
-    private final Ledger ledger;
-    private final Findings findings;
+    private final DurabilityChecker ledger;
+    private final CrashReport findings;
     private long sequence;
 
-    TransactedProducer(int producer, int backlogLimit, Ledger ledger, Findings findings) {
+    TransactedProducer(int producer, int backlogLimit, DurabilityChecker ledger, CrashReport findings) {
         this.producer = producer;
         this.backlogLimit = backlogLimit;
         this.ledger = ledger;
@@ -30,10 +30,10 @@ final class TransactedProducer implements Client {
         while (true) {
             Channel channel = connection.createChannel();
             channel.txSelect();
-            Transaction open;
+            TrackedTransaction open;
             do {
-                while (Queues.ALL.stream().anyMatch(queue -> ledger.backlog(queue) > backlogLimit)) {
-                    Client.pause(channel, PAUSE_NANOS);
+                while (WorkloadQueues.ALL.stream().anyMatch(queue -> ledger.backlog(queue) > backlogLimit)) {
+                    CrashLoadClient.pause(channel, PAUSE_NANOS);
                 }
                 open = transact(channel, random);
             } while (open == null);
@@ -44,16 +44,16 @@ final class TransactedProducer implements Client {
     }
 
     /** Returns the transaction if it is to stay open. */
-    private Transaction transact(Channel channel, Random random) throws IOException {
-        Transaction transaction = new Transaction();
+    private TrackedTransaction transact(Channel channel, Random random) throws IOException {
+        TrackedTransaction transaction = new TrackedTransaction();
         int messages = 1 + random.nextInt(10);
         for (int i = 0; i < messages; i++) {
-            Queues.Route route = Queues.anyRoute(random);
+            WorkloadQueues.Route route = WorkloadQueues.anyRoute(random);
             boolean persistent = random.nextInt(10) != 0;
-            long id = Body.id(producer, ++sequence);
+            long id = VerifiableBody.id(producer, ++sequence);
             ledger.publish(id, persistent, route.queues(), transaction);
             channel.basicPublish(route.exchange(), route.key(), ConfirmingProducer.properties(persistent),
-                    Body.of(id, Queues.anySize(random)));
+                    VerifiableBody.of(id, WorkloadQueues.anySize(random)));
         }
         int choice = random.nextInt(10);
         if (choice == 0) {

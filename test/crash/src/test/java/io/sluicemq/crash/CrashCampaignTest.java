@@ -28,14 +28,14 @@ class CrashCampaignTest {
 
     @Test
     void shouldKeepConfirmedMessagesAndNotRestoreSettledOnes() {
-        Path folder = temp.resolve("campaign");
+        Path dir = temp.resolve("campaign");
 
-        int exit = run("--rounds", "4", "--max-load-millis", "2000", "--dir", folder.toString());
+        int exit = run("--rounds", "4", "--max-load-millis", "2000", "--dir", dir.toString());
 
         assertThat(exit).as("output: %s", printed()).isZero();
         assertThat(printed()).contains("--seed ", "killed after", "confirmed", "transactions committed",
                 "messages found after restarts");
-        assertThat(folder).doesNotExist();
+        assertThat(dir).doesNotExist();
     }
 
     /** A kill does not lose the page cache, so unsynced writes must survive it. */
@@ -49,16 +49,16 @@ class CrashCampaignTest {
 
     @Test
     void shouldKeepTheEvidenceAndSayHowToRepeat() throws Exception {
-        Path folder = temp.resolve("campaign");
+        Path dir = temp.resolve("campaign");
         Path config = Files.writeString(temp.resolve("wrong.yaml"), "lops: 4\n");
 
-        int exit = run("--rounds", "3", "--seed", "7", "--dir", folder.toString(), "--config", config.toString());
+        int exit = run("--rounds", "3", "--seed", "7", "--dir", dir.toString(), "--config", config.toString());
 
         assertThat(exit).isEqualTo(1);
         assertThat(printed())
                 .contains("FAULT: restart 0: the broker has not started, exit code 2: " + config + ":1:1: unknown key")
                 .endsWith("repeat with bin/crash --rounds 3 --seed 7 --max-load-millis 3000 --config " + config + "\n");
-        assertThat(folder.resolve("broker-1.log")).isNotEmptyFile();
+        assertThat(dir.resolve("broker-1.log")).isNotEmptyFile();
     }
 
     @Test

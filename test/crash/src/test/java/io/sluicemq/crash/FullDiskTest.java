@@ -37,8 +37,8 @@ class FullDiskTest {
     Path temp;
 
     private final List<AutoCloseable> opened = new ArrayList<>();
-    private SmallDisk disk;
-    private int lives;
+    private TmpfsDisk disk;
+    private int starts;
 
     @AfterEach
     void close() throws Exception {
@@ -57,22 +57,22 @@ class FullDiskTest {
     }
 
     private Path log() {
-        return temp.resolve("broker-" + lives + ".log");
+        return temp.resolve("broker-" + starts + ".log");
     }
 
     private void mountSmallDisk() throws Exception {
-        disk = closing(SmallDisk.mount(temp.resolve("small"), DISK_MEBIBYTES));
+        disk = closing(TmpfsDisk.mount(temp.resolve("small"), DISK_MEBIBYTES));
     }
 
-    private BrokerProcess start(String floor) throws Exception {
-        lives++;
+    private KillableBrokerProcess start(String freeLimit) throws Exception {
+        starts++;
         Path config = Files.writeString(temp.resolve("broker.yaml"),
-                "storage:\n  segment-size: 1MiB\n  free-space-floor: " + floor + "\n");
-        return closing(BrokerProcess.start(log(), "--data", data().toString(), "--config", config.toString()));
+                "storage:\n  segment-size: 1MiB\n  free-space-floor: " + freeLimit + "\n");
+        return closing(KillableBrokerProcess.start(log(), "--data", data().toString(), "--config", config.toString()));
     }
 
     private void shouldHaveLoggedNoError() {
-        assertThat(BrokerProcess.lines(log())).noneMatch(line -> line.contains(" ERROR "));
+        assertThat(KillableBrokerProcess.lines(log())).noneMatch(line -> line.contains(" ERROR "));
     }
 
     private static List<Long> numbers(long from, long to) {
@@ -88,8 +88,8 @@ class FullDiskTest {
         /** All lower message numbers are confirmed. */
         private volatile long confirmedBelow;
 
-        Publisher(BrokerProcess broker, int from, int to) throws Exception {
-            Connection connection = Client.connect(broker.port());
+        Publisher(KillableBrokerProcess broker, int from, int to) throws Exception {
+            Connection connection = CrashLoadClient.connect(broker.port());
             opened.add(connection::abort);
             connection.addBlockedListener(blocked::add, () -> unblocked.add("unblocked"));
             Channel channel = connection.createChannel();
@@ -102,7 +102,7 @@ class FullDiskTest {
                 try {
                     for (int number = from; number < to; number++) {
                         channel.basicPublish("", QUEUE, ConfirmingProducer.properties(true),
-                                Body.of(number, MESSAGE_BYTES));
+                                VerifiableBody.of(number, MESSAGE_BYTES));
                     }
                     channel.waitForConfirmsOrDie();
                     done.complete(null);
@@ -136,24 +136,24 @@ class FullDiskTest {
     }
 
     /** Uses a new connection, because a blocked publisher gets no responses. */
-    private static int ready(BrokerProcess broker) throws Exception {
-        try (Connection connection = Client.connect(broker.port())) {
+    private static int ready(KillableBrokerProcess broker) throws Exception {
+        try (Connection connection = CrashLoadClient.connect(broker.port())) {
             return connection.createChannel().queueDeclarePassive(QUEUE).getMessageCount();
         }
     }
 
-    private List<Long> take(BrokerProcess broker, int count) throws Exception {
-        Connection connection = Client.connect(broker.port());
+    private List<Long> take(KillableBrokerProcess broker, int count) throws Exception {
+        Connection connection = CrashLoadClient.connect(broker.port());
         opened.add(connection::abort);
         Channel channel = connection.createChannel();
         channel.basicQos(100);
-        Inbox inbox = new Inbox(channel);
+        DeliveryBuffer inbox = new DeliveryBuffer(channel);
         channel.basicConsume(QUEUE, false, inbox);
         List<Long> numbers = new ArrayList<>();
         while (numbers.size() < count) {
-            Inbox.Delivery delivery = inbox.next(30_000);
+            DeliveryBuffer.Delivery delivery = inbox.next(30_000);
             assertThat(delivery).as("message %s of %s", numbers.size(), count).isNotNull();
-            numbers.add(Body.read(delivery.body()));
+            numbers.add(VerifiableBody.read(delivery.body()));
             channel.basicAck(delivery.tag(), false);
         }
         // The response proves that the acks were read.
@@ -165,45 +165,45 @@ class FullDiskTest {
     /** Much more data than the disk's capacity passes through. */
     @ParameterizedTest
     @CsvSource({"0, not enough disk space", "4MiB, disk-free-limit"})
-    void shouldBlockPublishersUntilConsumersFreeSpace(String floor, String why) throws Exception {
+    void shouldBlockPublishersUntilConsumersFreeSpace(String freeLimit, String reason) throws Exception {
         mountSmallDisk();
         int messages = 3_000;
-        try (BrokerProcess broker = start(floor)) {
+        try (KillableBrokerProcess broker = start(freeLimit)) {
             Publisher publisher = new Publisher(broker, 0, messages);
             assertThat(publisher.awaitBlocked()).contains("disk").contains(disk.path().toString());
             assertThat(publisher.done).isNotDone();
             assertThat(publisher.confirmedBelow).isLessThan((DISK_MEBIBYTES << 20) / MESSAGE_BYTES);
 
             // Topology changes still work.
-            Messages.onChannel(broker, channel -> {
+            CrashTestMessages.onChannel(broker, channel -> {
                 channel.queueDeclare("another", true, false, false, Map.of());
                 channel.queueBind("another", "amq.topic", "#");
                 channel.queueDelete("another");
             });
             // Transient messages are blocked too, as in a memory alarm.
-            Connection other = Client.connect(broker.port());
+            Connection other = CrashLoadClient.connect(broker.port());
             opened.add(other::abort);
-            BlockingQueue<String> told = new LinkedBlockingQueue<>();
-            other.addBlockedListener(told::add, () -> told.add("unblocked"));
+            BlockingQueue<String> output = new LinkedBlockingQueue<>();
+            other.addBlockedListener(output::add, () -> output.add("unblocked"));
             Channel channel = other.createChannel();
             String transientQueue = channel.queueDeclare().getQueue();
             channel.confirmSelect();
-            channel.basicPublish("", transientQueue, ConfirmingProducer.properties(false), Body.of(1, 100));
-            assertThat(told.poll(30, SECONDS)).contains("disk");
+            channel.basicPublish("", transientQueue, ConfirmingProducer.properties(false), VerifiableBody.of(1, 100));
+            assertThat(output.poll(30, SECONDS)).contains("disk");
 
             assertThat(take(broker, messages)).isEqualTo(numbers(0, messages));
 
             publisher.shouldFinish();
             publisher.awaitUnblocked();
             assertThat(channel.waitForConfirms(30_000)).isTrue();
-            assertThat(told.poll(30, SECONDS)).isEqualTo("unblocked");
+            assertThat(output.poll(30, SECONDS)).isEqualTo("unblocked");
             assertThat(broker.stop()).isZero();
             shouldHaveLoggedNoError();
-            assertThat(BrokerProcess.lines(log())).anyMatch(
-                    line -> line.contains("Journal is full; not accepting messages: ") && line.contains(why));
+            assertThat(KillableBrokerProcess.lines(log())).anyMatch(
+                    line -> line.contains("Journal is full; not accepting messages: ") && line.contains(reason));
         }
-        try (BrokerProcess broker = start(floor)) {
-            assertThat(Messages.drain(broker, QUEUE)).isEmpty();
+        try (KillableBrokerProcess broker = start(freeLimit)) {
+            assertThat(CrashTestMessages.drain(broker, QUEUE)).isEmpty();
         }
     }
 
@@ -211,9 +211,9 @@ class FullDiskTest {
     @Test
     void shouldResumeWhenFewLargeMessagesAreTaken() throws Exception {
         mountSmallDisk();
-        try (BrokerProcess broker = start("0")) {
+        try (KillableBrokerProcess broker = start("0")) {
             int taken = 8;
-            Connection connection = Client.connect(broker.port());
+            Connection connection = CrashLoadClient.connect(broker.port());
             opened.add(connection::abort);
             BlockingQueue<String> states = new LinkedBlockingQueue<>();
             connection.addBlockedListener(states::add, () -> states.add("unblocked"));
@@ -224,7 +224,7 @@ class FullDiskTest {
                 try {
                     for (int number = 0; number < taken * 3; number++) {
                         channel.basicPublish("", QUEUE, ConfirmingProducer.properties(true),
-                                Body.of(number, 1_500_000));
+                                VerifiableBody.of(number, 1_500_000));
                     }
                 } catch (IOException e) {
                     states.add("failed: " + e);
@@ -248,7 +248,7 @@ class FullDiskTest {
         mountSmallDisk();
         disk.fill(8 << 20);
         int messages = 900;
-        try (BrokerProcess broker = start("1MiB")) {
+        try (KillableBrokerProcess broker = start("1MiB")) {
             Publisher publisher = new Publisher(broker, 0, messages);
             publisher.awaitBlocked();
             long before = publisher.confirmedBelow;
@@ -268,7 +268,7 @@ class FullDiskTest {
     void shouldRecoverConfirmedMessagesOnAFullDisk() throws Exception {
         mountSmallDisk();
         long confirmed;
-        try (BrokerProcess broker = start("0")) {
+        try (KillableBrokerProcess broker = start("0")) {
             Publisher publisher = new Publisher(broker, 0, 3_000);
             publisher.awaitBlocked();
             // Messages written before the disk filled up are still confirmed.
@@ -277,7 +277,7 @@ class FullDiskTest {
             broker.kill();
             confirmed = publisher.confirmedBelow;
         }
-        try (BrokerProcess broker = start("0")) {
+        try (KillableBrokerProcess broker = start("0")) {
             Publisher publisher = new Publisher(broker, 10_000, 10_100);
             publisher.awaitBlocked();
             List<Long> kept = take(broker, (int) confirmed);
@@ -292,11 +292,11 @@ class FullDiskTest {
     /** The broker must start, because consumers can free space. */
     @Test
     void shouldStartBelowTheDiskFreeLimitAndBlockPublishers() throws Exception {
-        try (BrokerProcess broker = start("0")) {
-            Messages.publish(broker, QUEUE, 0, 10, 100);
+        try (KillableBrokerProcess broker = start("0")) {
+            CrashTestMessages.publish(broker, QUEUE, 0, 10, 100);
             assertThat(broker.stop()).isZero();
         }
-        try (BrokerProcess broker = start("900TiB")) {
+        try (KillableBrokerProcess broker = start("900TiB")) {
             Publisher publisher = new Publisher(broker, 10, 20);
             assertThat(publisher.awaitBlocked()).contains("below the disk-free-limit of ");
             assertThat(take(broker, 10)).isEqualTo(numbers(0, 10));
@@ -309,34 +309,34 @@ class FullDiskTest {
     /** A file size limit set at run time simulates a write failure. */
     @Test
     void shouldStopWhenAWriteFails() throws Exception {
-        String refusal;
+        String failure;
         long confirmed;
-        try (BrokerProcess broker = start("0")) {
-            Messages.publish(broker, QUEUE, 0, 10, MESSAGE_BYTES);
+        try (KillableBrokerProcess broker = start("0")) {
+            CrashTestMessages.publish(broker, QUEUE, 0, 10, MESSAGE_BYTES);
             Publisher publisher = new Publisher(broker, 10, 100_000);
-            Connection other = Client.connect(broker.port());
+            Connection other = CrashLoadClient.connect(broker.port());
             opened.add(other::abort);
             CompletableFuture<ShutdownSignalException> ended = new CompletableFuture<>();
             other.addShutdownListener(ended::complete);
             try {
-                refusal = SmallDisk.command("prlimit", "--pid", Long.toString(broker.pid()), "--fsize=300000");
+                failure = TmpfsDisk.command("prlimit", "--pid", Long.toString(broker.pid()), "--fsize=300000");
             } catch (IOException e) {
-                refusal = e.getMessage();
+                failure = e.getMessage();
             }
-            assumeTrue(refusal.isEmpty(), "a process can't be limited here: " + refusal);
+            assumeTrue(failure.isEmpty(), "a process can't be limited here: " + failure);
 
-            assertThat(broker.awaitEnd()).isEqualTo(1);
+            assertThat(broker.awaitExit()).isEqualTo(1);
 
             assertThat(ended).succeedsWithin(10, SECONDS)
                     .satisfies(signal -> assertThat(((AMQP.Connection.Close) signal.getReason()).getReplyCode())
                             .isEqualTo(AMQP.CONNECTION_FORCED));
             assertThat(publisher.done).failsWithin(10_000, MILLISECONDS);
             confirmed = publisher.confirmedBelow;
-            assertThat(BrokerProcess.lines(log())).anyMatch(line -> line.contains("ERROR")
+            assertThat(KillableBrokerProcess.lines(log())).anyMatch(line -> line.contains("ERROR")
                     && line.contains("Stopping the broker because the journal failed: "));
         }
-        try (BrokerProcess broker = start("0")) {
-            assertThat(Messages.drain(broker, QUEUE)).startsWith(numbers(0, confirmed).toArray(Long[]::new));
+        try (KillableBrokerProcess broker = start("0")) {
+            assertThat(CrashTestMessages.drain(broker, QUEUE)).startsWith(numbers(0, confirmed).toArray(Long[]::new));
             assertThat(broker.stop()).isZero();
         }
     }

@@ -62,31 +62,31 @@ class RestartFeaturesTest {
     @TempDir
     static Path temp;
 
-    private static BrokerProcess broker;
+    private static KillableBrokerProcess broker;
     /** Epoch milliseconds. */
     private static long publishedMillis;
     private static long startMillis;
     private static long readyMillis;
 
     @Parameter
-    boolean inOrder;
+    boolean graceful;
 
     private Connection connection;
     private Channel channel;
 
     @BeforeParameterizedClassInvocation
-    static void restart(boolean inOrder) throws Exception {
-        String[] options = {"--data", temp.resolve("data-" + inOrder).toString()};
-        Path log = temp.resolve("broker-" + inOrder + ".log");
-        try (BrokerProcess first = BrokerProcess.start(log, options)) {
-            Connection connection = Client.connect(first.port());
+    static void restart(boolean graceful) throws Exception {
+        String[] options = {"--data", temp.resolve("data-" + graceful).toString()};
+        Path log = temp.resolve("broker-" + graceful + ".log");
+        try (KillableBrokerProcess first = KillableBrokerProcess.start(log, options)) {
+            Connection connection = CrashLoadClient.connect(first.port());
             Channel channel = connection.createChannel();
             channel.confirmSelect();
             declareAndPublish(channel);
             channel.waitForConfirmsOrDie(CONFIRM_MILLIS);
             publishedMillis = System.currentTimeMillis();
             use(connection);
-            if (inOrder) {
+            if (graceful) {
                 assertThat(first.stop()).isZero();
             } else {
                 first.kill();
@@ -95,7 +95,7 @@ class RestartFeaturesTest {
         }
         await().until(() -> System.currentTimeMillis() > publishedMillis + SHORT_TTL_MILLIS);
         startMillis = System.currentTimeMillis();
-        broker = BrokerProcess.start(log, options);
+        broker = KillableBrokerProcess.start(log, options);
         readyMillis = System.currentTimeMillis();
     }
 
@@ -106,7 +106,7 @@ class RestartFeaturesTest {
 
     @BeforeEach
     void connect() throws Exception {
-        connection = Client.connect(broker.port());
+        connection = CrashLoadClient.connect(broker.port());
         channel = connection.createChannel();
     }
 
@@ -153,25 +153,25 @@ class RestartFeaturesTest {
         channel.queueBind("beyond", "behind", "");
 
         for (int i = 0; i < 3; i++) {
-            Messages.publishText(channel, "", "short", PERSISTENT, "short " + i);
-            Messages.publishText(channel, "", "longer", PERSISTENT, "longer " + i);
-            Messages.publishText(channel, "", "day", PERSISTENT, "day " + i);
-            Messages.publishText(channel, "", "each",
+            CrashTestMessages.publishText(channel, "", "short", PERSISTENT, "short " + i);
+            CrashTestMessages.publishText(channel, "", "longer", PERSISTENT, "longer " + i);
+            CrashTestMessages.publishText(channel, "", "day", PERSISTENT, "day " + i);
+            CrashTestMessages.publishText(channel, "", "each",
                     PERSISTENT.builder().expiration(Integer.toString(SHORT_TTL_MILLIS)).build(), "each " + i);
         }
         for (int i = 0; i < 6; i++) {
-            Messages.publishText(channel, "", "priorities", PERSISTENT.builder().priority(i % 3).build(),
+            CrashTestMessages.publishText(channel, "", "priorities", PERSISTENT.builder().priority(i % 3).build(),
                     i % 3 + "-" + i / 3);
-            Messages.publishText(channel, "", "delivered", PERSISTENT, "message " + i);
-            Messages.publishText(channel, "", "limited", PERSISTENT, "limited " + i);
+            CrashTestMessages.publishText(channel, "", "delivered", PERSISTENT, "message " + i);
+            CrashTestMessages.publishText(channel, "", "limited", PERSISTENT, "limited " + i);
         }
-        Messages.publishText(channel, "", "full", PERSISTENT, "full 0");
-        Messages.publishText(channel, "", "full", PERSISTENT, "full 1");
-        Messages.publishText(channel, "", "rejected", PERSISTENT, "rejected");
-        Messages.publishText(channel, "", "single", PERSISTENT, "for one");
-        Messages.publishText(channel, "", "properties", ALL_PROPERTIES, "text");
+        CrashTestMessages.publishText(channel, "", "full", PERSISTENT, "full 0");
+        CrashTestMessages.publishText(channel, "", "full", PERSISTENT, "full 1");
+        CrashTestMessages.publishText(channel, "", "rejected", PERSISTENT, "rejected");
+        CrashTestMessages.publishText(channel, "", "single", PERSISTENT, "for one");
+        CrashTestMessages.publishText(channel, "", "properties", ALL_PROPERTIES, "text");
         channel.basicPublish("", "large", PERSISTENT, new byte[0]);
-        channel.basicPublish("", "large", PERSISTENT, Body.of(1, 5_000_000));
+        channel.basicPublish("", "large", PERSISTENT, VerifiableBody.of(1, 5_000_000));
     }
 
     /** Leaves three of six messages unacknowledged and rejects another. */
@@ -220,16 +220,16 @@ class RestartFeaturesTest {
 
     @Test
     void shouldKeepUnexpiredMessages() throws Exception {
-        assertThat(Messages.texts(channel, "day")).containsExactly("day 0", "day 1", "day 2");
+        assertThat(CrashTestMessages.texts(channel, "day")).containsExactly("day 0", "day 1", "day 2");
     }
 
     @Test
     void shouldKeepPriorities() throws Exception {
         channel.confirmSelect();
-        Messages.publishText(channel, "", "priorities", PERSISTENT.builder().priority(1).build(), "1-2");
+        CrashTestMessages.publishText(channel, "", "priorities", PERSISTENT.builder().priority(1).build(), "1-2");
         channel.waitForConfirmsOrDie(CONFIRM_MILLIS);
 
-        assertThat(Messages.texts(channel, "priorities")).containsExactly("2-0", "2-1", "1-0", "1-1", "1-2", "0-0",
+        assertThat(CrashTestMessages.texts(channel, "priorities")).containsExactly("2-0", "2-1", "1-0", "1-1", "1-2", "0-0",
                 "0-1");
     }
 
@@ -247,13 +247,13 @@ class RestartFeaturesTest {
     @Test
     void shouldKeepToASingleActiveConsumer() throws Exception {
         Channel later = connection.createChannel();
-        Inbox first = new Inbox(channel);
-        Inbox second = new Inbox(later);
+        DeliveryBuffer first = new DeliveryBuffer(channel);
+        DeliveryBuffer second = new DeliveryBuffer(later);
         channel.basicConsume("single", false, first);
         later.basicConsume("single", false, second);
 
         assertThat(first.next(10_000)).isNotNull();
-        Messages.publishText(later, "", "single", PERSISTENT, "for the same");
+        CrashTestMessages.publishText(later, "", "single", PERSISTENT, "for the same");
         assertThat(first.next(10_000)).isNotNull();
         assertThat(second.next(0)).isNull();
 
@@ -291,13 +291,13 @@ class RestartFeaturesTest {
     @Test
     void shouldKeepLimits() throws Exception {
         channel.confirmSelect();
-        Messages.publishText(channel, "", "limited", PERSISTENT, "limited 6");
+        CrashTestMessages.publishText(channel, "", "limited", PERSISTENT, "limited 6");
         channel.waitForConfirmsOrDie(CONFIRM_MILLIS);
-        assertThat(Messages.texts(channel, "limited")).containsExactly("limited 4", "limited 5", "limited 6");
+        assertThat(CrashTestMessages.texts(channel, "limited")).containsExactly("limited 4", "limited 5", "limited 6");
 
-        Messages.publishText(channel, "", "full", PERSISTENT, "one more");
+        CrashTestMessages.publishText(channel, "", "full", PERSISTENT, "one more");
         assertThat(channel.waitForConfirms(CONFIRM_MILLIS)).as("whether a full queue takes a message").isFalse();
-        assertThat(Messages.texts(channel, "full")).containsExactly("full 0", "full 1");
+        assertThat(CrashTestMessages.texts(channel, "full")).containsExactly("full 0", "full 1");
     }
 
     /** Queue expiry restarts with the broker, because the queue could not be used during the downtime. */
@@ -325,19 +325,19 @@ class RestartFeaturesTest {
     @Test
     void shouldKeepRoutes() throws Exception {
         channel.confirmSelect();
-        Messages.publishText(channel, "topic", "a.b.c", PERSISTENT, "topic");
-        Messages.publishText(channel, "topic", "a.b", PERSISTENT, "alternate");
-        Messages.publishText(channel, "topic", "e.f", PERSISTENT, "through another exchange");
-        Messages.publishText(channel, "headers", "",
+        CrashTestMessages.publishText(channel, "topic", "a.b.c", PERSISTENT, "topic");
+        CrashTestMessages.publishText(channel, "topic", "a.b", PERSISTENT, "alternate");
+        CrashTestMessages.publishText(channel, "topic", "e.f", PERSISTENT, "through another exchange");
+        CrashTestMessages.publishText(channel, "headers", "",
                 PERSISTENT.builder().headers(Map.of("colour", "red", "size", 4)).build(), "headers");
-        Messages.publishText(channel, "headers", "", PERSISTENT.builder().headers(Map.of("colour", "red")).build(),
+        CrashTestMessages.publishText(channel, "headers", "", PERSISTENT.builder().headers(Map.of("colour", "red")).build(),
                 "too few");
         channel.waitForConfirmsOrDie(CONFIRM_MILLIS);
 
-        assertThat(Messages.texts(channel, "by-topic")).containsExactly("topic");
-        assertThat(Messages.texts(channel, "unrouted")).containsExactly("alternate");
-        assertThat(Messages.texts(channel, "beyond")).containsExactly("through another exchange");
-        assertThat(Messages.texts(channel, "by-header")).containsExactly("headers");
+        assertThat(CrashTestMessages.texts(channel, "by-topic")).containsExactly("topic");
+        assertThat(CrashTestMessages.texts(channel, "unrouted")).containsExactly("alternate");
+        assertThat(CrashTestMessages.texts(channel, "beyond")).containsExactly("through another exchange");
+        assertThat(CrashTestMessages.texts(channel, "by-header")).containsExactly("headers");
     }
 
     @Test
@@ -368,7 +368,7 @@ class RestartFeaturesTest {
         for (GetResponse got = channel.basicGet("large", true); got != null; got = channel.basicGet("large", true)) {
             sizes.add(got.getBody().length);
             if (got.getBody().length > 0) {
-                assertThat(Body.read(got.getBody())).isEqualTo(1);
+                assertThat(VerifiableBody.read(got.getBody())).isEqualTo(1);
             }
         }
         assertThat(sizes).containsExactly(0, 5_000_000);

@@ -38,19 +38,19 @@ class RestartTest {
     @TempDir
     Path temp;
 
-    private int lives;
+    private int starts;
 
     private Path data() {
         return temp.resolve("data");
     }
 
     private Path log() {
-        return temp.resolve("broker-" + lives + ".log");
+        return temp.resolve("broker-" + starts + ".log");
     }
 
-    private BrokerProcess start() throws Exception {
-        lives++;
-        return BrokerProcess.start(log(), "--data", data().toString());
+    private KillableBrokerProcess start() throws Exception {
+        starts++;
+        return KillableBrokerProcess.start(log(), "--data", data().toString());
     }
 
     private static List<Long> numbers(int from, int to) {
@@ -59,39 +59,39 @@ class RestartTest {
 
     @Test
     void shouldKeepEverythingOverAnOrderlyStop() throws Exception {
-        try (BrokerProcess broker = start()) {
-            Messages.publish(broker, QUEUE, 0, 3_000, 1_000);
+        try (KillableBrokerProcess broker = start()) {
+            CrashTestMessages.publish(broker, QUEUE, 0, 3_000, 1_000);
             assertThat(broker.stop()).isZero();
         }
 
-        try (BrokerProcess broker = start()) {
-            assertThat(Messages.drain(broker, QUEUE)).isEqualTo(numbers(0, 3_000));
+        try (KillableBrokerProcess broker = start()) {
+            assertThat(CrashTestMessages.drain(broker, QUEUE)).isEqualTo(numbers(0, 3_000));
             assertThat(broker.stop()).isZero();
         }
-        assertThat(BrokerProcess.lines(log())).noneMatch(line -> line.matches("(?i).*\\b(torn|truncated|corrupt)\\b.*"));
+        assertThat(KillableBrokerProcess.lines(log())).noneMatch(line -> line.matches("(?i).*\\b(torn|truncated|corrupt)\\b.*"));
 
-        try (BrokerProcess broker = start()) {
-            assertThat(Messages.drain(broker, QUEUE)).isEmpty();
+        try (KillableBrokerProcess broker = start()) {
+            assertThat(CrashTestMessages.drain(broker, QUEUE)).isEmpty();
         }
     }
 
     /** LavinMQ #1910: starting with a fully acknowledged segment crashed on first use. */
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void shouldStartWithAFullyAcknowledgedJournal(boolean inOrder) throws Exception {
-        try (BrokerProcess broker = start()) {
-            Messages.publish(broker, QUEUE, 0, 1_000, 100);
-            assertThat(Messages.drain(broker, QUEUE)).hasSize(1_000);
-            if (inOrder) {
+    void shouldStartWithAFullyAcknowledgedJournal(boolean graceful) throws Exception {
+        try (KillableBrokerProcess broker = start()) {
+            CrashTestMessages.publish(broker, QUEUE, 0, 1_000, 100);
+            assertThat(CrashTestMessages.drain(broker, QUEUE)).hasSize(1_000);
+            if (graceful) {
                 assertThat(broker.stop()).isZero();
             } else {
                 broker.kill();
             }
         }
 
-        try (BrokerProcess broker = start()) {
-            Messages.publish(broker, QUEUE, 1_000, 1_010, 100);
-            assertThat(Messages.drain(broker, QUEUE)).isEqualTo(numbers(1_000, 1_010));
+        try (KillableBrokerProcess broker = start()) {
+            CrashTestMessages.publish(broker, QUEUE, 1_000, 1_010, 100);
+            assertThat(CrashTestMessages.drain(broker, QUEUE)).isEqualTo(numbers(1_000, 1_010));
         }
     }
 
@@ -101,32 +101,32 @@ class RestartTest {
      */
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void shouldNotJournalTransientMessages(boolean inOrder) throws Exception {
+    void shouldNotJournalTransientMessages(boolean graceful) throws Exception {
         int messages = Integer.getInteger("crash.transient", 5_000);
-        try (BrokerProcess broker = start()) {
-            Messages.onChannel(broker, channel -> {
+        try (KillableBrokerProcess broker = start()) {
+            CrashTestMessages.onChannel(broker, channel -> {
                 channel.queueDeclare(QUEUE, true, false, false, Map.of());
                 channel.txSelect();
                 for (int i = 0; i < messages; i++) {
-                    channel.basicPublish("", QUEUE, ConfirmingProducer.properties(false), Body.of(i, 1_000));
+                    channel.basicPublish("", QUEUE, ConfirmingProducer.properties(false), VerifiableBody.of(i, 1_000));
                     if (i % 10 == 9) {
                         channel.txCommit();
                     }
                 }
             });
-            assertThat(Messages.drain(broker, QUEUE)).isEqualTo(numbers(0, messages));
-            if (inOrder) {
+            assertThat(CrashTestMessages.drain(broker, QUEUE)).isEqualTo(numbers(0, messages));
+            if (graceful) {
                 assertThat(broker.stop()).isZero();
             } else {
                 broker.kill();
             }
         }
-        LogFolder folder = new LogFolder(data());
+        JournalFileEditor dir = new JournalFileEditor(data());
         // Recovery has nothing to replay.
-        assertThat(folder.end(folder.lastSegment())).isLessThan(100_000);
+        assertThat(dir.end(dir.lastSegment())).isLessThan(100_000);
 
-        try (BrokerProcess broker = start()) {
-            assertThat(Messages.drain(broker, QUEUE)).isEmpty();
+        try (KillableBrokerProcess broker = start()) {
+            assertThat(CrashTestMessages.drain(broker, QUEUE)).isEmpty();
         }
     }
 
@@ -135,8 +135,8 @@ class RestartTest {
     void shouldDeadLetterMessagesThatExpiredDuringDowntime() throws Exception {
         int queues = 300;
         int ttlMillis = 4_000;
-        try (BrokerProcess broker = start()) {
-            Messages.onChannel(broker, channel -> {
+        try (KillableBrokerProcess broker = start()) {
+            CrashTestMessages.onChannel(broker, channel -> {
                 for (int i = 0; i < queues; i++) {
                     channel.queueDeclare("aged-" + i, true, false, false, Map.of("x-message-ttl", ttlMillis,
                             "x-dead-letter-exchange", "", "x-dead-letter-routing-key", "graves-" + i));
@@ -144,7 +144,7 @@ class RestartTest {
                 }
                 channel.confirmSelect();
                 for (int i = 0; i < queues; i++) {
-                    channel.basicPublish("", "aged-" + i, ConfirmingProducer.properties(true), Body.of(i, 100));
+                    channel.basicPublish("", "aged-" + i, ConfirmingProducer.properties(true), VerifiableBody.of(i, 100));
                 }
                 channel.waitForConfirmsOrDie(20_000);
             });
@@ -152,111 +152,111 @@ class RestartTest {
         }
         long publishedMillis = System.currentTimeMillis();
         await().until(() -> System.currentTimeMillis() > publishedMillis + ttlMillis);
-        try (BrokerProcess broker = start()) {
-            Messages.onChannel(broker, channel -> {
+        try (KillableBrokerProcess broker = start()) {
+            CrashTestMessages.onChannel(broker, channel -> {
                 await().atMost(30, TimeUnit.SECONDS).untilAsserted(() -> {
-                    long letters = 0;
+                    long deadLetters = 0;
                     for (int i = 0; i < queues; i++) {
-                        letters += channel.messageCount("graves-" + i);
+                        deadLetters += channel.messageCount("graves-" + i);
                     }
-                    assertThat(letters).isEqualTo(queues);
+                    assertThat(deadLetters).isEqualTo(queues);
                 });
             });
-            assertThat(BrokerProcess.lines(log())).noneMatch(line -> line.contains(" ERROR "));
+            assertThat(KillableBrokerProcess.lines(log())).noneMatch(line -> line.contains(" ERROR "));
         }
     }
 
     @ParameterizedTest
     @EnumSource(Tear.class)
     void shouldTruncateATornTailAndLogItsLength(Tear tear) throws Exception {
-        try (BrokerProcess broker = start()) {
-            Messages.publish(broker, QUEUE, 0, 500, 1_000);
+        try (KillableBrokerProcess broker = start()) {
+            CrashTestMessages.publish(broker, QUEUE, 0, 500, 1_000);
             broker.kill();
         }
-        LogFolder folder = new LogFolder(data());
-        Path segment = folder.lastSegment();
-        long end = folder.end(segment);
+        JournalFileEditor dir = new JournalFileEditor(data());
+        Path segment = dir.lastSegment();
+        long end = dir.end(segment);
         switch (tear) {
-            case LAST_RECORD -> folder.flip(segment, end - 1);
-            case SHORTER_FILE -> folder.truncate(segment, end - 1);
-            case BEGINNING_OF_A_RECORD -> folder.write(segment, (end + 7) / 8 * 8, Body.of(1L << 32, 300));
+            case LAST_RECORD -> dir.flip(segment, end - 1);
+            case SHORTER_FILE -> dir.truncate(segment, end - 1);
+            case BEGINNING_OF_A_RECORD -> dir.write(segment, (end + 7) / 8 * 8, VerifiableBody.of(1L << 32, 300));
         }
 
-        try (BrokerProcess broker = start()) {
-            assertThat(BrokerProcess.lines(log()))
+        try (KillableBrokerProcess broker = start()) {
+            assertThat(KillableBrokerProcess.lines(log()))
                     .anySatisfy(line -> assertThat(line)
                             .contains(segment.getFileName().toString())
                             .containsPattern("(?i)\\b(torn|truncated)\\b")
                             .containsPattern("\\b[1-9][0-9,]* bytes"));
-            List<Long> kept = Messages.drain(broker, QUEUE);
+            List<Long> kept = CrashTestMessages.drain(broker, QUEUE);
             // The torn write may destroy only the last message.
             assertThat(kept).isEqualTo(numbers(0, kept.size()));
             assertThat(kept.size()).isBetween(tear == Tear.BEGINNING_OF_A_RECORD ? 500 : 499, 500);
 
-            Messages.publish(broker, QUEUE, 500, 600, 1_000);
+            CrashTestMessages.publish(broker, QUEUE, 500, 600, 1_000);
             broker.kill();
         }
-        try (BrokerProcess broker = start()) {
-            assertThat(Messages.drain(broker, QUEUE)).endsWith(numbers(500, 600).toArray(Long[]::new));
+        try (KillableBrokerProcess broker = start()) {
+            assertThat(CrashTestMessages.drain(broker, QUEUE)).endsWith(numbers(500, 600).toArray(Long[]::new));
         }
     }
 
     @Test
     void shouldNotStartWithACorruptJournal() throws Exception {
-        try (BrokerProcess broker = start()) {
-            Messages.publish(broker, QUEUE, 0, 2_000, 1_000);
+        try (KillableBrokerProcess broker = start()) {
+            CrashTestMessages.publish(broker, QUEUE, 0, 2_000, 1_000);
             broker.kill();
         }
-        LogFolder folder = new LogFolder(data());
-        Path segment = folder.lastSegment();
+        JournalFileEditor dir = new JournalFileEditor(data());
+        Path segment = dir.lastSegment();
         String name = segment.getFileName().toString();
-        long middle = folder.withinABody(segment, (folder.replayedFrom(segment) + folder.end(segment)) / 2);
-        folder.flip(segment, middle);
-        var before = folder.contents();
+        long middle = dir.withinABody(segment, (dir.replayedFrom(segment) + dir.end(segment)) / 2);
+        dir.flip(segment, middle);
+        var before = dir.contents();
 
-        BrokerRefused refusal = catchThrowableOfType(BrokerRefused.class, this::start);
+        BrokerExitedException failure = catchThrowableOfType(BrokerExitedException.class, this::start);
 
-        assertThat(refusal).as("a broker that starts with a damaged log").isNotNull();
-        assertThat(refusal.exitCode()).isEqualTo(1);
-        assertThat(refusal.said())
+        assertThat(failure).as("a broker that starts with a damaged log").isNotNull();
+        assertThat(failure.exitCode()).isEqualTo(1);
+        assertThat(failure.output())
                 .startsWith("sluicemq: ")
-                .contains(name, "at offset ", "sluicemq journal verify " + folder.path());
-        String offset = refusal.said().replaceAll("(?s).*?at offset (\\d+).*", "$1");
+                .contains(name, "at offset ", "sluicemq journal verify " + dir.path());
+        String offset = failure.output().replaceAll("(?s).*?at offset (\\d+).*", "$1");
         assertThat(Long.parseLong(offset)).as("where the record begins").isBetween(middle - 3_000, middle);
-        assertThat(folder.contents()).isEqualTo(before);
+        assertThat(dir.contents()).isEqualTo(before);
 
-        Path told = temp.resolve("verify.txt");
-        Process verify = new ProcessBuilder(BrokerProcess.command("log", "verify", folder.path().toString()))
-                .redirectOutput(told.toFile())
+        Path output = temp.resolve("verify.txt");
+        Process verify = new ProcessBuilder(KillableBrokerProcess.command("log", "verify", dir.path().toString()))
+                .redirectOutput(output.toFile())
                 .redirectError(temp.resolve("verify-errors.txt").toFile())
                 .start();
         assertThat(verify.waitFor(60, TimeUnit.SECONDS)).isTrue();
         assertThat(verify.exitValue()).isEqualTo(1);
-        assertThat(told).content().contains("CORRUPT " + name + " at offset " + offset);
-        assertThat(folder.contents()).isEqualTo(before);
+        assertThat(output).content().contains("CORRUPT " + name + " at offset " + offset);
+        assertThat(dir.contents()).isEqualTo(before);
     }
 
     @Test
     void shouldNotModifyAJournalDirectoryWithUnknownFiles() throws Exception {
-        try (BrokerProcess broker = start()) {
-            Messages.publish(broker, QUEUE, 0, 10, 100);
+        try (KillableBrokerProcess broker = start()) {
+            CrashTestMessages.publish(broker, QUEUE, 0, 10, 100);
             broker.stop();
         }
-        LogFolder folder = new LogFolder(data());
-        Files.writeString(folder.path().resolve("thesis.tex"), "precious");
-        var before = folder.contents();
+        JournalFileEditor dir = new JournalFileEditor(data());
+        Files.writeString(dir.path().resolve("thesis.tex"), "precious");
+        var before = dir.contents();
 
         assertThatThrownBy(this::start)
-                .isInstanceOfSatisfying(BrokerRefused.class, refusal -> {
-                    assertThat(refusal.exitCode()).isEqualTo(1);
-                    assertThat(refusal.said().lines()).singleElement().asString().startsWith("sluicemq: ")
-                            .contains(folder.path().toString(), "thesis.tex");
+                .isInstanceOfSatisfying(BrokerExitedException.class, failure -> {
+                    assertThat(failure.exitCode()).isEqualTo(1);
+                    assertThat(failure.output().lines()).singleElement().asString().startsWith("sluicemq: ")
+                            .contains(dir.path().toString(), "thesis.tex");
                 });
 
-        assertThat(folder.contents()).isEqualTo(before);
-        Files.delete(folder.path().resolve("thesis.tex"));
-        try (BrokerProcess broker = start()) {
-            assertThat(Messages.drain(broker, QUEUE)).isEqualTo(numbers(0, 10));
+        assertThat(dir.contents()).isEqualTo(before);
+        Files.delete(dir.path().resolve("thesis.tex"));
+        try (KillableBrokerProcess broker = start()) {
+            assertThat(CrashTestMessages.drain(broker, QUEUE)).isEqualTo(numbers(0, 10));
         }
     }
 
@@ -265,7 +265,7 @@ class RestartTest {
     void shouldReportInsufficientSpaceForTheJournal() throws Exception {
         File errors = temp.resolve("errors.txt").toFile();
         List<String> command = new ArrayList<>(List.of("bash", "-c", "ulimit -f 1024; exec \"$@\"", "bash"));
-        command.addAll(BrokerProcess.command("serve", "--port", "0", "--set", "http.enabled=false", "--data",
+        command.addAll(KillableBrokerProcess.command("serve", "--port", "0", "--set", "http.enabled=false", "--data",
                 data().toString()));
         Process process = new ProcessBuilder(command).redirectError(errors).start();
         try {
@@ -280,12 +280,12 @@ class RestartTest {
                 .asString()
                 .startsWith("sluicemq: ")
                 .contains(data().toString());
-        try (BrokerProcess broker = start()) {
-            Messages.publish(broker, QUEUE, 0, 10, 100);
+        try (KillableBrokerProcess broker = start()) {
+            CrashTestMessages.publish(broker, QUEUE, 0, 10, 100);
             broker.kill();
         }
-        try (BrokerProcess broker = start()) {
-            assertThat(Messages.drain(broker, QUEUE)).isEqualTo(numbers(0, 10));
+        try (KillableBrokerProcess broker = start()) {
+            assertThat(CrashTestMessages.drain(broker, QUEUE)).isEqualTo(numbers(0, 10));
         }
     }
 }

@@ -3,11 +3,11 @@ package io.sluicemq.embedding;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.broker.flow.FullPolicy;
-import io.sluicemq.server.AddressSetting;
+import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.SluiceMQ;
-import io.sluicemq.server.StartFailure;
-import io.sluicemq.server.config.LimitsSection;
+import io.sluicemq.server.StartupException;
+import io.sluicemq.server.config.LimitConfigKeys;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
@@ -34,11 +34,11 @@ class EmbeddedTest {
         SluiceMQ broker = SluiceMQ.builder()
                 .port(0)
                 .addressSettings(
-                        AddressSetting.match("orders.#").maxSizeBytes(10 << 20).fullPolicy(FullPolicy.BLOCK),
-                        AddressSetting.match("news").maxMessages(1000).fullPolicy(FullPolicy.RING))
+                        AddressOptions.match("orders.#").maxSizeBytes(10 << 20).fullPolicy(AddressFullPolicy.BLOCK),
+                        AddressOptions.match("news").maxSizeMessages(1000).fullPolicy(AddressFullPolicy.RING))
                 .virtualHostLimit("/", 1L << 30, null)
                 .start();
-        broker.addressSettings(List.of(AddressSetting.match("orders.#").maxSizeBytes(20 << 20)));
+        broker.addressSettings(List.of(AddressOptions.match("orders.#").maxSizeBytes(20 << 20)));
 
         assertThat(broker.addressStates()).allSatisfy(state -> assertThat(state.waiting()).isEmpty());
         broker.stop();
@@ -53,8 +53,8 @@ class EmbeddedTest {
                 .virtualHosts("/", "orders")
                 .user("ann", "a good password")
                 .user("shop", "another one", Set.of("orders"))
-                .limit(LimitsSection.MAX_MESSAGE_SIZE, 1L << 20)
-                .limit(LimitsSection.MESSAGE_MEMORY, 64L << 20)
+                .limit(LimitConfigKeys.MAX_MESSAGE_SIZE, 1L << 20)
+                .limit(LimitConfigKeys.MESSAGE_MEMORY, 64L << 20)
                 .start();
         Shop shop = new Shop(broker.amqpUri("shop", "another one", "orders"));
         shop.order("one tea");
@@ -62,6 +62,6 @@ class EmbeddedTest {
 
         assertThat(folder.resolve("broker/sluicemq.format")).exists();
         assertThatThrownBy(() -> shop.order("another")).isInstanceOf(java.io.IOException.class);
-        assertThatThrownBy(() -> SluiceMQ.builder().port(-1).start()).isInstanceOf(StartFailure.class);
+        assertThatThrownBy(() -> SluiceMQ.builder().port(-1).start()).isInstanceOf(StartupException.class);
     }
 }

@@ -15,13 +15,13 @@ final class Shop {
     }
 
     /** Sends an order and waits for the confirm. */
-    void order(String what) throws Exception {
+    void order(String item) throws Exception {
         try (var connection = factory.newConnection();
                 var channel = connection.createChannel()) {
             channel.queueDeclare("orders", true, false, false, null);
             channel.confirmSelect();
             channel.basicPublish(
-                    "", "orders", MessageProperties.PERSISTENT_TEXT_PLAIN, what.getBytes(StandardCharsets.UTF_8));
+                    "", "orders", MessageProperties.PERSISTENT_TEXT_PLAIN, item.getBytes(StandardCharsets.UTF_8));
             channel.waitForConfirmsOrDie(10_000);
         }
     }

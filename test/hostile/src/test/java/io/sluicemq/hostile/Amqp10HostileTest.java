@@ -3,7 +3,7 @@ package io.sluicemq.hostile;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.sluicemq.protocol.amqp10.codec.Frames;
+import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -34,26 +34,26 @@ import org.junit.jupiter.api.Test;
 /** Hostile AMQP 1.0 clients get an error without affecting others, leaking resources or causing stack traces. */
 class Amqp10HostileTest {
 
-    private final TestBroker broker = new TestBroker();
+    private final LeakCheckedBroker broker = new LeakCheckedBroker();
 
     @AfterEach
-    void isUnharmed() throws IOException {
-        broker.servesOthers();
-        try (RawPeer tidy = broker.peer()) {
+    void assertHealthy() throws IOException {
+        broker.assertServesOthers();
+        try (Amqp091HostileClient tidy = broker.peer()) {
             tidy.send(io.sluicemq.protocol.amqp091.codec.RawFrames.queueDelete(1, "q"));
             tidy.skipTo(1, 50, 41);
-            tidy.bye();
+            tidy.closeGracefully();
         }
-        broker.isUnharmed();
+        broker.assertHealthy();
         broker.close();
     }
 
-    private Amqp10Peer dial() throws IOException {
-        return Amqp10Peer.dial(broker.port(), 0);
+    private Amqp10HostileClient connect() throws IOException {
+        return Amqp10HostileClient.connect(broker.port(), 0);
     }
 
-    private Amqp10Peer open() throws IOException {
-        return Amqp10Peer.open(broker.port(), 0);
+    private Amqp10HostileClient open() throws IOException {
+        return Amqp10HostileClient.open(broker.port(), 0);
     }
 
     // §2.2, §2.3
@@ -67,8 +67,8 @@ class Amqp10HostileTest {
                 // The broker waits for the rest of an apparent frame, so supply it.
                 noise[0] = (byte) random.nextInt(1, 256);
             }
-            try (Amqp10Peer peer = i % 3 == 0 ? dial() : i % 3 == 1 ? inSasl() : open()) {
-                peer.send(i % 3 == 0 ? Frames.join(Frames.SASL, noise) : noise);
+            try (Amqp10HostileClient peer = i % 3 == 0 ? connect() : i % 3 == 1 ? inSasl() : open()) {
+                peer.send(i % 3 == 0 ? Amqp10TestFrames.join(Amqp10TestFrames.SASL, noise) : noise);
                 if (noise.length > 8) {
                     peer.readToEnd();
                 }
@@ -76,9 +76,9 @@ class Amqp10HostileTest {
         }
     }
 
-    private Amqp10Peer inSasl() throws IOException {
-        Amqp10Peer peer = dial();
-        peer.send(Frames.SASL);
+    private Amqp10HostileClient inSasl() throws IOException {
+        Amqp10HostileClient peer = connect();
+        peer.send(Amqp10TestFrames.SASL);
         return peer;
     }
 
@@ -95,8 +95,8 @@ class Amqp10HostileTest {
                     0, 0, 0, 2};
                 System.arraycopy(level, 0, nested, at, level.length);
             }
-            try (Amqp10Peer peer = open()) {
-                peer.send(Frames.raw(0, 1, nested));
+            try (Amqp10HostileClient peer = open()) {
+                peer.send(Amqp10TestFrames.raw(0, 1, nested));
                 assertThat(peer.skipTo(Close.class).getError().getCondition()).isEqualTo(AmqpError.DECODE_ERROR);
                 peer.readToEnd();
             }
@@ -107,8 +107,8 @@ class Amqp10HostileTest {
     @Test
     void shouldRefuseDescriptorsOfDescriptors() throws IOException {
         byte[] zeros = new byte[50_000];
-        try (Amqp10Peer peer = open()) {
-            peer.send(Frames.raw(0, 1, zeros));
+        try (Amqp10HostileClient peer = open()) {
+            peer.send(Amqp10TestFrames.raw(0, 1, zeros));
             assertThat(peer.skipTo(Close.class).getError().getCondition()).isEqualTo(AmqpError.DECODE_ERROR);
         }
     }
@@ -123,8 +123,8 @@ class Amqp10HostileTest {
                     -1,
                     0x45},
                 new byte[] {0, 0x53, 0x11, (byte) 0xD0, -1, -1, -1, -1, -1, -1, -1, -1})) {
-            try (Amqp10Peer peer = open()) {
-                peer.send(Frames.raw(0, 1, body));
+            try (Amqp10HostileClient peer = open()) {
+                peer.send(Amqp10TestFrames.raw(0, 1, body));
                 assertThat(peer.skipTo(Close.class).getError().getCondition()).isEqualTo(AmqpError.DECODE_ERROR);
             }
         }
@@ -133,27 +133,27 @@ class Amqp10HostileTest {
     /** Covers a declared size beyond the actual bytes, and arrays of zero-width elements. */
     @Test
     void shouldRejectMessagesWithInflatedSizes() throws IOException {
-        try (Amqp10Peer peer = open().attachSender(0, "q")) {
+        try (Amqp10HostileClient peer = open().attachSender(0, "q")) {
             long id = 0;
             for (byte[] message : List.of(
                     new byte[] {0, 0x53, 0x75, (byte) 0xB0, 0x7F, -1, -1, -1, 1},
                     new byte[] {0, 0x53, 0x77, (byte) 0xF0, 0, 0, 0, 5, 0x7F, -1, -1, -1, 0x40},
                     new byte[] {0, 0x53, 0x74, (byte) 0xD1, 0, 0, 0, 4, 0x7F, -1, -1, -2},
                     new byte[] {0, 0x53, 0x70, (byte) 0xC0, -1, -1})) {
-                peer.send(Frames.frame(0, Amqp10Peer.transfer(0, id++), message));
+                peer.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.transfer(0, id++), message));
                 assertThat(peer.skipTo(Disposition.class).getState())
                         .isInstanceOf(org.apache.qpid.protonj2.types.messaging.Rejected.class);
             }
-            peer.bye();
+            peer.closeGracefully();
         }
     }
 
     // §2.4.1
     @Test
     void shouldTimeOutSlowHandshake() throws IOException {
-        Amqp10Peer[] slow = {dial(), inSasl(), dial()};
-        slow[2].send(java.util.Arrays.copyOf(Frames.SASL, 5));
-        for (Amqp10Peer peer : slow) {
+        Amqp10HostileClient[] slow = {connect(), inSasl(), connect()};
+        slow[2].send(java.util.Arrays.copyOf(Amqp10TestFrames.SASL, 5));
+        for (Amqp10HostileClient peer : slow) {
             peer.readToEnd();
             peer.close();
         }
@@ -162,8 +162,8 @@ class Amqp10HostileTest {
     // §2.3
     @Test
     void shouldTimeOutTrickledFrame() throws IOException {
-        try (Amqp10Peer peer = dial()) {
-            peer.send(Frames.SASL, java.util.Arrays.copyOf(Frames.head(16_000, 2, 1, 0), 8));
+        try (Amqp10HostileClient peer = connect()) {
+            peer.send(Amqp10TestFrames.SASL, java.util.Arrays.copyOf(Amqp10TestFrames.head(16_000, 2, 1, 0), 8));
             peer.readToEnd();
         }
     }
@@ -173,17 +173,17 @@ class Amqp10HostileTest {
     void shouldSurviveAbuseOfSasl() throws IOException {
         Random random = new Random(4);
         for (int i = 0; i < 60; i++) {
-            byte[] init = Frames.plain("guest", "x".repeat(random.nextInt(300)));
+            byte[] init = Amqp10TestFrames.plain("guest", "x".repeat(random.nextInt(300)));
             if (i % 2 == 0) {
                 init[8 + random.nextInt(init.length - 8)] = (byte) random.nextInt(256);
             }
-            try (Amqp10Peer peer = inSasl()) {
-                peer.send(init, init, Frames.AMQP, init);
+            try (Amqp10HostileClient peer = inSasl()) {
+                peer.send(init, init, Amqp10TestFrames.AMQP, init);
                 peer.readToEnd();
             }
         }
-        try (Amqp10Peer peer = inSasl()) {
-            peer.send(Frames.plain("guest", "wrong"));
+        try (Amqp10HostileClient peer = inSasl()) {
+            peer.send(Amqp10TestFrames.plain("guest", "wrong"));
             assertThat(peer.skipTo(SaslOutcome.class).getCode().getValue().intValue()).isEqualTo(1);
             peer.readToEnd();
         }
@@ -192,46 +192,46 @@ class Amqp10HostileTest {
     // §2.5.1, §2.5.2
     @Test
     void shouldSurviveSessionChurn() throws IOException {
-        byte[] round = Frames.join(
-                Frames.frame(0, new End()), Frames.frame(0, Amqp10Peer.begin()),
-                Frames.frame(7, Amqp10Peer.begin()), Frames.frame(7, new End()));
+        byte[] round = Amqp10TestFrames.join(
+                Amqp10TestFrames.frame(0, new End()), Amqp10TestFrames.frame(0, Amqp10HostileClient.begin()),
+                Amqp10TestFrames.frame(7, Amqp10HostileClient.begin()), Amqp10TestFrames.frame(7, new End()));
         byte[][] rounds = new byte[100][];
         java.util.Arrays.fill(rounds, round);
-        byte[] all = Frames.join(rounds);
-        try (Amqp10Peer peer = open()) {
+        byte[] all = Amqp10TestFrames.join(rounds);
+        try (Amqp10HostileClient peer = open()) {
             for (int i = 0; i < 50; i++) {
                 peer.send(all);
-                for (int answers = 0; answers < 200; answers++) {
+                for (int responses = 0; responses < 200; responses++) {
                     peer.skipTo(Begin.class);
                 }
             }
-            peer.bye();
+            peer.closeGracefully();
         }
     }
 
     // §2.6.2, §2.6.3
     @Test
     void shouldSurviveAttachFlood() throws IOException {
-        try (Amqp10Peer peer = open()) {
+        try (Amqp10HostileClient peer = open()) {
             for (int round = 0; round < 5; round++) {
                 for (int handle = 0; handle < 1000; handle++) {
-                    peer.send(Frames.frame(0, Amqp10Peer.receiver(handle, "q")));
+                    peer.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.receiver(handle, "q")));
                 }
                 for (int handle = 0; handle < 1000; handle++) {
-                    peer.send(Frames.frame(0, new Detach().setHandle(handle).setClosed(true)));
+                    peer.send(Amqp10TestFrames.frame(0, new Detach().setHandle(handle).setClosed(true)));
                 }
                 // The attach response waits for the queue lookup, so other links may have detached by then.
                 int attached = 0;
                 int detached = 0;
                 while (attached < 1000 || detached < 1000) {
-                    Frames.Frame frame = peer.read();
+                    Amqp10TestFrames.Frame frame = peer.read();
                     assertThat(frame).as("the stream goes on").isNotNull();
                     attached += frame.performative() instanceof Attach ? 1 : 0;
                     detached += frame.performative() instanceof Detach ? 1 : 0;
                     assertThat(detached).isLessThanOrEqualTo(attached);
                 }
             }
-            peer.bye();
+            peer.closeGracefully();
         }
     }
 
@@ -239,19 +239,19 @@ class Amqp10HostileTest {
     @Test
     void shouldReleaseResourcesAfterDisconnectAtAnyPoint() throws IOException {
         List<byte[]> steps = List.of(
-                Frames.frame(0, Amqp10Peer.receiver(0, "q")),
-                Frames.frame(0, Amqp10Peer.credit(0, 100)),
-                Frames.frame(0, Amqp10Peer.sender(1, "q")),
-                Frames.frame(0, Amqp10Peer.transfer(1, 0), Frames.encode(new Data(new byte[10]))),
-                Frames.frame(0, Amqp10Peer.transfer(1, 1).setMore(true), new byte[50_000]),
-                Frames.frame(0, new End()),
-                Frames.frame(0, new Close()));
+                Amqp10TestFrames.frame(0, Amqp10HostileClient.receiver(0, "q")),
+                Amqp10TestFrames.frame(0, Amqp10HostileClient.credit(0, 100)),
+                Amqp10TestFrames.frame(0, Amqp10HostileClient.sender(1, "q")),
+                Amqp10TestFrames.frame(0, Amqp10HostileClient.transfer(1, 0), Amqp10TestFrames.encode(new Data(new byte[10]))),
+                Amqp10TestFrames.frame(0, Amqp10HostileClient.transfer(1, 1).setMore(true), new byte[50_000]),
+                Amqp10TestFrames.frame(0, new End()),
+                Amqp10TestFrames.frame(0, new Close()));
         for (int last = 0; last < steps.size(); last++) {
             for (int i = 0; i < 5; i++) {
-                Amqp10Peer peer = open();
+                Amqp10HostileClient peer = open();
                 peer.send(steps.subList(0, last + 1).toArray(byte[][]::new));
                 if (i % 2 == 0) {
-                    peer.cut();
+                    peer.reset();
                 } else {
                     peer.close();
                 }
@@ -263,28 +263,28 @@ class Amqp10HostileTest {
     // §2.6.1, §2.6.5, §2.6.13
     @Test
     void shouldResumeLinkAcrossConnections() throws IOException {
-        try (Amqp10Peer sender = open()) {
-            sender.attachSender(0, "q").send(Frames.frame(
-                    0, Amqp10Peer.transfer(0, 0), Frames.encode(new Data(new byte[100]))));
+        try (Amqp10HostileClient sender = open()) {
+            sender.attachSender(0, "q").send(Amqp10TestFrames.frame(
+                    0, Amqp10HostileClient.transfer(0, 0), Amqp10TestFrames.encode(new Data(new byte[100]))));
             sender.skipTo(Disposition.class);
-            sender.bye();
+            sender.closeGracefully();
         }
-        List<Amqp10Peer> stolenFrom = new ArrayList<>();
+        List<Amqp10HostileClient> stolenFrom = new ArrayList<>();
         byte[] tag = null;
         for (int i = 0; i < 20; i++) {
             Map<Binary, DeliveryState> unsettled = new HashMap<>();
             if (tag != null) {
                 unsettled.put(new Binary(tag), null);
             }
-            Amqp10Peer peer = dial();
-            Attach attach = Amqp10Peer.receiver(0, "q").setUnsettled(unsettled);
+            Amqp10HostileClient peer = connect();
+            Attach attach = Amqp10HostileClient.receiver(0, "q").setUnsettled(unsettled);
             attach.getSource().setExpiryPolicy(TerminusExpiryPolicy.NEVER);
             peer.send(
-                    Frames.SASL, Frames.plain("guest", "guest"), Frames.AMQP,
-                    Frames.frame(0, new Open().setContainerId("comes back")),
-                    Frames.frame(0, Amqp10Peer.begin()),
-                    Frames.frame(0, attach),
-                    Frames.frame(0, Amqp10Peer.credit(0, 10)));
+                    Amqp10TestFrames.SASL, Amqp10TestFrames.plain("guest", "guest"), Amqp10TestFrames.AMQP,
+                    Amqp10TestFrames.frame(0, new Open().setContainerId("comes back")),
+                    Amqp10TestFrames.frame(0, Amqp10HostileClient.begin()),
+                    Amqp10TestFrames.frame(0, attach),
+                    Amqp10TestFrames.frame(0, Amqp10HostileClient.credit(0, 10)));
             Transfer transfer = peer.skipTo(Transfer.class);
             assertThat(transfer.getResume()).isEqualTo(i > 0);
             if (tag != null) {
@@ -297,15 +297,15 @@ class Amqp10HostileTest {
                 stolenFrom.add(peer);
             }
         }
-        Amqp10Peer last = stolenFrom.removeLast();
-        for (Amqp10Peer each : stolenFrom) {
+        Amqp10HostileClient last = stolenFrom.removeLast();
+        for (Amqp10HostileClient each : stolenFrom) {
             assertThat(each.skipTo(Detach.class).getError().getCondition()).isEqualTo(LinkError.STOLEN);
             each.close();
         }
         last.send(
-                Frames.frame(0, new Disposition().setRole(Role.RECEIVER).setFirst(0).setSettled(true)
+                Amqp10TestFrames.frame(0, new Disposition().setRole(Role.RECEIVER).setFirst(0).setSettled(true)
                         .setState(Accepted.getInstance())),
-                Frames.frame(0, new Detach().setHandle(0).setClosed(true)));
+                Amqp10TestFrames.frame(0, new Detach().setHandle(0).setClosed(true)));
         assertThat(last.skipTo(Detach.class).getError()).isNull();
         last.close();
     }

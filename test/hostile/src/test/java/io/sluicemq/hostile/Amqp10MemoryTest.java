@@ -3,8 +3,8 @@ package io.sluicemq.hostile;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.sluicemq.protocol.amqp10.codec.Frames;
-import io.sluicemq.protocol.amqp10.codec.Frames.Frame;
+import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
+import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.Frame;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.MessageDigest;
@@ -36,61 +36,61 @@ class Amqp10MemoryTest {
 
     private static final int MIB = 1 << 20;
     private static final int PART = 60_000;
-    private static final int NOT_READ = 4096;
+    private static final int SMALL_RECEIVE_BUFFER = 4096;
 
     @TempDir
     Path data;
 
-    private HostedBroker broker;
-    private final List<Amqp10Peer> peers = new ArrayList<>();
+    private ForkedBroker broker;
+    private final List<Amqp10HostileClient> peers = new ArrayList<>();
 
     @AfterEach
     void recovers() throws IOException {
-        for (Amqp10Peer peer : peers) {
-            peer.cut();
+        for (Amqp10HostileClient peer : peers) {
+            peer.reset();
         }
-        await().atMost(Duration.ofSeconds(20)).until(() -> broker.numbers().counters().contains("connections=0,"));
-        HostedBroker.Numbers now = broker.numbers();
+        await().atMost(Duration.ofSeconds(20)).until(() -> broker.stats().counters().contains("connections=0,"));
+        ForkedBroker.Stats now = broker.stats();
         assertThat(now.failedTasks()).as(String.join("\n", broker.log())).isZero();
         assertThat(now.counters()).contains("channels=0,", "unsettledMessages=0,", "open=0,");
         assertThat(broker.log()).noneMatch(line -> line.contains("ERROR") || line.startsWith("\t"));
         broker.close();
     }
 
-    private Amqp10Peer peer(int receiveBufferBytes) throws IOException {
-        Amqp10Peer peer = Amqp10Peer.open(broker.port(), receiveBufferBytes);
+    private Amqp10HostileClient peer(int receiveBufferBytes) throws IOException {
+        Amqp10HostileClient peer = Amqp10HostileClient.open(broker.port(), receiveBufferBytes);
         peers.add(peer);
         return peer;
     }
 
     private static byte[] more(int handle, byte[] part) {
-        return Frames.frame(0, new Transfer().setHandle(handle).setMore(true), part);
+        return Amqp10TestFrames.frame(0, new Transfer().setHandle(handle).setMore(true), part);
     }
 
     /** Streams a generated message and returns its digest. Runs {@code halfway} after sending half of it. */
     private static byte[] sendLarge(
-            Amqp10Peer peer, int handle, long id, int bytes, boolean durable, Runnable inTheMiddle) throws Exception {
+            Amqp10HostileClient peer, int handle, long id, int bytes, boolean durable, Runnable halfway) throws Exception {
         MessageDigest digest = MessageDigest.getInstance("SHA-256");
-        byte[] head = Frames.join(Frames.encode(new Header().setDurable(durable)), new byte[] {
+        byte[] head = Amqp10TestFrames.join(Amqp10TestFrames.encode(new Header().setDurable(durable)), new byte[] {
             0, 0x53, 0x75, (byte) 0xB0, (byte) (bytes >> 24), (byte) (bytes >> 16), (byte) (bytes >> 8), (byte) bytes});
-        peer.send(Frames.frame(0, Amqp10Peer.transfer(handle, id).setMore(true), head));
+        peer.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.transfer(handle, id).setMore(true), head));
         byte[] part = new byte[PART];
         new Random(id).nextBytes(part);
         for (int at = 0; at < bytes; at += PART) {
             if (at / PART == bytes / PART / 2) {
-                inTheMiddle.run();
+                halfway.run();
             }
             part[0]++;
             byte[] next = at + PART < bytes ? part : Arrays.copyOf(part, bytes - at);
             digest.update(next);
             peer.send(more(handle, next));
         }
-        peer.send(Frames.frame(0, new Transfer().setHandle(handle)));
+        peer.send(Amqp10TestFrames.frame(0, new Transfer().setHandle(handle)));
         return digest.digest();
     }
 
     /** Reads a message and returns the digest of its data section. Runs {@code halfway} after reading half of it. */
-    private static byte[] receiveLarge(Amqp10Peer peer, int bytes, Runnable inTheMiddle) throws Exception {
+    private static byte[] receiveLarge(Amqp10HostileClient peer, int bytes, Runnable halfway) throws Exception {
         MessageDigest digest = MessageDigest.getInstance("SHA-256");
         long arrived = 0;
         boolean more = true;
@@ -104,7 +104,7 @@ class Amqp10MemoryTest {
             more = transfer.getMore();
             byte[] payload = frame.payload();
             if (arrived == 0) {
-                start = Frames.join(start, payload);
+                start = Amqp10TestFrames.join(start, payload);
                 int data = dataAt(start);
                 payload = Arrays.copyOfRange(start, data, start.length);
             }
@@ -112,7 +112,7 @@ class Amqp10MemoryTest {
             boolean firstHalf = arrived < bytes / 2;
             arrived += payload.length;
             if (firstHalf && arrived >= bytes / 2) {
-                inTheMiddle.run();
+                halfway.run();
             }
         }
         assertThat(arrived).isEqualTo(bytes);
@@ -130,25 +130,25 @@ class Amqp10MemoryTest {
     }
 
     /** Sends and receives small messages continuously within its credit. Other threads read its counter. */
-    private static final class SmallOnes {
+    private static final class SmallMessageLoop {
 
         /** Larger than one credit window. */
         private static final int MANY = 3_000;
 
-        private final Amqp10Peer peer;
+        private final Amqp10HostileClient peer;
         private final AtomicLong exchanged = new AtomicLong();
         private final Thread thread;
         private volatile boolean over;
         private long limit;
 
-        SmallOnes(Amqp10Peer peer) throws IOException {
+        SmallMessageLoop(Amqp10HostileClient peer) throws IOException {
             this.peer = peer;
-            peer.send(Frames.frame(0, Amqp10Peer.sender(0, "small")));
+            peer.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.sender(0, "small")));
             await(Attach.class);
             await(Flow.class);
             peer.send(
-                    Frames.frame(0, Amqp10Peer.receiver(1, "small")),
-                    Frames.frame(0, Amqp10Peer.credit(1, 1_000_000)));
+                    Amqp10TestFrames.frame(0, Amqp10HostileClient.receiver(1, "small")),
+                    Amqp10TestFrames.frame(0, Amqp10HostileClient.credit(1, 1_000_000)));
             await(Attach.class);
             thread = Thread.ofVirtual().start(this::exchange);
         }
@@ -174,9 +174,9 @@ class Amqp10MemoryTest {
                     while (id >= limit) {
                         await(Flow.class);
                     }
-                    peer.send(Frames.frame(
-                            0, Amqp10Peer.transfer(0, id).setSettled(true), Frames.encode(new Data(new byte[100]))));
-                    peer.send(Frames.frame(0, accepted(await(Transfer.class).getDeliveryId())));
+                    peer.send(Amqp10TestFrames.frame(
+                            0, Amqp10HostileClient.transfer(0, id).setSettled(true), Amqp10TestFrames.encode(new Data(new byte[100]))));
+                    peer.send(Amqp10TestFrames.frame(0, accepted(await(Transfer.class).getDeliveryId())));
                     exchanged.incrementAndGet();
                 }
             } catch (IOException e) {
@@ -197,23 +197,23 @@ class Amqp10MemoryTest {
     }
 
     private void shouldCarryAHundredMebibytes(boolean durable) throws Exception {
-        broker = HostedBroker.start("-Xmx256m", "-Dhosted.data=" + data);
+        broker = ForkedBroker.start("-Xmx256m", "-Dhosted.data=" + data);
         int bytes = 100 * MIB;
-        Amqp10Peer sender = peer(0).attachSender(0, "large");
-        SmallOnes small = new SmallOnes(peer(0));
+        Amqp10HostileClient sender = peer(0).attachSender(0, "large");
+        SmallMessageLoop small = new SmallMessageLoop(peer(0));
         byte[] sent = sendLarge(sender, 0, 0, bytes, durable, small::goOn);
         assertThat(sender.skipTo(Disposition.class).getState()).isEqualTo(Accepted.getInstance());
         small.goOn();
-        Amqp10Peer receiver = peer(0);
-        receiver.send(Frames.frame(0, Amqp10Peer.receiver(0, "large")), Frames.frame(0, Amqp10Peer.credit(0, 1)));
+        Amqp10HostileClient receiver = peer(0);
+        receiver.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.receiver(0, "large")), Amqp10TestFrames.frame(0, Amqp10HostileClient.credit(0, 1)));
         receiver.skipTo(Attach.class);
         assertThat(receiveLarge(receiver, bytes, small::goOn)).isEqualTo(sent);
         small.goOn();
-        receiver.send(Frames.frame(0, accepted(0)));
+        receiver.send(Amqp10TestFrames.frame(0, accepted(0)));
         small.goOn();
         small.end();
-        receiver.bye();
-        await().atMost(Duration.ofSeconds(20)).until(() -> broker.numbers().counters().contains("messageBytes=0,"));
+        receiver.closeGracefully();
+        await().atMost(Duration.ofSeconds(20)).until(() -> broker.stats().counters().contains("messageBytes=0,"));
     }
 
     private static Disposition accepted(long id) {
@@ -230,23 +230,23 @@ class Amqp10MemoryTest {
         shouldCarryAHundredMebibytes(true);
     }
 
-    private void staysBounded() throws IOException {
-        HostedBroker.Numbers now = broker.numbers();
+    private void assertMemoryBounded() throws IOException {
+        ForkedBroker.Stats now = broker.stats();
         assertThat(now.heapBytes()).as(now.toString()).isLessThan(100L << 20);
         assertThat(now.directBytes()).as(now.toString()).isLessThan(48L << 20);
-        Amqp10Peer other = Amqp10Peer.open(broker.port(), 0);
-        other.send(Frames.frame(0, Amqp10Peer.receiver(0, "other")));
+        Amqp10HostileClient other = Amqp10HostileClient.open(broker.port(), 0);
+        other.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.receiver(0, "other")));
         other.skipTo(Attach.class);
-        other.bye();
+        other.closeGracefully();
     }
 
     /** Several links on several connections start 100 MiB transfers and never finish. Only they may be affected. */
     @Test
     void shouldBoundMemoryOfUnfinishedMessages() throws Exception {
-        broker = HostedBroker.start("-Xmx128m");
+        broker = ForkedBroker.start("-Xmx128m");
         List<Thread> floods = new ArrayList<>();
         for (int i = 0; i < 5; i++) {
-            Amqp10Peer peer = peer(0);
+            Amqp10HostileClient peer = peer(0);
             for (int handle = 0; handle < 4; handle++) {
                 peer.attachSender(handle, "q");
             }
@@ -254,7 +254,7 @@ class Amqp10MemoryTest {
                 try {
                     for (int handle = 0; handle < 4; handle++) {
                         byte[] head = {0, 0x53, 0x75, (byte) 0xB0, 6, 0x40, 0, 0};
-                        peer.send(Frames.frame(0, Amqp10Peer.transfer(handle, handle).setMore(true), head));
+                        peer.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.transfer(handle, handle).setMore(true), head));
                     }
                     for (int round = 0; round < 400; round++) {
                         peer.send(more(round % 4, new byte[PART]));
@@ -264,10 +264,10 @@ class Amqp10MemoryTest {
                 }
             }));
         }
-        await().pollDelay(Duration.ofSeconds(1)).until(() -> broker.numbers().counters().contains("connections=5,"));
-        staysBounded();
-        for (Amqp10Peer peer : peers) {
-            peer.cut();
+        await().pollDelay(Duration.ofSeconds(1)).until(() -> broker.stats().counters().contains("connections=5,"));
+        assertMemoryBounded();
+        for (Amqp10HostileClient peer : peers) {
+            peer.reset();
         }
         for (Thread flood : floods) {
             flood.join();
@@ -276,35 +276,35 @@ class Amqp10MemoryTest {
 
     @Test
     void shouldBoundDeliveriesToNonReadingPeers() throws Exception {
-        broker = HostedBroker.start("-Xmx128m");
-        Amqp10Peer publisher = peer(0).attachSender(0, "q");
+        broker = ForkedBroker.start("-Xmx128m");
+        Amqp10HostileClient publisher = peer(0).attachSender(0, "q");
         for (int i = 0; i < 200; i++) {
-            publisher.send(Frames.frame(
-                    0, Amqp10Peer.transfer(0, i), Frames.encode(new Data(new byte[50_000]))));
+            publisher.send(Amqp10TestFrames.frame(
+                    0, Amqp10HostileClient.transfer(0, i), Amqp10TestFrames.encode(new Data(new byte[50_000]))));
             publisher.skipTo(Disposition.class);
         }
         for (int i = 0; i < 20; i++) {
-            Amqp10Peer lazy = peer(NOT_READ);
+            Amqp10HostileClient lazy = peer(SMALL_RECEIVE_BUFFER);
             for (int handle = 0; handle < 50; handle++) {
-                Attach attach = Amqp10Peer.receiver(handle, "q").setSenderSettleMode(
+                Attach attach = Amqp10HostileClient.receiver(handle, "q").setSenderSettleMode(
                         handle % 2 == 0 ? SenderSettleMode.UNSETTLED : SenderSettleMode.SETTLED);
                 attach.getSource().setDistributionMode(org.apache.qpid.protonj2.types.Symbol.valueOf("copy"));
-                lazy.send(Frames.frame(0, attach), Frames.frame(0, Amqp10Peer.credit(handle, 1_000)));
+                lazy.send(Amqp10TestFrames.frame(0, attach), Amqp10TestFrames.frame(0, Amqp10HostileClient.credit(handle, 1_000)));
             }
         }
-        await().pollDelay(Duration.ofSeconds(1)).until(() -> broker.numbers().counters().contains("connections=21,"));
-        staysBounded();
+        await().pollDelay(Duration.ofSeconds(1)).until(() -> broker.stats().counters().contains("connections=21,"));
+        assertMemoryBounded();
     }
 
     /** The client sends echoes, begins and attaches without reading the responses. */
     @Test
     void shouldBoundUnreadResponses() throws Exception {
-        broker = HostedBroker.start("-Xmx128m");
-        Amqp10Peer lazy = peer(NOT_READ);
+        broker = ForkedBroker.start("-Xmx128m");
+        Amqp10HostileClient lazy = peer(SMALL_RECEIVE_BUFFER);
         byte[][] echoes = new byte[2_000][];
-        Arrays.fill(echoes, Frames.frame(0, Amqp10Peer.credit(0, 1).setHandle(0).setEcho(true)));
-        lazy.send(Frames.frame(0, Amqp10Peer.receiver(0, "q")));
-        byte[] all = Frames.join(echoes);
+        Arrays.fill(echoes, Amqp10TestFrames.frame(0, Amqp10HostileClient.credit(0, 1).setHandle(0).setEcho(true)));
+        lazy.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.receiver(0, "q")));
+        byte[] all = Amqp10TestFrames.join(echoes);
         Thread flood = Thread.ofVirtual().start(() -> {
             try {
                 for (int i = 0; i < 500; i++) {
@@ -314,9 +314,9 @@ class Amqp10MemoryTest {
                 // The broker closed the connection.
             }
         });
-        await().pollDelay(Duration.ofSeconds(2)).until(() -> broker.numbers().failedTasks() == 0);
-        staysBounded();
-        lazy.cut();
+        await().pollDelay(Duration.ofSeconds(2)).until(() -> broker.stats().failedTasks() == 0);
+        assertMemoryBounded();
+        lazy.reset();
         flood.join();
     }
 }

@@ -22,11 +22,11 @@ import org.junit.jupiter.params.provider.MethodSource;
 /** An invalid frame in any connection state causes the correct error and one log line (AMQP 0-9-1 §4.2). */
 class BrokenFramesTest {
 
-    private static TestBroker broker;
+    private static LeakCheckedBroker broker;
 
     @BeforeAll
     static void start() {
-        broker = new TestBroker();
+        broker = new LeakCheckedBroker();
     }
 
     @AfterAll
@@ -35,14 +35,14 @@ class BrokenFramesTest {
     }
 
     @BeforeEach
-    void forgetTheLog() {
-        broker.forgetLines();
+    void clearLog() {
+        broker.clearLog();
     }
 
     @AfterEach
-    void isStillWell() throws IOException {
-        broker.servesOthers();
-        broker.isUnharmed();
+    void assertHealthy() throws IOException {
+        broker.assertServesOthers();
+        broker.assertHealthy();
     }
 
     /** The valid frames that lead to each state. */
@@ -63,7 +63,7 @@ class BrokenFramesTest {
     }
 
     /** States before a virtual host is open, in which all connections share one log rate limit. */
-    private static final List<String> STRANGE = List.of("started", "authenticated", "tuned");
+    private static final List<String> HANDSHAKE_STATES = List.of("started", "authenticated", "tuned");
 
     private static final Map<String, byte[]> WRONG = new LinkedHashMap<>();
 
@@ -100,7 +100,7 @@ class BrokenFramesTest {
     @ParameterizedTest(name = "{1}, {0}")
     @MethodSource("wrongFramesInEachState")
     void shouldCloseWithErrorAndLogOnce(String state, String wrong) throws IOException {
-        try (RawPeer peer = RawPeer.dial(broker.port())) {
+        try (Amqp091HostileClient peer = Amqp091HostileClient.connect(broker.port())) {
             peer.send(RawFrames.join(STATES.get(state).toArray(byte[][]::new)));
             peer.send(WRONG.get(wrong), RawFrames.heartbeat());
             RawFrame close = null;
@@ -113,7 +113,7 @@ class BrokenFramesTest {
             assertThat(close).as("connection.close").isNotNull();
             assertThat(close.closeCode()).isBetween(501, 541);
             assertThat(broker.lines()).hasSizeLessThanOrEqualTo(1).allMatch(line -> line.contains("Connection error"));
-            if (!STRANGE.contains(state)) {
+            if (!HANDSHAKE_STATES.contains(state)) {
                 assertThat(broker.lines()).as("a line, as the peer is in a virtual host").hasSize(1);
             }
         }
@@ -123,10 +123,10 @@ class BrokenFramesTest {
     void shouldHandleTruncationAtAnyOffset() throws IOException {
         int end = conversation("q").length;
         for (int length = 0; length < end; length++) {
-            try (RawPeer peer = RawPeer.dial(broker.port())) {
+            try (Amqp091HostileClient peer = Amqp091HostileClient.connect(broker.port())) {
                 peer.send(Arrays.copyOf(conversation("q" + length), length));
                 if (length % 3 == 0) {
-                    peer.cut();
+                    peer.reset();
                 } else if (length % 3 == 1) {
                     peer.shutdownOutput();
                     peer.readToEnd();
@@ -149,7 +149,7 @@ class BrokenFramesTest {
     @Test
     void shouldRateLimitHandshakeErrorLogs() throws IOException {
         for (int i = 0; i < 200; i++) {
-            try (RawPeer peer = RawPeer.dial(broker.port())) {
+            try (Amqp091HostileClient peer = Amqp091HostileClient.connect(broker.port())) {
                 peer.send(RawFrames.protocolHeader(), RawFrames.channelOpen(1));
                 assertThat(peer.connectionCloseCode()).isEqualTo(505);
                 peer.readToEnd();
@@ -160,7 +160,7 @@ class BrokenFramesTest {
 
     @Test
     void shouldAcceptBoundaryNamesAndNumbers() throws IOException {
-        try (RawPeer peer = broker.peer()) {
+        try (Amqp091HostileClient peer = broker.peer()) {
             String longest = "n".repeat(255);
             for (String name : List.of(longest, "\u0000", "ä".repeat(127))) {
                 peer.send(RawFrames.queueDeclare(1, name, none -> {}, false, false, true));
@@ -177,7 +177,7 @@ class BrokenFramesTest {
                 assertThat(peer.channelCloseCode(channel)).isEqualTo(406);
                 peer.channel(++channel);
             }
-            peer.bye();
+            peer.closeGracefully();
         }
         assertThat(broker.lines()).hasSize(2);
     }

@@ -24,30 +24,30 @@ class SmallMemoryTest {
 
     private static final int HEAP_MIB = 128;
     /** A small receive buffer, so that the kernel cannot absorb the output for a client that does not read. */
-    private static final int NOT_READ = 4096;
+    private static final int SMALL_RECEIVE_BUFFER = 4096;
 
-    private HostedBroker broker;
-    private final List<RawPeer> peers = new ArrayList<>();
+    private ForkedBroker broker;
+    private final List<Amqp091HostileClient> peers = new ArrayList<>();
 
     @BeforeEach
     void start() throws IOException {
-        broker = HostedBroker.start("-Xmx" + HEAP_MIB + "m");
+        broker = ForkedBroker.start("-Xmx" + HEAP_MIB + "m");
     }
 
     @AfterEach
     void recovers() throws IOException {
-        for (RawPeer peer : peers) {
-            peer.cut();
+        for (Amqp091HostileClient peer : peers) {
+            peer.reset();
         }
-        await().atMost(Duration.ofSeconds(20)).until(() -> broker.numbers().counters().contains("connections=0,"));
-        try (RawPeer tidy = RawPeer.withChannel(broker.port())) {
+        await().atMost(Duration.ofSeconds(20)).until(() -> broker.stats().counters().contains("connections=0,"));
+        try (Amqp091HostileClient tidy = Amqp091HostileClient.withChannel(broker.port())) {
             tidy.send(RawFrames.queueDelete(1, "q"), RawFrames.exchangeDelete(1, "f", false, false));
             tidy.skipTo(1, 50, 41);
             tidy.skipTo(1, 40, 21);
-            tidy.bye();
+            tidy.closeGracefully();
         }
         await().atMost(Duration.ofSeconds(20)).untilAsserted(() -> {
-            HostedBroker.Numbers now = broker.numbers();
+            ForkedBroker.Stats now = broker.stats();
             assertThat(now.counters()).contains("connections=0,", "channels=0,", "queues=0,", "readyMessages=0,",
                     "unsettledMessages=0,", "messageBytes=0,", "open=0,");
             assertThat(now.failedTasks()).isZero();
@@ -57,18 +57,18 @@ class SmallMemoryTest {
         broker.close();
     }
 
-    private RawPeer peer(int receiveBufferBytes) throws IOException {
-        RawPeer peer = RawPeer.open(broker.port(), receiveBufferBytes, 2047, 131_072, 0).channel(1);
+    private Amqp091HostileClient peer(int receiveBufferBytes) throws IOException {
+        Amqp091HostileClient peer = Amqp091HostileClient.open(broker.port(), receiveBufferBytes, 2047, 131_072, 0).channel(1);
         peers.add(peer);
         return peer;
     }
 
-    private RawPeer publisher() throws IOException {
+    private Amqp091HostileClient publisher() throws IOException {
         return peer(0).queue(1, "q");
     }
 
     /** Sends until the broker stops reading. The thread ends when the connection closes. */
-    private static Thread flood(RawPeer peer, byte[] frames, int times) {
+    private static Thread flood(Amqp091HostileClient peer, byte[] frames, int times) {
         return Thread.ofVirtual().start(() -> {
             try {
                 for (int i = 0; i < times; i++) {
@@ -86,18 +86,18 @@ class SmallMemoryTest {
         return RawFrames.join(all);
     }
 
-    private void staysBounded() throws IOException {
-        HostedBroker.Numbers now = broker.numbers();
+    private void assertMemoryBounded() throws IOException {
+        ForkedBroker.Stats now = broker.stats();
         assertThat(now.heapBytes()).as(now.toString()).isLessThan(100L << 20);
         assertThat(now.directBytes()).as(now.toString()).isLessThan(48L << 20);
-        try (RawPeer other = RawPeer.withChannel(broker.port())) {
+        try (Amqp091HostileClient other = Amqp091HostileClient.withChannel(broker.port())) {
             other.send(RawFrames.queueDeclare(1, "", none -> {}, false, false, true));
             other.expect(1, 50, 11);
-            other.bye();
+            other.closeGracefully();
         }
     }
 
-    private void waitsUntilHeld() {
+    private void awaitBlocked() {
         await().atMost(Duration.ofSeconds(20)).until(
                 () -> broker.log().stream().anyMatch(line -> line.contains("Memory alarm raised")));
     }
@@ -107,9 +107,9 @@ class SmallMemoryTest {
         int messages = 400_000;
         Thread flood =
                 flood(publisher(), many(RawFrames.message(1, "", "q", new byte[1], 100), 1_000), messages / 1_000);
-        waitsUntilHeld();
-        staysBounded();
-        RawPeer consumer = peer(0);
+        awaitBlocked();
+        assertMemoryBounded();
+        Amqp091HostileClient consumer = peer(0);
         consumer.send(RawFrames.consume(1, "q", "t", none -> {}, false, true, false, true));
         for (int i = 0; i < messages * 3; i++) {
             assertThat(consumer.read()).isNotNull();
@@ -119,33 +119,33 @@ class SmallMemoryTest {
 
     @Test
     void shouldDeferGetsForNonReadingPeer() throws IOException {
-        RawPeer publisher = publisher();
+        Amqp091HostileClient publisher = publisher();
         for (int i = 0; i < 20; i++) {
             publisher.send(RawFrames.message(1, "", "q", new byte[200_000], 100_000));
         }
         publisher.depth(1, "q");
-        RawPeer getter = peer(NOT_READ);
+        Amqp091HostileClient getter = peer(SMALL_RECEIVE_BUFFER);
         flood(getter, many(RawFrames.join(RawFrames.get(1, "q", false), RawFrames.recover(1, true)), 500), 100);
-        await().pollDelay(Duration.ofSeconds(1)).until(() -> broker.numbers().counters().contains("connections=2,"));
-        staysBounded();
+        await().pollDelay(Duration.ofSeconds(1)).until(() -> broker.stats().counters().contains("connections=2,"));
+        assertMemoryBounded();
     }
 
     @Test
     void shouldBoundOutputForThousandsOfConsumers() throws IOException {
-        RawPeer publisher = publisher();
-        RawPeer consumer = peer(NOT_READ);
+        Amqp091HostileClient publisher = publisher();
+        Amqp091HostileClient consumer = peer(SMALL_RECEIVE_BUFFER);
         for (int i = 0; i < 2_000; i++) {
             consumer.send(RawFrames.consume(1, "q", "t" + i, none -> {}, false, true, false, true));
         }
         flood(publisher, many(RawFrames.message(1, "", "q", new byte[10_000], 100_000), 100), 200);
-        waitsUntilHeld();
-        staysBounded();
+        awaitBlocked();
+        assertMemoryBounded();
     }
 
     @Test
     void shouldBoundRepliesThatAreNotRead() throws IOException {
-        RawPeer server = publisher();
-        RawPeer client = peer(NOT_READ);
+        Amqp091HostileClient server = publisher();
+        Amqp091HostileClient client = peer(SMALL_RECEIVE_BUFFER);
         byte[] wantsReplies = new RawArguments().shortInt(0x0200).shortString("amq.rabbitmq.reply-to").toBytes();
         List<String> addresses = new ArrayList<>();
         for (int channel = 2; channel <= 31; channel++) {
@@ -167,12 +167,12 @@ class SmallMemoryTest {
             }
         }
         server.depth(1, "q");
-        staysBounded();
+        assertMemoryBounded();
     }
 
     @Test
     void shouldCountTheEntriesOfAFanOut() throws IOException {
-        RawPeer publisher = publisher();
+        Amqp091HostileClient publisher = publisher();
         publisher.send(RawFrames.exchangeDeclare(1, "f", "fanout", none -> {}, false, false, false, false, false));
         publisher.expect(1, 40, 11);
         for (int i = 0; i < 1_000; i++) {
@@ -181,29 +181,29 @@ class SmallMemoryTest {
         }
         publisher.depth(1, "q");
         flood(publisher, many(RawFrames.message(1, "f", "", new byte[10], 100), 10), 300);
-        waitsUntilHeld();
-        staysBounded();
+        awaitBlocked();
+        assertMemoryBounded();
     }
 
     @Test
     void shouldBoundAnEndlessTransaction() throws IOException {
-        RawPeer publisher = publisher();
+        Amqp091HostileClient publisher = publisher();
         publisher.send(RawFrames.txSelect(1));
         publisher.expect(1, 90, 11);
         flood(publisher, many(RawFrames.message(1, "", "q", new byte[10_000], 100_000), 100), 200);
-        waitsUntilHeld();
-        staysBounded();
+        awaitBlocked();
+        assertMemoryBounded();
     }
 
     @Test
     void shouldBoundInputOfHundredsOfBlockedPublishers() throws IOException {
         flood(publisher(), many(RawFrames.message(1, "", "q", new byte[50_000], 100_000), 10), 200);
-        waitsUntilHeld();
+        awaitBlocked();
         byte[] frames = many(RawFrames.message(1, "", "q", new byte[1_000], 100_000), 300);
         for (int i = 0; i < 200; i++) {
             flood(peer(0), frames, 1);
         }
-        staysBounded();
+        assertMemoryBounded();
     }
 
     /** Eight concurrent messages that do not fit in memory together, delivered to clients that do not read. */
@@ -213,14 +213,14 @@ class SmallMemoryTest {
         List<Thread> floods = new ArrayList<>();
         byte[] body = many(RawFrames.body(1, new byte[1 << 16]), size >> 16);
         for (int i = 0; i < 8; i++) {
-            RawPeer publisher = publisher();
+            Amqp091HostileClient publisher = publisher();
             publisher.send(RawFrames.publish(1, "", "q", false, false),
                     RawFrames.header(1, size, RawFrames.persistent()));
             floods.add(flood(publisher, body, 1));
         }
-        RawPeer idle = peer(NOT_READ);
+        Amqp091HostileClient idle = peer(SMALL_RECEIVE_BUFFER);
         idle.send(RawFrames.qos(1, 0, 1, false), RawFrames.consume(1, "q", "t", none -> {}, false, false, false, true));
-        RawPeer consumer = peer(0);
+        Amqp091HostileClient consumer = peer(0);
         consumer.send(RawFrames.qos(1, 0, 1, false));
         consumer.expect(1, 60, 11);
         consumer.send(RawFrames.consume(1, "q", "t", none -> {}, false, true, false, true));
@@ -234,22 +234,22 @@ class SmallMemoryTest {
         for (Thread flood : floods) {
             flood.join();
         }
-        assertThat(broker.numbers().directBytes()).isLessThan(48L << 20);
+        assertThat(broker.stats().directBytes()).isLessThan(48L << 20);
     }
 
     /** Netty 4.2.18 stops polling a socket that is half-closed while reads are paused. */
     @Test
     void shouldReadAllInputOfBlockedPublisherAfterHalfClose() throws Exception {
         flood(publisher(), RawFrames.message(1, "", "q", new byte[100_000], 100_000), 10_000);
-        waitsUntilHeld();
-        RawPeer last = peer(0);
+        awaitBlocked();
+        Amqp091HostileClient last = peer(0);
         last.send(RawFrames.queueDeclare(1, "last", none -> {}));
         last.expect(1, 50, 11);
         last.send(many(RawFrames.message(1, "", "last", new byte[10_000], 100_000), 100));
         last.shutdownOutput();
-        broker.numbers();
-        peers.removeFirst().cut();
-        RawPeer reader = peer(0);
+        broker.stats();
+        peers.removeFirst().reset();
+        Amqp091HostileClient reader = peer(0);
         reader.send(RawFrames.queuePurge(1, "q", true));
         reader.send(RawFrames.consume(1, "last", "t", none -> {}, false, true, false, true));
         for (int i = 0; i < 100 * 3; i++) {

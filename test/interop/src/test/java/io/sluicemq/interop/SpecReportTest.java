@@ -77,8 +77,8 @@ class SpecReportTest {
                 }
             }
         }
-        SpecComments.collect(OF_AMQP_1_0, "", "1.0 ", tests);
-        SpecComments.collect(OF_HOSTILE_PEERS, "Amqp10", "1.0 ", tests);
+        SpecReferenceScanner.collect(OF_AMQP_1_0, "", "1.0 ", tests);
+        SpecReferenceScanner.collect(OF_HOSTILE_PEERS, "Amqp10", "1.0 ", tests);
         Files.createDirectories(REPORT.getParent());
         Files.writeString(REPORT, report(tests));
         assertThat(tests.keySet()).allSatisfy(clause -> assertThat(isKnown(clause)).as(clause).isTrue());

@@ -24,7 +24,7 @@ final class QueueModel {
     long ttlMillis = -1;
     boolean dropsHead;
     /** The most ready messages at quiescence. */
-    int mostReady = Integer.MAX_VALUE;
+    int maxReady = Integer.MAX_VALUE;
     boolean refuses;
     QueueModel deadLetters;
     boolean isForDeadLetters;
@@ -40,7 +40,7 @@ final class QueueModel {
     /** The number of in-flight commands that remove unspecified messages. */
     int takers;
 
-    final Map<Long, Copy> copies = new LinkedHashMap<>();
+    final Map<Long, QueuedMessageModel> copies = new LinkedHashMap<>();
 
     boolean hasDelayed() {
         return copies.values().stream().anyMatch(copy -> copy.sent.notBeforeMillis > 0);
@@ -57,7 +57,7 @@ final class QueueModel {
         return arguments.containsKey("x-dead-letter-exchange");
     }
 
-    int level(Sent sent) {
+    int level(PublishedMessageModel sent) {
         return Math.min(sent.priority, levels - 1);
     }
 

@@ -22,7 +22,7 @@ public final class Simulate {
         boolean limited = !others.contains("no-limits");
         boolean credit = others.contains("credit");
         boolean filters = others.contains("filters");
-        Statistics statistics = new Statistics();
+        SimulationStatistics statistics = new SimulationStatistics();
         long begun = System.nanoTime();
         long found = 0;
         for (long seed = first; seed < first + count; seed++) {
@@ -46,13 +46,13 @@ public final class Simulate {
 
     /** Runs one seed and returns the failure report, or null. */
     private static String problem(
-            long seed, long steps, boolean limited, boolean credit, boolean filters, Statistics statistics) {
+            long seed, long steps, boolean limited, boolean credit, boolean filters, SimulationStatistics statistics) {
         Simulation simulation = new Simulation(seed, limited, credit, filters);
         try {
             simulation.run(steps);
             return null;
         } catch (RuntimeException | Error e) {
-            return Report.of(simulation, steps, e);
+            return SimulationFailureReport.of(simulation, steps, e);
         } finally {
             statistics.add(simulation.statistics);
         }

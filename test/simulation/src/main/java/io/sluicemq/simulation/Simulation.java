@@ -1,6 +1,6 @@
 package io.sluicemq.simulation;
 
-import io.sluicemq.api.Client;
+import io.sluicemq.api.BrokerSession;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.engine.BrokerCounters;
 import io.sluicemq.store.disk.Disk;
@@ -27,7 +27,7 @@ import java.util.random.RandomGenerator;
  */
 final class Simulation {
 
-    private static final long LONGEST_WAIT_NANOS = 60_000_000_000L;
+    private static final long TIMEOUT_NANOS = 60_000_000_000L;
     private static final long QUIET_NANOS = 3_000_000_000L;
     private static final long RESTART_NANOS = 5_000_000;
 
@@ -37,18 +37,18 @@ final class Simulation {
     final RandomGenerator credit;
     /** Chooses message groups, filters, browsers and undeliverable-here outcomes; null if disabled. */
     final RandomGenerator filters;
-    final Plan plan;
-    final Ledger ledger;
-    final Limits limits;
-    final Statistics statistics = new Statistics();
+    final SimulationProfile plan;
+    final BrokerModel ledger;
+    final AddressLimitModel limits;
+    final SimulationStatistics statistics = new SimulationStatistics();
     private final Function<SimulatedDisk, Disk> view;
     private final Function<ManualLoop, Loop> loops;
     private final SimulatedDisk disk = new SimulatedDisk();
-    private final Set<Command> open = new LinkedHashSet<>();
-    private final List<Peer> peers = new ArrayList<>();
-    private final List<Later> later = new ArrayList<>();
-    private Machine machine;
-    private AccountWatch watch;
+    private final Set<PendingCommand> open = new LinkedHashSet<>();
+    private final List<SimulatedClient> peers = new ArrayList<>();
+    private final List<DeferredStep> later = new ArrayList<>();
+    private SimulatedBroker broker;
+    private AccountInvariantChecker checker;
     private long step;
     private long names;
     private long nowNanos;
@@ -56,7 +56,7 @@ final class Simulation {
     private long audits;
     private String phase = "the start";
 
-    private record Later(long step, Runnable task) {}
+    private record DeferredStep(long step, Runnable task) {}
 
     /** @param limited enables address limits; a disabled feature does not affect the seed's other choices */
     Simulation(long seed, boolean limited) {
@@ -77,9 +77,9 @@ final class Simulation {
         this.view = view;
         this.loops = loops;
         this.random = new SplittableRandom(seed);
-        this.plan = Plan.of(random);
-        this.limits = limited ? Limits.of(new SplittableRandom(~seed)) : Limits.none();
-        this.ledger = new Ledger(() -> machine == null ? nowNanos : machine.loops.nanoTime(), limits);
+        this.plan = SimulationProfile.of(random);
+        this.limits = limited ? AddressLimitModel.of(new SplittableRandom(~seed)) : AddressLimitModel.none();
+        this.ledger = new BrokerModel(() -> broker == null ? nowNanos : broker.loops.nanoTime(), limits);
         for (QueueModel queue : ledger.queues.values()) {
             queue.mayAutoAccept = random.nextInt(3) == 0;
             queue.mayPurge = random.nextInt(3) == 0;
@@ -92,7 +92,7 @@ final class Simulation {
         phase = "step";
         for (step = 0; step < steps; step++) {
             step();
-            watch.look();
+            checker.check();
         }
         finish();
         statistics.limitsChanged(limits.changes());
@@ -112,24 +112,24 @@ final class Simulation {
         return crashes;
     }
 
-    Command command(String what) {
-        return command(what, null);
+    PendingCommand command(String description) {
+        return command(description, null);
     }
 
-    /** @param excuse whether the command is legitimately blocked; null if it never is */
-    Command command(String what, BooleanSupplier excuse) {
-        return new Command(what, step, open, excuse);
+    /** @param blockedCheck whether the command is legitimately blocked; null if it never is */
+    PendingCommand command(String description, BooleanSupplier blockedCheck) {
+        return new PendingCommand(description, step, open, blockedCheck);
     }
 
-    AccountWatch watch() {
-        return watch;
+    AccountInvariantChecker checker() {
+        return checker;
     }
 
     void afterAWhile(Runnable task) {
-        later.add(new Later(step + 1 + random.nextInt(300), task));
+        later.add(new DeferredStep(step + 1 + random.nextInt(300), task));
     }
 
-    void hasGone(Peer peer) {
+    void hasGone(SimulatedClient peer) {
         peers.remove(peer);
     }
 
@@ -137,9 +137,9 @@ final class Simulation {
 
     private void start() {
         begin();
-        Peer first = connect();
+        SimulatedClient first = connect();
         waitForAll("a connection");
-        first.declaring.declaresAll();
+        first.topology.declaresAll();
         waitForAll("the declarations");
         while (peers.size() < plan.clients()) {
             connect();
@@ -147,21 +147,21 @@ final class Simulation {
     }
 
     private void begin() {
-        machine = open(view.apply(disk));
-        watch = new AccountWatch(machine, ledger, limits, statistics);
+        broker = open(view.apply(disk));
+        checker = new AccountInvariantChecker(broker, ledger, limits, statistics);
         limits.begun();
     }
 
-    private Machine open(Disk from) {
+    private SimulatedBroker open(Disk from) {
         try {
-            return new Machine(from, plan, limits, loops, nowNanos, new SplittableRandom(random.nextLong()));
+            return new SimulatedBroker(from, plan, limits, loops, nowNanos, new SplittableRandom(random.nextLong()));
         } catch (IOException e) {
             throw new UncheckedIOException("the broker does not start: " + e.getMessage(), e);
         }
     }
 
-    private Peer connect() {
-        Peer peer = new Peer(this, machine, random.nextInt(plan.loops()), "c" + names++);
+    private SimulatedClient connect() {
+        SimulatedClient peer = new SimulatedClient(this, broker, random.nextInt(plan.loops()), "c" + names++);
         peers.add(peer);
         return peer;
     }
@@ -174,60 +174,60 @@ final class Simulation {
 
     private void end(Loss loss, boolean orderly) {
         crashes++;
-        statistics.dropped(watch.counters().droppedByPolicy());
-        nowNanos = machine.loops.nanoTime() + (random.nextInt(4) == 0 ? 50_000_000 : RESTART_NANOS);
-        machine = null;
+        statistics.dropped(checker.counters().droppedByPolicy());
+        nowNanos = broker.loops.nanoTime() + (random.nextInt(4) == 0 ? 50_000_000 : RESTART_NANOS);
+        broker = null;
         open.clear();
         peers.clear();
         later.clear();
         disk.crash(random, loss);
         disk.setCapacityBytes(Long.MAX_VALUE);
         ledger.lostMemory();
-        Contents contents = drained(disk.copy());
+        DrainedQueueContents contents = drained(disk.copy());
         ledger.check(contents, true, orderly);
         ledger.settleBy(contents);
         begin();
         if (random.nextInt(4) == 0) {
             for (int i = random.nextInt(20); i > 0; i--) {
-                machine.turnOfWorker();
-                machine.turnOfLoop();
+                broker.stepWorker();
+                broker.stepLoop();
             }
             crash();
             return;
         }
-        Peer first = connect();
+        SimulatedClient first = connect();
         waitForAll("a connection");
-        first.declaring.declaresAll();
+        first.topology.declaresAll();
         while (peers.size() < plan.clients()) {
             connect();
         }
     }
 
-    private void restInOrder() {
+    private void restartCleanly() {
         if (!settlesDown()) {
             return;
         }
-        List.copyOf(peers).forEach(Peer::disconnects);
+        List.copyOf(peers).forEach(SimulatedClient::disconnects);
         waitForAll("the closes");
         // Let parked publishes that requested no confirm reach the journal.
-        machine.driveUntil(() -> false, QUIET_NANOS);
-        CompletableFuture<Void> rest = machine.engine.rest();
-        Broken.unless(machine.driveUntil(rest::isDone, LONGEST_WAIT_NANOS), "the final checkpoint timed out");
-        machine.store.close();
+        broker.driveUntil(() -> false, QUIET_NANOS);
+        CompletableFuture<Void> rest = broker.engine.finalCheckpoint();
+        InvariantViolationError.unless(broker.driveUntil(rest::isDone, TIMEOUT_NANOS), "the final checkpoint timed out");
+        broker.store.close();
         end(Loss.ALL, true);
     }
 
     /** Checks the state that a crash at this moment would leave. */
     private void audit() {
         audits++;
-        nowNanos = machine.loops.nanoTime();
+        nowNanos = broker.loops.nanoTime();
         SimulatedDisk left = random.nextInt(4) == 0 ? disk.copy() : disk.copySynced();
         ledger.check(drained(left), true, false);
     }
 
     /** Recovers a broker from the disk and drains it. */
-    private Contents drained(SimulatedDisk left) {
-        Contents contents = open(left).drain(ledger.queues.values());
+    private DrainedQueueContents drained(SimulatedDisk left) {
+        DrainedQueueContents contents = open(left).drain(ledger.queues.values());
         ledger.seenUntil(contents.waitedUntilNanos);
         return contents;
     }
@@ -240,13 +240,13 @@ final class Simulation {
                 later.remove(i--).task().run();
             }
         }
-        if (machine.hasFailed() && random.nextInt(100) == 0) {
+        if (broker.hasFailed() && random.nextInt(100) == 0) {
             crash();
             return;
         }
         int rare = random.nextInt(10_000);
         if (rare < plan.disturb()) {
-            disturb();
+            injectFault();
             return;
         }
         if (rare < plan.disturb() + plan.audit()) {
@@ -255,26 +255,26 @@ final class Simulation {
         }
         int choice = random.nextInt(100);
         if (choice < plan.loopTurns()) {
-            machine.turnOfLoop();
+            broker.stepLoop();
         } else if (choice < plan.loopTurns() + plan.workerTurns()) {
-            machine.turnOfWorker();
+            broker.stepWorker();
         } else if (random.nextInt(6) == 0) {
-            machine.loops.passTime(random.nextInt(random.nextInt(20) == 0 ? 60_000_000 : 1_500_000));
+            broker.loops.passTime(random.nextInt(random.nextInt(20) == 0 ? 60_000_000 : 1_500_000));
         } else {
             act();
         }
     }
 
-    private void disturb() {
+    private void injectFault() {
         switch (random.nextInt(14)) {
             case 10, 11, 12, 13 -> {
-                if (!machine.hasFailed()) {
-                    machine.engine.rest();
+                if (!broker.hasFailed()) {
+                    broker.engine.finalCheckpoint();
                 }
             }
             case 0 -> {
-                if (!machine.hasFailed()) {
-                    restInOrder();
+                if (!broker.hasFailed()) {
+                    restartCleanly();
                 }
             }
             case 1 -> disk.failSync(1 + random.nextInt(3));
@@ -283,7 +283,7 @@ final class Simulation {
                 disk.setCapacityBytes(disk.usedBytes() + random.nextInt(80_000));
                 afterAWhile(() -> disk.setCapacityBytes(Long.MAX_VALUE));
             }
-            case 5 -> quietDown();
+            case 5 -> quiesce();
             default -> crash();
         }
     }
@@ -293,7 +293,7 @@ final class Simulation {
             connect();
             return;
         }
-        Peer peer = peers.get(random.nextInt(peers.size()));
+        SimulatedClient peer = peers.get(random.nextInt(peers.size()));
         if (!peer.isReady()) {
             return;
         }
@@ -322,9 +322,9 @@ final class Simulation {
         } else if ((choice -= plan.transact()) < 0) {
             peer.transacts();
         } else if ((choice -= plan.topology()) < 0) {
-            peer.declaring.purges();
+            peer.topology.purges();
         } else if ((choice -= plan.topology()) < 0) {
-            peer.declaring.changesTopology();
+            peer.topology.changesTopology();
         } else if (choice < 2) {
             peer.writes();
         } else if (random.nextInt(10) == 0) {
@@ -334,19 +334,19 @@ final class Simulation {
     }
 
     /** Chooses an action that fills or drains addresses. */
-    private void actOnLimits(Peer peer) {
+    private void actOnLimits(SimulatedClient peer) {
         switch (random.nextInt(36)) {
             case 32, 33, 34, 35 -> {
                 List<String> ruled = limits.ruled();
                 if (!ruled.isEmpty()) {
-                    peer.dawdles(ledger.queue(ruled.get(random.nextInt(ruled.size()))), 1 + random.nextInt(6),
+                    peer.stalls(ledger.queue(ruled.get(random.nextInt(ruled.size()))), 1 + random.nextInt(6),
                             random.nextInt(12));
                 }
             }
             case 0 -> {
                 // Often enough to affect blocked requests, but rarely enough that consumers also unblock them.
                 if (random.nextInt(2) == 0) {
-                    limits.change(machine.engine);
+                    limits.change(broker.engine);
                 }
             }
             case 1, 2, 3, 4 -> peer.drains(1 + random.nextInt(20));
@@ -369,14 +369,14 @@ final class Simulation {
 
     // ---- quiescence
 
-    private void waitForAll(String what) {
-        machine.driveUntil(() -> isAllAnswered() || machine.hasFailed(), LONGEST_WAIT_NANOS);
-        Broken.unless(isAllAnswered(), "%s: no response from a healthy broker: %s; %s", what, open, machine);
+    private void waitForAll(String description) {
+        broker.driveUntil(() -> isAllAnswered() || broker.hasFailed(), TIMEOUT_NANOS);
+        InvariantViolationError.unless(isAllAnswered(), "%s: no response from a healthy broker: %s; %s", description, open, broker);
     }
 
     /** Whether all pending commands are of a kind that may block. */
     private boolean isAllAnswered() {
-        return open.stream().allMatch(Command::mayWait);
+        return open.stream().allMatch(PendingCommand::mayWait);
     }
 
     /** From now on the disk works. */
@@ -389,8 +389,8 @@ final class Simulation {
     /** Repairs the disk and waits for all responses; returns false if the journal had already failed. */
     private boolean settlesDown() {
         heal();
-        machine.driveUntil(() -> isAllAnswered() || machine.hasFailed(), LONGEST_WAIT_NANOS);
-        if (machine.hasFailed()) {
+        broker.driveUntil(() -> isAllAnswered() || broker.hasFailed(), TIMEOUT_NANOS);
+        if (broker.hasFailed()) {
             crash();
             return false;
         }
@@ -399,68 +399,68 @@ final class Simulation {
     }
 
     /** Runs until idle and checks the invariants that hold at quiescence. */
-    private void quietDown() {
+    private void quiesce() {
         while (!settlesDown()) {
             // The broker was restarted.
         }
-        machine.driveUntil(() -> false, QUIET_NANOS);
-        watch.look();
-        watch.checkAside();
-        watch.checkIdleCredit();
-        peers.forEach(Peer::checkWaiting);
-        for (Command each : List.copyOf(open)) {
-            Broken.unless(each.isExcused(), "%s has no response and is not blocked; %s", each, machine);
+        broker.driveUntil(() -> false, QUIET_NANOS);
+        checker.check();
+        checker.checkBackoff();
+        checker.checkIdleCredit();
+        peers.forEach(SimulatedClient::checkWaiting);
+        for (PendingCommand each : List.copyOf(open)) {
+            InvariantViolationError.unless(each.isBlocked(), "%s has no response and is not blocked; %s", each, broker);
         }
-        for (Peer peer : peers) {
-            Broken.unless(!peer.isPaced(), "%s is throttled although the broker is idle", peer);
+        for (SimulatedClient peer : peers) {
+            InvariantViolationError.unless(!peer.isThrottled(), "%s is throttled although the broker is idle", peer);
         }
-        long parked = peers.stream().mapToLong(Peer::parkedCount).sum();
-        Broken.unless(parked == watch.parkedByClients(), "%d publishes of clients wait, but they know of %d",
-                watch.parkedByClients(), parked);
-        watch.checkBooks();
-        BrokerCounters counters = machine.counters();
-        long held = peers.stream().mapToLong(Peer::heldCount).sum();
-        Broken.unless(counters.unsettledMessages() == held, "%d messages are unsettled, but clients hold %d",
+        long parked = peers.stream().mapToLong(SimulatedClient::parkedCount).sum();
+        InvariantViolationError.unless(parked == checker.parkedByClients(), "%d publishes of clients wait, but they know of %d",
+                checker.parkedByClients(), parked);
+        checker.checkAgainstModel();
+        BrokerCounters counters = broker.counters();
+        long held = peers.stream().mapToLong(SimulatedClient::unackedCount).sum();
+        InvariantViolationError.unless(counters.unsettledMessages() == held, "%d messages are unsettled, but clients hold %d",
                 counters.unsettledMessages(), held);
         Map<String, Long> ready = new HashMap<>();
         peers.forEach(peer -> peer.counts(ready));
         waitForAll("the states of queues");
-        for (Peer peer : peers) {
-            String hungry = peer.hungry(ready);
-            if (hungry != null) {
-                throw new Broken(hungry);
+        for (SimulatedClient peer : peers) {
+            String starved = peer.starvedConsumer(ready);
+            if (starved != null) {
+                throw new InvariantViolationError(starved);
             }
         }
     }
 
     private void finish() {
         phase = "the end, after step";
-        quietDown();
-        Client reader = null;
-        Contents contents = null;
-        if (limits.isOn() && random.nextBoolean() && peers.stream().noneMatch(Peer::commits)) {
-            peers.forEach(Peer::takesNoMore);
+        quiesce();
+        BrokerSession reader = null;
+        DrainedQueueContents contents = null;
+        if (limits.isOn() && random.nextBoolean() && peers.stream().noneMatch(SimulatedClient::commits)) {
+            peers.forEach(SimulatedClient::takesNoMore);
             waitForAll("the ends of consumers");
-            reader = machine.reader();
-            contents = machine.takeAll(reader, ledger.queues.values());
-            Broken.unless(machine.driveUntil(open::isEmpty, LONGEST_WAIT_NANOS),
-                    "all queues are empty, but commands are still blocked: %s%s", open, watch.gates());
+            reader = broker.reader();
+            contents = broker.takeAll(reader, ledger.queues.values());
+            InvariantViolationError.unless(broker.driveUntil(open::isEmpty, TIMEOUT_NANOS),
+                    "all queues are empty, but commands are still blocked: %s%s", open, checker.gates());
         }
-        List.copyOf(peers).forEach(Peer::disconnects);
+        List.copyOf(peers).forEach(SimulatedClient::disconnects);
         waitForAll("the closes");
-        BrokerCounters before = machine.counters();
-        Broken.unless(before.connections() == (reader == null ? 0 : 1), "%d connections are left",
+        BrokerCounters before = broker.counters();
+        InvariantViolationError.unless(before.connections() == (reader == null ? 0 : 1), "%d connections are left",
                 before.connections());
-        Broken.unless(before.consumers() == 0, "%d consumers are left", before.consumers());
-        Broken.unless(before.unsettledMessages() == 0, "%d unsettled are left", before.unsettledMessages());
+        InvariantViolationError.unless(before.consumers() == 0, "%d consumers are left", before.consumers());
+        InvariantViolationError.unless(before.unsettledMessages() == 0, "%d unsettled are left", before.unsettledMessages());
         if (reader == null) {
-            reader = machine.reader();
-            contents = machine.takeAll(reader, ledger.queues.values());
+            reader = broker.reader();
+            contents = broker.takeAll(reader, ledger.queues.values());
         }
-        watch.checkEmpty();
+        checker.checkEmpty();
         statistics.dropped(before.droppedByPolicy());
-        machine.clear(reader, ledger.queues.values(), contents);
-        watch.checkEmpty();
+        broker.clear(reader, ledger.queues.values(), contents);
+        checker.checkEmpty();
         ledger.check(contents, false, true);
     }
 }

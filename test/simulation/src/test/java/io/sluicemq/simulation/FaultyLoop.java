@@ -8,11 +8,11 @@ final class FaultyLoop implements Loop {
 
     enum Bug {
         /** A gate is not notified of released capacity. */
-        LOST_WAKE_UP("io.sluicemq.broker.flow.Account$$Lambda", 1),
+        LOST_WAKE_UP("io.sluicemq.broker.flow.CapacityAccount$$Lambda", 1),
         /** A loop is not notified that its producers' credit blocks others. */
-        LOST_RECALL("io.sluicemq.broker.engine.Credits$$Lambda", 2),
+        LOST_RECALL("io.sluicemq.broker.engine.CreditRegistry$$Lambda", 2),
         /** A grant is duplicated, so its holder releases capacity that it never had. */
-        DOUBLE_RELEASE("io.sluicemq.broker.flow.Gate$$Lambda", 3);
+        DOUBLE_RELEASE("io.sluicemq.broker.flow.BlockedProducerGate$$Lambda", 3);
 
         private final String eventClass;
         /** The number of values that the lambda captures, which distinguishes it from others in its class. */
@@ -73,8 +73,8 @@ final class FaultyLoop implements Loop {
     }
 
     @Override
-    public void atTurnEnd(Runnable hook) {
-        loop.atTurnEnd(hook);
+    public void atIterationEnd(Runnable hook) {
+        loop.atIterationEnd(hook);
     }
 
     @Override

@@ -70,7 +70,7 @@ class SeededBugTest {
             simulation.run(STEPS);
             return List.of();
         } catch (RuntimeException | AssertionError e) {
-            return List.of(Report.of(simulation, STEPS, e));
+            return List.of(SimulationFailureReport.of(simulation, STEPS, e));
         }
     }
 
@@ -78,7 +78,7 @@ class SeededBugTest {
     void shouldDetectAnIncompleteSync() {
         List<String> found = new ArrayList<>();
         for (long seed = 1; seed <= SEEDS; seed++) {
-            found.addAll(run(new Simulation(seed, false, false, false, EarlyDisk::new, loop -> loop)));
+            found.addAll(run(new Simulation(seed, false, false, false, IncompleteSyncDisk::new, loop -> loop)));
         }
         // A few runs lose nothing; in the rest the journal detects the loss or a message is missing.
         assertThat(found).hasSizeGreaterThan(SEEDS / 2);

@@ -22,7 +22,7 @@ class SimulationTest {
     @ParameterizedTest
     @ValueSource(longs = {1001, 1101, 1201, 1301})
     void shouldRespectLimitsAndLoseNoWakeUp(long first) {
-        Statistics statistics = new Statistics();
+        SimulationStatistics statistics = new SimulationStatistics();
         for (long seed = first; seed < first + 25; seed++) {
             statistics.add(run(seed, true));
         }
@@ -30,10 +30,10 @@ class SimulationTest {
         assertThat(statistics.waitedPublishes()).isGreaterThan(500);
         assertThat(statistics.refusedPublishes()).isGreaterThan(100);
         assertThat(statistics.droppedMessages()).isGreaterThan(100);
-        assertThat(statistics.looksAtCredit()).isGreaterThan(100);
-        assertThat(statistics.looksAtLinksWithoutCredit()).isGreaterThan(20);
-        assertThat(statistics.consumersCut()).isGreaterThan(25);
-        assertThat(statistics.looksAtQueuesHeldForAConsumer()).isGreaterThan(100);
+        assertThat(statistics.creditSamples()).isGreaterThan(100);
+        assertThat(statistics.blockedLinkSamples()).isGreaterThan(20);
+        assertThat(statistics.consumersDisconnected()).isGreaterThan(25);
+        assertThat(statistics.blockedQueueSamples()).isGreaterThan(100);
     }
 
     /** Consumers have limits and are drained, and some messages are delayed. */
@@ -65,17 +65,17 @@ class SimulationTest {
         run(seed, false);
     }
 
-    private static Statistics run(long seed, boolean limited) {
+    private static SimulationStatistics run(long seed, boolean limited) {
         return run(seed, limited, false, false);
     }
 
-    private static Statistics run(long seed, boolean limited, boolean credit, boolean filters) {
+    private static SimulationStatistics run(long seed, boolean limited, boolean credit, boolean filters) {
         Simulation simulation = new Simulation(seed, limited, credit, filters);
         try {
             simulation.run(STEPS);
             return simulation.statistics;
         } catch (RuntimeException | Error e) {
-            return fail(Report.of(simulation, STEPS, e), e);
+            return fail(SimulationFailureReport.of(simulation, STEPS, e), e);
         }
     }
 }

@@ -2,7 +2,7 @@ package io.sluicemq.testkit;
 
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.Turn;
+import io.sluicemq.base.LoopIteration;
 import java.util.ArrayDeque;
 import java.util.Comparator;
 import java.util.PriorityQueue;
@@ -13,14 +13,14 @@ import java.util.function.Supplier;
  * queued before it began, and the end-of-iteration work. Newly added work waits for the next iteration.
  *
  * <p>Run code on the loop with {@link #run} or {@link #call}, then process the consequences with {@link #runAll} or
- * {@link #advance}. The loop is current only inside {@link #runTurn}, {@link #run} and {@link #call}.
+ * {@link #advance}. The loop is current only inside {@link #runIteration}, {@link #run} and {@link #call}.
  */
 @LoopOwned
 public final class ManualLoop implements Loop {
 
-    private final ManualLoops loops;
+    private final ManualLoopGroup loops;
     private final int index;
-    private final Turn turn;
+    private final LoopIteration iteration;
     private final ArrayDeque<Runnable> tasks = new ArrayDeque<>();
     private final PriorityQueue<ManualTimer> timers = new PriorityQueue<>(
             Comparator.<ManualTimer>comparingLong(timer -> timer.deadline).thenComparingLong(timer -> timer.number));
@@ -28,14 +28,14 @@ public final class ManualLoop implements Loop {
     private long timersScheduled;
     private long executeCalls;
 
-    ManualLoop(ManualLoops loops, int index) {
+    ManualLoop(ManualLoopGroup loops, int index) {
         this.loops = loops;
         this.index = index;
-        this.turn = new Turn(this, () -> endRequested = true, loops.failures());
+        this.iteration = new LoopIteration(this, () -> endRequested = true, loops.failures());
     }
 
     public static ManualLoop single() {
-        return new ManualLoops(1).get(0);
+        return new ManualLoopGroup(1).get(0);
     }
 
     @Override
@@ -60,14 +60,14 @@ public final class ManualLoop implements Loop {
         if (target == this) {
             item.run();
         } else {
-            turn.send(target, item);
+            iteration.send(target, item);
         }
     }
 
     @Override
-    public void atTurnEnd(Runnable hook) {
+    public void atIterationEnd(Runnable hook) {
         assertCurrent();
-        turn.atEnd(hook);
+        iteration.atEnd(hook);
     }
 
     @Override
@@ -88,7 +88,7 @@ public final class ManualLoop implements Loop {
         return loops.currentTimeMillis();
     }
 
-    public ManualLoops loops() {
+    public ManualLoopGroup loops() {
         return loops;
     }
 
@@ -121,15 +121,15 @@ public final class ManualLoop implements Loop {
     }
 
     /** Runs one iteration of this loop only. */
-    public void runTurn() {
+    public void runIteration() {
         loops.enter(this, () -> {
             int waiting = tasks.size();
             long scheduled = timersScheduled;
             while (nextDeadline() <= nanoTime() && timers.peek().number < scheduled) {
-                loops.failures().guard(timers.poll().task);
+                loops.failures().runGuarded(timers.poll().task);
             }
             for (int i = 0; i < waiting; i++) {
-                loops.failures().guard(tasks.poll());
+                loops.failures().runGuarded(tasks.poll());
             }
             end();
         });
@@ -140,7 +140,7 @@ public final class ManualLoop implements Loop {
         loops.runAll();
     }
 
-    /** Advances the clock of the whole group; see {@link ManualLoops#advance}. */
+    /** Advances the clock of the whole group; see {@link ManualLoopGroup#advance}. */
     public void advance(long nanos) {
         loops.advance(nanos);
     }
@@ -162,7 +162,7 @@ public final class ManualLoop implements Loop {
     private void end() {
         if (endRequested) {
             endRequested = false;
-            turn.end();
+            iteration.end();
         }
     }
 

@@ -30,20 +30,20 @@ public final class TestCertificates {
     /** The password of all key stores. */
     public static final String PASSWORD = "changeit";
 
-    private final Path folder;
+    private final Path directory;
     private final Path store;
 
-    private TestCertificates(Path folder) {
-        this.folder = folder;
-        this.store = folder.resolve("keys.p12");
+    private TestCertificates(Path directory) {
+        this.directory = directory;
+        this.store = directory.resolve("keys.p12");
     }
 
     /** Creates {@code ca} and {@code server} in the given directory. */
-    public static TestCertificates in(Path folder) {
-        var made = new TestCertificates(folder);
-        made.addIssuer("ca");
-        made.add("server", "CN=localhost", "ca", "-ext", "san=ip:127.0.0.1,dns:localhost");
-        return made;
+    public static TestCertificates in(Path directory) {
+        var certificates = new TestCertificates(directory);
+        certificates.addIssuer("ca");
+        certificates.add("server", "CN=localhost", "ca", "-ext", "san=ip:127.0.0.1,dns:localhost");
+        return certificates;
     }
 
     /** Adds a self-signed CA certificate. */
@@ -61,21 +61,21 @@ public final class TestCertificates {
         return this;
     }
 
-    private void keytool(String... what) {
+    private void keytool(String... args) {
         List<String> command = new ArrayList<>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "keytool").toString());
-        command.addAll(List.of(what));
+        command.addAll(List.of(args));
         command.addAll(List.of(
                 "-keyalg", "EC", "-groupname", "secp256r1", "-keystore", store.toString(), "-storetype", "PKCS12",
                 "-storepass", PASSWORD));
         try {
-            Path said = folder.resolve("keytool.txt");
+            Path output = directory.resolve("keytool.txt");
             Process process = new ProcessBuilder(command)
                     .redirectErrorStream(true)
-                    .redirectOutput(said.toFile())
+                    .redirectOutput(output.toFile())
                     .start();
             if (process.waitFor() != 0) {
-                throw new IllegalStateException(command + " failed: " + Files.readString(said));
+                throw new IllegalStateException(command + " failed: " + Files.readString(output));
             }
         } catch (IOException e) {
             throw new IllegalStateException(e);
@@ -109,14 +109,14 @@ public final class TestCertificates {
         }
     }
 
-    private static String pem(String what, byte[] encoded) {
+    private static String pem(String type, byte[] encoded) {
         String lines = Base64.getMimeEncoder(64, new byte[] {'\n'}).encodeToString(encoded);
-        return "-----BEGIN " + what + "-----\n" + lines + "\n-----END " + what + "-----\n";
+        return "-----BEGIN " + type + "-----\n" + lines + "\n-----END " + type + "-----\n";
     }
 
     private Path write(String name, String text) {
         try {
-            return Files.writeString(folder.resolve(name), text, StandardCharsets.US_ASCII);
+            return Files.writeString(directory.resolve(name), text, StandardCharsets.US_ASCII);
         } catch (IOException e) {
             throw new IllegalStateException(e);
         }
@@ -128,8 +128,8 @@ public final class TestCertificates {
     }
 
     /** Like {@link #client}, but presents the certificate even if the server does not accept its issuer. */
-    public SSLContext stubbornClient(String alias) {
-        return client(alias, managers -> new KeyManager[] {new Stubborn(alias, (X509KeyManager) managers[0])});
+    public SSLContext clientIgnoringIssuers(String alias) {
+        return client(alias, managers -> new KeyManager[] {new FixedAliasKeyManager(alias, (X509KeyManager) managers[0])});
     }
 
     private SSLContext client(String alias, UnaryOperator<KeyManager[]> change) {
@@ -185,7 +185,7 @@ public final class TestCertificates {
     }
 
     private Path write(String name, KeyStore keys) {
-        Path file = folder.resolve(name);
+        Path file = directory.resolve(name);
         try (OutputStream out = Files.newOutputStream(file)) {
             keys.store(out, PASSWORD.toCharArray());
             return file;
@@ -204,12 +204,12 @@ public final class TestCertificates {
         }
     }
 
-    private static final class Stubborn extends X509ExtendedKeyManager {
+    private static final class FixedAliasKeyManager extends X509ExtendedKeyManager {
 
         private final String alias;
         private final X509KeyManager keys;
 
-        Stubborn(String alias, X509KeyManager keys) {
+        FixedAliasKeyManager(String alias, X509KeyManager keys) {
             this.alias = alias;
             this.keys = keys;
         }
@@ -235,13 +235,13 @@ public final class TestCertificates {
         }
 
         @Override
-        public X509Certificate[] getCertificateChain(String of) {
-            return keys.getCertificateChain(of);
+        public X509Certificate[] getCertificateChain(String name) {
+            return keys.getCertificateChain(name);
         }
 
         @Override
-        public PrivateKey getPrivateKey(String of) {
-            return keys.getPrivateKey(of);
+        public PrivateKey getPrivateKey(String name) {
+            return keys.getPrivateKey(name);
         }
     }
 }

@@ -1,8 +1,8 @@
 package io.sluicemq.testkit;
 
 import io.sluicemq.base.Loop;
-import io.sluicemq.base.TaskFailures;
-import io.sluicemq.base.Turn;
+import io.sluicemq.base.TaskFailureHandler;
+import io.sluicemq.base.LoopIteration;
 import java.util.concurrent.LinkedBlockingQueue;
 
 /** An event loop on a real thread, for concurrency tests. Timers are not supported. */
@@ -12,9 +12,9 @@ public final class ThreadLoop implements Loop {
 
     private final int index;
     private final Thread thread;
-    private final TaskFailures failures = new TaskFailures();
+    private final TaskFailureHandler failures = new TaskFailureHandler();
     private final LinkedBlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
-    private final Turn turn = new Turn(this, () -> {}, failures);
+    private final LoopIteration iteration = new LoopIteration(this, () -> {}, failures);
 
     public ThreadLoop(int index) {
         this.index = index;
@@ -29,17 +29,17 @@ public final class ThreadLoop implements Loop {
                     if (task == END) {
                         return;
                     }
-                    failures.guard(task);
+                    failures.runGuarded(task);
                     task = tasks.poll();
                 }
-                turn.end();
+                iteration.end();
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
     }
 
-    public TaskFailures failures() {
+    public TaskFailureHandler failures() {
         return failures;
     }
 
@@ -69,13 +69,13 @@ public final class ThreadLoop implements Loop {
         if (target == this) {
             item.run();
         } else {
-            turn.send(target, item);
+            iteration.send(target, item);
         }
     }
 
     @Override
-    public void atTurnEnd(Runnable hook) {
-        turn.atEnd(hook);
+    public void atIterationEnd(Runnable hook) {
+        iteration.atEnd(hook);
     }
 
     @Override

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 
 class ManualLoopTest {
 
-    private final ManualLoops loops = new ManualLoops(3);
+    private final ManualLoopGroup loops = new ManualLoopGroup(3);
     private final ManualLoop first = loops.get(0);
     private final ManualLoop second = loops.get(1);
     private final List<String> log = new ArrayList<>();
@@ -22,7 +22,7 @@ class ManualLoopTest {
         first.execute(() -> log.add("task"));
         assertThat(log).isEmpty();
 
-        first.runTurn();
+        first.runIteration();
         assertThat(log).containsExactly("task");
         assertThat(first.isReady()).isFalse();
     }
@@ -34,9 +34,9 @@ class ManualLoopTest {
             first.execute(() -> log.add("two"));
         });
 
-        first.runTurn();
+        first.runIteration();
         assertThat(log).containsExactly("one");
-        first.runTurn();
+        first.runIteration();
         assertThat(log).containsExactly("one", "two");
     }
 
@@ -128,7 +128,7 @@ class ManualLoopTest {
     }
 
     private static List<Integer> scheduleOf(long seed) {
-        var loops = new ManualLoops(4);
+        var loops = new ManualLoopGroup(4);
         var order = new ArrayList<Integer>();
         for (int i = 0; i < 40; i++) {
             ManualLoop loop = loops.get(i % 4);

@@ -3,16 +3,16 @@ package io.sluicemq.testkit;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
-import io.sluicemq.base.TaskFailures;
+import io.sluicemq.base.TaskFailureHandler;
 import org.junit.jupiter.api.Test;
 
 class TaskFailuresTest {
 
-    private final TaskFailures failures = new TaskFailures();
+    private final TaskFailureHandler failures = new TaskFailureHandler();
 
     @Test
     void shouldCountNothingWhenATaskSucceeds() {
-        failures.guard(() -> {});
+        failures.runGuarded(() -> {});
         assertThat(failures.count()).isZero();
         assertThat(failures.last()).isNull();
     }
@@ -22,11 +22,11 @@ class TaskFailuresTest {
         var exception = new IllegalStateException("meant by the test");
         var error = new OutOfMemoryError("meant by the test");
         try (var log = new LogCapture()) {
-            failures.guard(() -> {
+            failures.runGuarded(() -> {
                 throw exception;
             });
             assertThat(failures.last()).isSameAs(exception);
-            failures.guard(() -> {
+            failures.runGuarded(() -> {
                 throw error;
             });
             assertThat(failures.last()).isSameAs(error);

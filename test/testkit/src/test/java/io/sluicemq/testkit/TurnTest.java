@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 /** The ownership, iteration and batching contract of {@link io.sluicemq.base.Loop}. */
 class TurnTest {
 
-    private final ManualLoops loops = new ManualLoops(3);
+    private final ManualLoopGroup loops = new ManualLoopGroup(3);
     private final ManualLoop sender = loops.get(0);
     private final ManualLoop target = loops.get(1);
     private final ManualLoop other = loops.get(2);
@@ -32,18 +32,18 @@ class TurnTest {
     @Test
     void shouldRejectCallsFromOutsideLoop() {
         assertThatThrownBy(() -> sender.send(target, () -> {})).isInstanceOf(IllegalStateException.class);
-        assertThatThrownBy(() -> sender.atTurnEnd(() -> {})).isInstanceOf(IllegalStateException.class);
+        assertThatThrownBy(() -> sender.atIterationEnd(() -> {})).isInstanceOf(IllegalStateException.class);
         assertThatThrownBy(() -> sender.schedule(1, () -> {})).isInstanceOf(IllegalStateException.class);
     }
 
     @Test
     void shouldHandABurstOverAsOneBatchWithOneWakeUp() {
         sender.execute(() -> IntStream.range(0, 200).forEach(i -> sender.send(target, () -> log.add(i))));
-        sender.runTurn();
+        sender.runIteration();
 
         assertThat(log).isEmpty();
         assertThat(target.executeCalls()).isOne();
-        target.runTurn();
+        target.runIteration();
         assertThat(log).isEqualTo(IntStream.range(0, 200).boxed().toList());
         assertThat(target.isReady()).isFalse();
     }
@@ -101,10 +101,10 @@ class TurnTest {
     void shouldRunTheOtherHooksAndSendTheBatchesWhenAHookThrows() {
         loops.expectFailures(1);
         sender.execute(() -> {
-            sender.atTurnEnd(() -> {
+            sender.atIterationEnd(() -> {
                 throw new IllegalArgumentException("the defect");
             });
-            sender.atTurnEnd(() -> log.add("hook"));
+            sender.atIterationEnd(() -> log.add("hook"));
             sender.send(target, () -> log.add("item"));
         });
         runAllWithOneTrace();
@@ -117,7 +117,7 @@ class TurnTest {
     void shouldRunHooksOnceBeforeSendingBatches() {
         sender.run(() -> {
             sender.send(target, () -> log.add("item"));
-            sender.atTurnEnd(() -> {
+            sender.atIterationEnd(() -> {
                 log.add("hook");
                 assertThat(target.isReady()).as("the batch has left").isFalse();
                 sender.send(target, () -> log.add("item of the hook"));
@@ -133,23 +133,23 @@ class TurnTest {
 
     @Test
     void shouldDeferNestedHookToNextIteration() {
-        sender.run(() -> sender.atTurnEnd(() -> {
+        sender.run(() -> sender.atIterationEnd(() -> {
             log.add("hook");
-            sender.atTurnEnd(() -> log.add("hook of the hook"));
+            sender.atIterationEnd(() -> log.add("hook of the hook"));
         }));
         assertThat(log).containsExactly("hook");
 
-        sender.runTurn();
+        sender.runIteration();
         assertThat(log).containsExactly("hook", "hook of the hook");
         assertThat(sender.isReady()).isFalse();
     }
 
     @Property
-    void shouldKeepTheOrderOfEachSender(@ForAll List<@IntRange(max = 5) Integer> turnsOfItems) {
-        var own = new ManualLoops(3);
+    void shouldKeepTheOrderOfEachSender(@ForAll List<@IntRange(max = 5) Integer> batchSizes) {
+        var own = new ManualLoopGroup(3);
         var received = new ArrayList<Integer>();
         var sent = new ArrayList<Integer>();
-        for (int items : turnsOfItems) {
+        for (int items : batchSizes) {
             own.get(0).run(() -> {
                 for (int i = 0; i < items; i++) {
                     int number = sent.size();
@@ -161,6 +161,6 @@ class TurnTest {
         own.runAll();
         assertThat(received).isEqualTo(sent);
         assertThat(own.get(1).executeCalls())
-                .isEqualTo(turnsOfItems.stream().filter(n -> n > 0).count());
+                .isEqualTo(batchSizes.stream().filter(n -> n > 0).count());
     }
 }

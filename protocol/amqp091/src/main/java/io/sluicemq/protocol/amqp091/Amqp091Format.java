@@ -1,15 +1,15 @@
 package io.sluicemq.protocol.amqp091;
 
-import io.sluicemq.api.Death;
+import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFormat;
 import io.sluicemq.api.PortableMessage;
-import io.sluicemq.api.operate.Publication;
+import io.sluicemq.api.admin.AdminPublishRequest;
 import io.sluicemq.api.value.UnsignedInteger;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;
-import io.sluicemq.protocol.amqp091.conversion.FromPortable;
-import io.sluicemq.protocol.amqp091.conversion.ToPortable;
+import io.sluicemq.protocol.amqp091.conversion.PortableToAmqp091Converter;
+import io.sluicemq.protocol.amqp091.conversion.Amqp091ToPortableConverter;
 import java.math.BigDecimal;
 import java.util.List;
 import java.util.Map;
@@ -21,7 +21,7 @@ public final class Amqp091Format implements MessageFormat {
 
     private static final String APP_ID = "x-basic-app-id";
     private static final int DEFAULT_PRIORITY = 4;
-    private static final long MILLIS_A_SECOND = 1000;
+    private static final long MILLIS_PER_SECOND = 1000;
 
     private Amqp091Format() {}
 
@@ -36,8 +36,8 @@ public final class Amqp091Format implements MessageFormat {
     }
 
     @Override
-    public List<Death> claimedDeaths(Message message) {
-        return ClaimedDeaths.of(BasicProperties.of(message.header()).header(DeliveryHeaders.X_DEATH));
+    public List<DeadLetterEvent> senderSuppliedDeaths(Message message) {
+        return XDeathHeaderParser.of(BasicProperties.of(message.header()).header(DeliveryHeaderEncoder.X_DEATH));
     }
 
     @Override
@@ -50,7 +50,7 @@ public final class Amqp091Format implements MessageFormat {
      * (§3.4.10). Decimal and unsigned headers are numbers; other values without a JMS type match no comparison.
      */
     @Override
-    public Object selectable(Message message, String identifier) {
+    public Object selectorValue(Message message, String identifier) {
         BasicProperties properties = BasicProperties.of(message.header());
         return switch (identifier) {
             case "JMSPriority" -> properties.has(BasicProperty.PRIORITY) ? properties.priority() : DEFAULT_PRIORITY;
@@ -70,7 +70,7 @@ public final class Amqp091Format implements MessageFormat {
 
     /** Converts seconds to milliseconds; returns null on overflow. */
     private static Long millis(long seconds) {
-        return Math.abs(seconds) > Long.MAX_VALUE / MILLIS_A_SECOND ? null : (Long) (seconds * MILLIS_A_SECOND);
+        return Math.abs(seconds) > Long.MAX_VALUE / MILLIS_PER_SECOND ? null : (Long) (seconds * MILLIS_PER_SECOND);
     }
 
     /**
@@ -78,13 +78,13 @@ public final class Amqp091Format implements MessageFormat {
      *
      * @throws IllegalArgumentException if a name is too long or a header value cannot be encoded
      */
-    public static Message message(Publication publication) {
+    public static Message message(AdminPublishRequest publication) {
         Map<String, Object> annotations =
                 publication.appId() == null ? Map.of() : Map.of(APP_ID, publication.appId());
         PortableMessage portable = new PortableMessage(
                 publication.priority(), publication.properties(), annotations, publication.headers(), List.of(),
                 new PortableMessage.Body.Data(publication.body()));
-        FromPortable.Content content = FromPortable.of(
+        PortableToAmqp091Converter.Content content = PortableToAmqp091Converter.of(
                 portable, publication.durable(),
                 publication.ttlMillis() == null ? null : Long.toString(publication.ttlMillis()));
         return new Message(
@@ -95,7 +95,7 @@ public final class Amqp091Format implements MessageFormat {
     }
 
     @Override
-    public PortableMessage portable(Message message) {
-        return ToPortable.of(message);
+    public PortableMessage toPortable(Message message) {
+        return Amqp091ToPortableConverter.of(message);
     }
 }

@@ -9,8 +9,8 @@ import java.time.Duration;
  * @param channelMax the highest channel number offered, 1 to 65,535
  * @param frameMax the maximum frame size offered, in bytes; at least 4096
  * @param heartbeatSeconds the heartbeat interval offered, or 0 for none; the client's value takes precedence
- * @param handshakeLimit the maximum time from the first byte to connection.open
- * @param closeLimit the maximum time to wait for close-ok
+ * @param handshakeTimeout the maximum time from the first byte to connection.open
+ * @param closeTimeout the maximum time to wait for close-ok
  * @param maxMessageBytes the maximum body size; a larger body closes the channel with 406
  * @param maxConsumersPerChannel the consumer limit; exceeding it closes the connection with 530
  * @param maxParkedBytes the bytes of parked frames per connection above which reading pauses; also the limit on blocked
@@ -23,26 +23,26 @@ public record Amqp091Options(
         int channelMax,
         int frameMax,
         int heartbeatSeconds,
-        Duration handshakeLimit,
-        Duration closeLimit,
+        Duration handshakeTimeout,
+        Duration closeTimeout,
         long maxMessageBytes,
         int maxConsumersPerChannel,
         int maxParkedBytes,
         int handshakeFrameMax) {
 
-    private static final int SMALLEST_FRAME_MAX = 4096;
+    private static final int MIN_FRAME_MAX = 4096;
 
     /** @throws IllegalArgumentException if a value is out of range */
     public Amqp091Options {
         require(channelMax >= 1 && channelMax <= 0xFFFF, "channelMax", channelMax);
-        require(frameMax >= SMALLEST_FRAME_MAX, "frameMax", frameMax);
+        require(frameMax >= MIN_FRAME_MAX, "frameMax", frameMax);
         require(heartbeatSeconds >= 0 && heartbeatSeconds <= 0xFFFF, "heartbeatSeconds", heartbeatSeconds);
-        require(handshakeLimit.isPositive(), "handshakeTimeout", handshakeLimit);
-        require(closeLimit.isPositive(), "closeTimeout", closeLimit);
+        require(handshakeTimeout.isPositive(), "handshakeTimeout", handshakeTimeout);
+        require(closeTimeout.isPositive(), "closeTimeout", closeTimeout);
         require(maxMessageBytes >= 0 && maxMessageBytes <= Integer.MAX_VALUE - 64, "maxMessageBytes", maxMessageBytes);
         require(maxConsumersPerChannel >= 1, "maxConsumersPerChannel", maxConsumersPerChannel);
         require(maxParkedBytes >= 0, "maxParkedBytes", maxParkedBytes);
-        require(handshakeFrameMax >= SMALLEST_FRAME_MAX, "handshakeFrameMax", handshakeFrameMax);
+        require(handshakeFrameMax >= MIN_FRAME_MAX, "handshakeFrameMax", handshakeFrameMax);
     }
 
     private static void require(boolean condition, String name, Object value) {
@@ -67,12 +67,12 @@ public record Amqp091Options(
     }
 
     public Amqp091Options withHeartbeatSeconds(int seconds) {
-        return new Amqp091Options(version, channelMax, frameMax, seconds, handshakeLimit, closeLimit, maxMessageBytes,
+        return new Amqp091Options(version, channelMax, frameMax, seconds, handshakeTimeout, closeTimeout, maxMessageBytes,
                 maxConsumersPerChannel, maxParkedBytes, handshakeFrameMax);
     }
 
     public Amqp091Options withMaxMessageBytes(long bytes) {
-        return new Amqp091Options(version, channelMax, frameMax, heartbeatSeconds, handshakeLimit, closeLimit, bytes,
+        return new Amqp091Options(version, channelMax, frameMax, heartbeatSeconds, handshakeTimeout, closeTimeout, bytes,
                 maxConsumersPerChannel, maxParkedBytes, handshakeFrameMax);
     }
 }

@@ -4,9 +4,9 @@ import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.Authenticator;
 import io.sluicemq.api.Broker;
 import io.sluicemq.api.Protocol;
-import io.sluicemq.api.ProtocolSession;
-import io.sluicemq.api.Wire;
-import io.sluicemq.base.LogLimit;
+import io.sluicemq.api.ProtocolEngine;
+import io.sluicemq.api.TransportConnection;
+import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.protocol.amqp091.codec.ProtocolHeader;
 import java.util.concurrent.TimeUnit;
 
@@ -20,9 +20,9 @@ public final class Amqp091Protocol implements Protocol {
     private final Authenticator authenticator;
     private final Amqp091Options options;
     /** Limits logging caused by clients that have not opened a virtual host. */
-    private final LogLimit strangers = new LogLimit(TimeUnit.SECONDS.toNanos(10), 10);
+    private final LogRateLimiter preLoginLogLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 10);
     /** Limits logging caused by clients that keep publishing to full addresses. */
-    private final LogLimit fullAddresses = new LogLimit(TimeUnit.SECONDS.toNanos(10));
+    private final LogRateLimiter fullAddressLogLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
 
     public Amqp091Protocol(Broker broker, Authenticator authenticator, Amqp091Options options) {
         this.broker = broker;
@@ -45,12 +45,12 @@ public final class Amqp091Protocol implements Protocol {
     }
 
     @Override
-    public ProtocolSession open(Wire wire) {
-        return new ConnectionSession(wire, broker, authenticator, options, strangers, fullAddresses);
+    public ProtocolEngine open(TransportConnection transport) {
+        return new Amqp091Connection(transport, broker, authenticator, options, preLoginLogLimiter, fullAddressLogLimiter);
     }
 
     @Override
-    public byte[] invitation() {
+    public byte[] protocolHeader() {
         return new byte[] {'A', 'M', 'Q', 'P', 0, 0, 9, 1};
     }
 }

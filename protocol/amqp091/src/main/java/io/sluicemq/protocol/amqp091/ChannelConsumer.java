@@ -1,28 +1,28 @@
 package io.sluicemq.protocol.amqp091;
 
-import io.sluicemq.api.Consumer;
-import io.sluicemq.api.ConsumerSink;
+import io.sluicemq.api.ConsumerHandle;
+import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Delivery;
-import io.sluicemq.api.connection.WindowOwner;
+import io.sluicemq.api.connection.OutputFlushListener;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp091.codec.ShortString;
 
 /** A consumer on a channel: its tag, granted credit and window usage. */
 @LoopOwned
-final class ChannelConsumer implements ConsumerSink, WindowOwner {
+final class ChannelConsumer implements ConsumerTarget, OutputFlushListener {
 
-    private final Consuming consuming;
+    private final ChannelConsumeHandler consumeHandler;
     private final ShortString tag;
     private final boolean sharedCredit;
-    private Consumer handle;
+    private ConsumerHandle handle;
     private boolean ended;
-    private Consumer.Pause paused = Consumer.Pause.NONE;
+    private ConsumerHandle.PauseReason paused = ConsumerHandle.PauseReason.NONE;
     private int granted;
-    private long owedBytes;
+    private long bufferedBytes;
 
     /** @param sharedCredit whether each delivery needs credit from the channel-wide prefetch limit */
-    ChannelConsumer(Consuming consuming, ShortString tag, boolean sharedCredit) {
-        this.consuming = consuming;
+    ChannelConsumer(ChannelConsumeHandler consumeHandler, ShortString tag, boolean sharedCredit) {
+        this.consumeHandler = consumeHandler;
         this.tag = tag;
         this.sharedCredit = sharedCredit;
     }
@@ -35,12 +35,12 @@ final class ChannelConsumer implements ConsumerSink, WindowOwner {
         return sharedCredit;
     }
 
-    void started(Consumer accepted) {
+    void onSubscribed(ConsumerHandle accepted) {
         handle = accepted;
     }
 
     /** Returns the broker's consumer, or null until the subscription has succeeded. */
-    Consumer handle() {
+    ConsumerHandle handle() {
         return handle;
     }
 
@@ -65,13 +65,13 @@ final class ChannelConsumer implements ConsumerSink, WindowOwner {
     }
 
     /** Deducts used or returned credit; returns the amount that was outstanding. */
-    int takeGranted(int messages) {
+    int consumeCredit(int messages) {
         int taken = Math.min(messages, granted);
         granted -= taken;
         return taken;
     }
 
-    void pause(Consumer.Pause wanted) {
+    void pause(ConsumerHandle.PauseReason wanted) {
         if (paused != wanted && handle != null) {
             paused = wanted;
             handle.pause(wanted);
@@ -81,16 +81,16 @@ final class ChannelConsumer implements ConsumerSink, WindowOwner {
     // ---- window
 
     /** Records window bytes written to the output buffer; returns true if none were buffered before. */
-    boolean owe(int bytes) {
-        boolean first = owedBytes == 0;
-        owedBytes += bytes;
+    boolean addBuffered(int bytes) {
+        boolean first = bufferedBytes == 0;
+        bufferedBytes += bytes;
         return first && bytes > 0;
     }
 
     @Override
-    public void giveBack() {
-        long bytes = owedBytes;
-        owedBytes = 0;
+    public void onOutputFlushed() {
+        long bytes = bufferedBytes;
+        bufferedBytes = 0;
         if (!ended && bytes > 0) {
             handle.written(bytes);
         }
@@ -100,31 +100,31 @@ final class ChannelConsumer implements ConsumerSink, WindowOwner {
 
     @Override
     public void deliver(Delivery delivery) {
-        consuming.deliver(this, delivery);
+        consumeHandler.deliver(this, delivery);
     }
 
     @Override
-    public void cancelled(String reason) {
-        consuming.cancelled(this, reason);
+    public void onCancelled(String reason) {
+        consumeHandler.cancelled(this, reason);
     }
 
     @Override
-    public void tooSlow(Cut cut) {
-        consuming.tooSlow(this, cut);
+    public void disconnectSlowConsumer(DisconnectScope scope) {
+        consumeHandler.onSlowConsumer(this, scope);
     }
 
     @Override
     public long sentBytes() {
-        return consuming.sentBytes();
+        return consumeHandler.sentBytes();
     }
 
     @Override
-    public void creditWanted() {
-        consuming.creditWanted(this);
+    public void onCreditNeeded() {
+        consumeHandler.creditWanted(this);
     }
 
     @Override
-    public void creditReturned(int messages) {
-        consuming.creditReturned(this, messages);
+    public void onCreditReturned(int messages) {
+        consumeHandler.creditReturned(this, messages);
     }
 }

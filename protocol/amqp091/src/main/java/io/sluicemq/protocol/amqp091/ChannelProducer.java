@@ -10,32 +10,32 @@ import io.sluicemq.protocol.amqp091.codec.MethodId;
  *
  * <p>A client known to support channel.flow is throttled and blocked per channel. Other clients are throttled by
  * pausing reads, but only if that delays nothing else: no other channel, consumer or acknowledgement.
- * {@link ParkedPublishes} handles clients that keep publishing to a full address.
+ * {@link ParkedPublishLimiter} handles clients that keep publishing to a full address.
  */
 @LoopOwned
 final class ChannelProducer extends Producer {
 
     /** Below these thresholds the channel is not stopped, so a briefly full address goes unnoticed. */
-    static final long CROWDED_BYTES = 64 * 1024;
+    static final long BLOCK_THRESHOLD_BYTES = 64 * 1024;
 
-    static final int CROWDED_MESSAGES = 256;
+    static final int BLOCK_THRESHOLD_MESSAGES = 256;
 
-    private final Channel channel;
-    private final ConnectionSession connection;
-    private final ChannelFlow flow;
+    private final Amqp091Channel channel;
+    private final Amqp091Connection connection;
+    private final ChannelFlowController flow;
     private long countedBytes;
     private int countedMessages;
-    private boolean crowded;
+    private boolean blocked;
     private boolean reading = true;
 
-    ChannelProducer(Channel channel, ConnectionSession connection) {
+    ChannelProducer(Amqp091Channel channel, Amqp091Connection connection) {
         super(connection.loop());
         this.channel = channel;
         this.connection = connection;
-        this.flow = new ChannelFlow(channel, connection);
+        this.flow = new ChannelFlowController(channel, connection);
     }
 
-    Channel channel() {
+    Amqp091Channel channel() {
         return channel;
     }
 
@@ -47,55 +47,55 @@ final class ChannelProducer extends Producer {
     // ---- full addresses
 
     @Override
-    protected void parkedChanged() {
+    protected void onParkedChanged() {
         long bytes = parkedBytes() - countedBytes;
         int messages = parkedMessages() - countedMessages;
         countedBytes += bytes;
         countedMessages += messages;
         if (messages > 0) {
-            flow.usedItsTurn();
+            flow.onPublishParked();
         }
-        connection.parkedPublishes().changed(this, bytes, messages);
+        connection.parkedPublishes().onParkedChanged(this, bytes, messages);
     }
 
-    /** @param tight whether the connection as a whole is close to its limit on parked bytes */
-    void signal(boolean tight) {
-        boolean much = tight || parkedBytes() >= CROWDED_BYTES || parkedMessages() >= CROWDED_MESSAGES;
-        crowded = parkedMessages() > 0 && (crowded || much);
-        if (connection.peer().obeysFlow()) {
-            flow.crowded(crowded);
+    /** @param nearLimit whether the connection as a whole is close to its limit on parked bytes */
+    void updateFlow(boolean nearLimit) {
+        boolean over = nearLimit || parkedBytes() >= BLOCK_THRESHOLD_BYTES || parkedMessages() >= BLOCK_THRESHOLD_MESSAGES;
+        blocked = parkedMessages() > 0 && (blocked || over);
+        if (connection.peer().supportsFlow()) {
+            flow.setBlocked(blocked);
         }
     }
 
     @Override
-    public void refused(BrokerError error) {
-        if (channel.open()) {
-            channel.fail(BrokerFaults.of(error, MethodId.BASIC_PUBLISH));
+    public void onRejected(BrokerError error) {
+        if (channel.isOpen()) {
+            channel.fail(Amqp091ErrorMapper.of(error, MethodId.BASIC_PUBLISH));
         } else {
             connection.log().debug(
                     "Publish rejected after channel {} was closed: {}",
                     channel.number(),
-                    BrokerFaults.of(error, MethodId.BASIC_PUBLISH).text());
+                    Amqp091ErrorMapper.of(error, MethodId.BASIC_PUBLISH).text());
         }
     }
 
     // ---- throttling
 
     @Override
-    protected void paced(boolean hold) {
-        if (connection.peer().obeysFlow()) {
-            flow.paced(hold);
-        } else if (hold && channel.open() && connection.onlyPublishes(channel)) {
+    protected void onThrottleChanged(boolean throttle) {
+        if (connection.peer().supportsFlow()) {
+            flow.setThrottled(throttle);
+        } else if (throttle && channel.isOpen() && connection.onlyPublishes(channel)) {
             reading = false;
             connection.pausePublisher();
         }
-        if (!hold && !reading) {
+        if (!throttle && !reading) {
             reading = true;
             connection.resumePublisher();
         }
     }
 
-    void channelCloses() {
-        flow.channelCloses();
+    void onChannelClosing() {
+        flow.onChannelClosing();
     }
 }

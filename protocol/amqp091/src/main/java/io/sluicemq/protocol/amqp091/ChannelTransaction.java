@@ -1,10 +1,10 @@
 package io.sluicemq.protocol.amqp091;
 
-import io.sluicemq.api.Client;
+import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.Message;
-import io.sluicemq.api.Reply;
+import io.sluicemq.api.Callback;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -17,21 +17,21 @@ import java.util.List;
 @LoopOwned
 final class ChannelTransaction {
 
-    private record Taken(long tag, Delivery delivery, ChannelConsumer consumer) {}
+    private record PendingAck(long tag, Delivery delivery, ChannelConsumer consumer) {}
 
-    private final Client client;
-    private Client.Transaction transaction;
-    private List<Taken> taken = new ArrayList<>(0);
-    private List<Taken> committing = new ArrayList<>(0);
+    private final BrokerSession session;
+    private BrokerSession.Transaction transaction;
+    private List<PendingAck> pendingAcks = new ArrayList<>(0);
+    private List<PendingAck> committing = new ArrayList<>(0);
     private List<Message> unroutable = new ArrayList<>(0);
     private List<Delivery> group = new ArrayList<>(0);
 
-    ChannelTransaction(Client client) {
-        this.client = client;
-        this.transaction = client.begin();
+    ChannelTransaction(BrokerSession session) {
+        this.session = session;
+        this.transaction = session.beginTransaction();
     }
 
-    /** Returns the same values as {@link Client#publish}. */
+    /** Returns the same values as {@link BrokerSession#publish}. */
     int publish(Message message) {
         return transaction.publish(message);
     }
@@ -42,8 +42,8 @@ final class ChannelTransaction {
     }
 
     /** Adds a delivery to the group that the next {@link #settle} call applies to. */
-    void take(long tag, Delivery delivery, ChannelConsumer consumer) {
-        taken.add(new Taken(tag, delivery, consumer));
+    void addAck(long tag, Delivery delivery, ChannelConsumer consumer) {
+        pendingAcks.add(new PendingAck(tag, delivery, consumer));
         group.add(delivery);
     }
 
@@ -56,15 +56,15 @@ final class ChannelTransaction {
     }
 
     /**
-     * Commits and starts a new transaction. On completion, the caller must call {@link #settlementsDone} or
-     * {@link #settlementsRefused}.
+     * Commits and starts a new transaction. On completion, the caller must call {@link #onCommitted} or
+     * {@link #onCommitFailed}.
      */
-    void commit(Reply<Void> reply) {
-        Client.Transaction committed = transaction;
-        committing = taken;
-        taken = new ArrayList<>(0);
-        transaction = client.begin();
-        committed.commit(reply);
+    void commit(Callback<Void> callback) {
+        BrokerSession.Transaction committed = transaction;
+        committing = pendingAcks;
+        pendingAcks = new ArrayList<>(0);
+        transaction = session.beginTransaction();
+        committed.commit(callback);
     }
 
     /** Removes and returns the messages that need a basic.return after the commit. */
@@ -75,37 +75,37 @@ final class ChannelTransaction {
     }
 
     /** Releases the prefetch capacity of the committed acknowledgements. */
-    void settlementsDone(DeliveryGate gate) {
-        for (Taken each : committing) {
+    void onCommitted(ChannelDeliveryLimiter limiter) {
+        for (PendingAck each : committing) {
             if (each.consumer != null) {
-                gate.settled();
+                limiter.onSettled();
             }
         }
         committing = new ArrayList<>(0);
     }
 
-    void settlementsRefused() {
-        taken.addAll(committing);
+    void onCommitFailed() {
+        pendingAcks.addAll(committing);
         committing = new ArrayList<>(0);
     }
 
-    /** Discards the transaction like {@link #takeBack}, and starts a new one. */
+    /** Discards the transaction like {@link #discard}, and starts a new one. */
     UnackedDeliveries rollback() {
         unroutable = new ArrayList<>(0);
-        UnackedDeliveries settled = takeBack();
-        transaction = client.begin();
+        UnackedDeliveries settled = discard();
+        transaction = session.beginTransaction();
         return settled;
     }
 
     /** Discards the transaction; returns the deliveries it had settled, which are unacknowledged again. */
-    UnackedDeliveries takeBack() {
-        transaction.discard();
-        taken.sort(Comparator.comparingLong(Taken::tag));
+    UnackedDeliveries discard() {
+        transaction.rollback();
+        pendingAcks.sort(Comparator.comparingLong(PendingAck::tag));
         UnackedDeliveries sorted = new UnackedDeliveries();
-        for (Taken each : taken) {
+        for (PendingAck each : pendingAcks) {
             sorted.add(each.tag, each.delivery, each.consumer);
         }
-        taken = new ArrayList<>(0);
+        pendingAcks = new ArrayList<>(0);
         return sorted;
     }
 }

@@ -19,17 +19,17 @@ record ConsumerArguments(int priority, boolean noLocal) {
     private static final String BROWSE = "x-filter-no-consume";
     private static final String NO_LOCAL = "x-qpid-no-local";
 
-    /** @throws Refused if a value is invalid or requests an unsupported feature */
+    /** @throws InvalidArgumentException if a value is invalid or requests an unsupported feature */
     static ConsumerArguments of(Map<String, Object> arguments) {
         if (arguments.isEmpty()) {
             return new ConsumerArguments(0, false);
         }
         if (arguments.get(SELECTOR) instanceof String selector && !selector.isBlank()) {
-            throw new Refused(
+            throw new InvalidArgumentException(
             ReplyCode.NOT_IMPLEMENTED, SELECTOR + " '" + selector + "': selectors require AMQP 1.0");
         }
         if (isSet(arguments, BROWSE)) {
-            throw new Refused(ReplyCode.NOT_IMPLEMENTED, BROWSE + ": browsing a queue requires AMQP 1.0");
+            throw new InvalidArgumentException(ReplyCode.NOT_IMPLEMENTED, BROWSE + ": browsing a queue requires AMQP 1.0");
         }
         return new ConsumerArguments(priority(arguments), isSet(arguments, NO_LOCAL));
     }
@@ -40,7 +40,7 @@ record ConsumerArguments(int priority, boolean noLocal) {
         }
         OptionalLong priority = FieldTable.integer(arguments.get(PRIORITY));
         if (priority.isEmpty() || priority.getAsLong() != (int) priority.getAsLong()) {
-            throw new Refused(
+            throw new InvalidArgumentException(
                     ReplyCode.PRECONDITION_FAILED,
                     "invalid arg '" + PRIORITY + "': '" + arguments.get(PRIORITY) + "' is not a 32-bit integer");
         }
@@ -60,12 +60,12 @@ record ConsumerArguments(int priority, boolean noLocal) {
     }
 
     /** The exception message is sent to the client. */
-    static final class Refused extends RuntimeException {
+    static final class InvalidArgumentException extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
         private final ReplyCode code;
 
-        Refused(ReplyCode code, String message) {
+        InvalidArgumentException(ReplyCode code, String message) {
             super(message, null, false, false);
             this.code = code;
         }

@@ -37,8 +37,8 @@ record ResentDelivery(Delivery original) implements Delivery {
     }
 
     @Override
-    public boolean counted() {
-        return original.counted();
+    public boolean hasDeliveryLimit() {
+        return original.hasDeliveryLimit();
     }
 
     @Override

@@ -16,7 +16,7 @@ import java.util.Arrays;
 @LoopOwned
 final class UnackedDeliveries {
 
-    private static final int FIRST_CAPACITY = 16;
+    private static final int INITIAL_CAPACITY = 16;
 
     /** Receives removed entries. May add new entries. */
     interface Visitor {
@@ -42,7 +42,7 @@ final class UnackedDeliveries {
     /** Adds an entry; {@code tag} must be greater than all previous tags. */
     void add(long tag, Delivery delivery, ChannelConsumer consumer) {
         if (slots == tags.length) {
-            makeRoom();
+            growOrCompact();
         }
         int at = head + slots & tags.length - 1;
         tags[at] = tag;
@@ -52,9 +52,9 @@ final class UnackedDeliveries {
         live++;
     }
 
-    private void makeRoom() {
-        int capacity = live > slots / 2 ? Math.max(FIRST_CAPACITY, tags.length * 2) : tags.length;
-        capacity = Math.max(FIRST_CAPACITY, capacity);
+    private void growOrCompact() {
+        int capacity = live > slots / 2 ? Math.max(INITIAL_CAPACITY, tags.length * 2) : tags.length;
+        capacity = Math.max(INITIAL_CAPACITY, capacity);
         long[] newTags = new long[capacity];
         Delivery[] newDeliveries = new Delivery[capacity];
         ChannelConsumer[] newConsumers = new ChannelConsumer[capacity];
@@ -117,7 +117,7 @@ final class UnackedDeliveries {
     }
 
     /** Removes and visits one entry; returns false if it is absent. */
-    boolean take(long tag, Visitor visitor) {
+    boolean remove(long tag, Visitor visitor) {
         int slot = slotOf(tag);
         if (slot < 0) {
             return false;
@@ -137,45 +137,45 @@ final class UnackedDeliveries {
      * Removes and visits entries up to and including {@code tag}, oldest first. The tag must already have been issued,
      * because the visitor may add entries.
      */
-    void takeUpTo(long tag, Visitor visitor) {
+    void removeUpTo(long tag, Visitor visitor) {
         while (slots > 0 && tags[head] <= tag) {
-            long taken = tags[head];
+            long removed = tags[head];
             Delivery delivery = deliveries[head];
             ChannelConsumer consumer = consumers[head];
             deliveries[head] = null;
             consumers[head] = null;
             live--;
             dropHoles();
-            visitor.visit(taken, delivery, consumer);
+            visitor.visit(removed, delivery, consumer);
         }
     }
 
     /** Removes and visits a consumer's entries, oldest first. */
-    void takeOf(ChannelConsumer consumer, Visitor visitor) {
-        UnackedDeliveries taken = new UnackedDeliveries();
+    void removeByConsumer(ChannelConsumer consumer, Visitor visitor) {
+        UnackedDeliveries removed = new UnackedDeliveries();
         int mask = tags.length - 1;
         for (int i = 0; i < slots; i++) {
             int at = head + i & mask;
             if (deliveries[at] != null && consumers[at] == consumer) {
-                taken.add(tags[at], deliveries[at], consumer);
+                removed.add(tags[at], deliveries[at], consumer);
                 deliveries[at] = null;
                 consumers[at] = null;
                 live--;
             }
         }
         dropHoles();
-        while (taken.slots > 0) {
-            taken.takeUpTo(taken.tags[taken.head], visitor);
+        while (removed.slots > 0) {
+            removed.removeUpTo(removed.tags[removed.head], visitor);
         }
     }
 
     /** Merges removed entries back in tag order. */
-    void putBack(UnackedDeliveries taken) {
+    void restore(UnackedDeliveries removed) {
         UnackedDeliveries merged = new UnackedDeliveries();
-        while (slots > 0 || taken.slots > 0) {
-            boolean own = taken.slots == 0 || slots > 0 && tags[head] < taken.tags[taken.head];
-            UnackedDeliveries from = own ? this : taken;
-            from.takeUpTo(from.tags[from.head], merged::add);
+        while (slots > 0 || removed.slots > 0) {
+            boolean own = removed.slots == 0 || slots > 0 && tags[head] < removed.tags[removed.head];
+            UnackedDeliveries from = own ? this : removed;
+            from.removeUpTo(from.tags[from.head], merged::add);
         }
         tags = merged.tags;
         deliveries = merged.deliveries;

@@ -33,7 +33,7 @@ class Amqp091FormatTest {
         Message message = new Message(
                 Amqp091Format.INSTANCE, "", "q", List.of(), properties.bytes(), new byte[0], durable, 0, Message.NO_TTL,
                 null);
-        return Amqp091Format.INSTANCE.selectable(message, identifier);
+        return Amqp091Format.INSTANCE.selectorValue(message, identifier);
     }
 
     private static Object selectable(String identifier) {

@@ -14,12 +14,12 @@ import org.junit.jupiter.api.Test;
 class HeartbeatTest {
 
     private final ManualLoop loop = ManualLoop.single();
-    private final FakeClient broker = new FakeClient(loop);
-    private final Peer peer = new Peer(loop, broker, new Peer.PlainAuthenticator(), Peer.OPTIONS);
+    private final StubBrokerSession broker = new StubBrokerSession(loop);
+    private final Amqp091TestPeer peer = new Amqp091TestPeer(loop, broker, new Amqp091TestPeer.PlainAuthenticator(), Amqp091TestPeer.OPTIONS);
 
     @BeforeEach
     void open() {
-        peer.handshake(Peer.capabilities(), 0, 0, 10);
+        peer.handshake(Amqp091TestPeer.capabilities(), 0, 0, 10);
         peer.openChannel(1);
     }
 
@@ -57,7 +57,7 @@ class HeartbeatTest {
         assertThat(peer.wire.aborted).isFalse();
         seconds(6);
         assertThat(peer.wire.aborted).isTrue();
-        assertThat(broker.request()).isInstanceOf(FakeClient.Close.class);
+        assertThat(broker.request()).isInstanceOf(StubBrokerSession.Close.class);
         assertThat(loop.pendingTimers()).isZero();
     }
 
@@ -74,7 +74,7 @@ class HeartbeatTest {
     @Test
     void shouldNotTimeOutWhileReadingIsPaused() {
         broker.congested = true;
-        peer.send(Peer.message(1, "", "q", "x"));
+        peer.send(Amqp091TestPeer.message(1, "", "q", "x"));
         assertThat(peer.wire.paused).isTrue();
         seconds(120);
         assertThat(peer.wire.aborted).isFalse();
@@ -101,7 +101,7 @@ class HeartbeatTest {
 
     @Test
     void shouldHaveNoTimerWithoutHeartbeats() {
-        Peer quiet = new Peer(loop, new FakeClient(loop), new Peer.PlainAuthenticator(), Peer.OPTIONS);
+        Amqp091TestPeer quiet = new Amqp091TestPeer(loop, new StubBrokerSession(loop), new Amqp091TestPeer.PlainAuthenticator(), Amqp091TestPeer.OPTIONS);
         int before = loop.pendingTimers();
         quiet.handshake(out -> {}, 0, 0, 0);
         assertThat(loop.pendingTimers()).isEqualTo(before - 1);

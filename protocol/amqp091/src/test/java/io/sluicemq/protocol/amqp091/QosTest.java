@@ -14,8 +14,8 @@ import org.junit.jupiter.api.Test;
 class QosTest {
 
     private final ManualLoop loop = ManualLoop.single();
-    private final FakeClient broker = new FakeClient(loop);
-    private Peer peer = Peer.connected(loop, broker);
+    private final StubBrokerSession broker = new StubBrokerSession(loop);
+    private Amqp091TestPeer peer = Amqp091TestPeer.connected(loop, broker);
 
     private int delivered;
 
@@ -41,15 +41,15 @@ class QosTest {
         return frame;
     }
 
-    private FakeClient.FakeConsumer consume(String tag, boolean... bits) {
+    private StubBrokerSession.FakeConsumer consume(String tag, boolean... bits) {
         peer.send(RawFrames.consume(1, "q", tag, out -> {}, bits));
-        FakeClient.FakeConsumer consumer = broker.accept();
+        StubBrokerSession.FakeConsumer consumer = broker.accept();
         peer.expect(1, MethodId.BASIC_CONSUME_OK);
         return consumer;
     }
 
-    private void wantsCredit(FakeClient.FakeConsumer consumer) {
-        loop.run(consumer.sink::creditWanted);
+    private void wantsCredit(StubBrokerSession.FakeConsumer consumer) {
+        loop.run(consumer.sink::onCreditNeeded);
     }
 
     /** Returns the number of deliveries since the previous call. */
@@ -82,9 +82,9 @@ class QosTest {
     @Test
     void shouldShareTheLimitRoundRobin() {
         qos(4, true);
-        FakeClient.FakeConsumer a = consume("a");
-        FakeClient.FakeConsumer b = consume("b");
-        FakeClient.FakeConsumer free = consume("free", false, true);
+        StubBrokerSession.FakeConsumer a = consume("a");
+        StubBrokerSession.FakeConsumer b = consume("b");
+        StubBrokerSession.FakeConsumer free = consume("free", false, true);
         assertThat(a.spec.sharedCredit()).isTrue();
         assertThat(free.spec.sharedCredit()).isFalse();
 
@@ -93,7 +93,7 @@ class QosTest {
         wantsCredit(b);
         assertThat(b.granted).isZero();
         a.deliver("1");
-        loop.run(() -> a.sink.creditReturned(3));
+        loop.run(() -> a.sink.onCreditReturned(3));
         assertThat(b.granted).isEqualTo(3);
         for (String body : List.of("2", "3", "4")) {
             b.deliver(body);
@@ -114,8 +114,8 @@ class QosTest {
     @Test
     void shouldLowerTheLimit() {
         qos(10, true);
-        FakeClient.FakeConsumer a = consume("a");
-        FakeClient.FakeConsumer b = consume("b");
+        StubBrokerSession.FakeConsumer a = consume("a");
+        StubBrokerSession.FakeConsumer b = consume("b");
         wantsCredit(a);
         for (int i = 1; i <= 10; i++) {
             a.deliver("" + i);
@@ -139,7 +139,7 @@ class QosTest {
     @Test
     void shouldRaiseTheLimitAtOnce() {
         qos(1, true);
-        FakeClient.FakeConsumer a = consume("a");
+        StubBrokerSession.FakeConsumer a = consume("a");
         wantsCredit(a);
         a.deliver("1");
         wantsCredit(a);
@@ -160,10 +160,10 @@ class QosTest {
     @Test
     void shouldNeverSendMoreThanTheLimit() {
         qos(5, true);
-        FakeClient.FakeConsumer a = consume("a");
+        StubBrokerSession.FakeConsumer a = consume("a");
         wantsCredit(a);
         qos(1, true);
-        FakeDelivery[] all = new FakeDelivery[5];
+        RecordingDelivery[] all = new RecordingDelivery[5];
         for (int i = 0; i < 5; i++) {
             all[i] = a.deliver("" + i);
         }
@@ -177,8 +177,8 @@ class QosTest {
 
     @Test
     void shouldApplyTheLimitToExistingConsumers() {
-        FakeClient.FakeConsumer a = consume("a");
-        FakeClient.FakeConsumer free = consume("free", false, true);
+        StubBrokerSession.FakeConsumer a = consume("a");
+        StubBrokerSession.FakeConsumer free = consume("free", false, true);
         a.deliver("1");
         a.deliver("2");
         qos(3, true);
@@ -198,15 +198,15 @@ class QosTest {
     @Test
     void shouldGiveTheCreditOfACancelledConsumerToOthers() {
         qos(2, true);
-        FakeClient.FakeConsumer a = consume("a");
-        FakeClient.FakeConsumer b = consume("b");
+        StubBrokerSession.FakeConsumer a = consume("a");
+        StubBrokerSession.FakeConsumer b = consume("b");
         wantsCredit(a);
         wantsCredit(b);
         assertThat(b.granted).isZero();
         peer.send(RawFrames.cancel(1, "a", false));
-        broker.answer(null);
+        broker.complete(null);
         assertThat(b.granted).isEqualTo(2);
-        loop.run(() -> a.sink.creditReturned(2));
+        loop.run(() -> a.sink.onCreditReturned(2));
         b.deliver("1");
         b.deliver("2");
         wantsCredit(b);
@@ -216,9 +216,9 @@ class QosTest {
     @Test
     void shouldCountOnlyConsumersDeliveries() {
         qos(1, true);
-        FakeClient.FakeConsumer a = consume("a");
+        StubBrokerSession.FakeConsumer a = consume("a");
         peer.send(RawFrames.get(1, "q", false));
-        broker.answer(broker.delivery("got"));
+        broker.complete(broker.delivery("got"));
         wantsCredit(a);
         assertThat(a.granted).isOne();
         a.deliver("1");
@@ -233,9 +233,9 @@ class QosTest {
     /** Qpid JMS changes a session's prefetch without setting the global bit. */
     @Test
     void shouldApplyQpidJmsQosToTheChannel() {
-        peer = Peer.connected(loop, broker, Peer.OPTIONS, Peer.product("qpid"));
+        peer = Amqp091TestPeer.connected(loop, broker, Amqp091TestPeer.OPTIONS, Amqp091TestPeer.product("qpid"));
         qos(1, false);
-        FakeClient.FakeConsumer a = consume("a");
+        StubBrokerSession.FakeConsumer a = consume("a");
         assertThat(a.spec.sharedCredit()).isTrue();
         assertThat(a.spec.prefetch()).isZero();
         wantsCredit(a);
@@ -251,8 +251,8 @@ class QosTest {
     /** Spec, channel.flow. Qpid JMS stops deliveries this way and waits for flow-ok. */
     @Test
     void shouldStopAndResumeDeliveries() {
-        FakeClient.FakeConsumer a = consume("a");
-        FakeClient.FakeConsumer b = consume("b", false, true);
+        StubBrokerSession.FakeConsumer a = consume("a");
+        StubBrokerSession.FakeConsumer b = consume("b", false, true);
         a.deliver("1");
         assertThat(deliveries()).isOne();
         flow(false);
@@ -271,7 +271,7 @@ class QosTest {
     @Test
     void shouldPauseNewConsumersWhileFlowIsStopped() {
         flow(false);
-        FakeClient.FakeConsumer a = consume("a");
+        StubBrokerSession.FakeConsumer a = consume("a");
         assertThat(a.paused).isTrue();
         flow(true);
         assertThat(a.paused).isFalse();
@@ -279,27 +279,27 @@ class QosTest {
 
     @Test
     void shouldReleasePendingDeliveriesOnClose() {
-        FakeClient.FakeConsumer a = consume("a");
+        StubBrokerSession.FakeConsumer a = consume("a");
         a.deliver("1");
         flow(false);
         a.deliver("2");
         a.deliver("3");
         peer.frames();
         peer.send(RawFrames.channelClose(1, 200, "done"));
-        broker.answer(null);
+        broker.complete(null);
         assertThat(broker.settled).asString().isEqualTo("[1=REQUEUED, 2=RELEASED, 3=RELEASED]");
     }
 
     @Test
     void shouldReleasePendingDeliveriesOnCancel() {
-        FakeClient.FakeConsumer a = consume("a");
-        FakeClient.FakeConsumer b = consume("b");
+        StubBrokerSession.FakeConsumer a = consume("a");
+        StubBrokerSession.FakeConsumer b = consume("b");
         flow(false);
         a.deliver("1");
         b.deliver("2");
         a.deliver("3");
         peer.send(RawFrames.cancel(1, "a", false));
-        broker.answer(null);
+        broker.complete(null);
         loop.runAll();
         peer.expect(1, MethodId.BASIC_CANCEL_OK);
         assertThat(broker.settled).asString().isEqualTo("[1=RELEASED, 3=RELEASED]");

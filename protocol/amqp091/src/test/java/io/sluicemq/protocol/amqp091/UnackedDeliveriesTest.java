@@ -15,10 +15,10 @@ import org.junit.jupiter.api.Test;
 class UnackedDeliveriesTest {
 
     private final UnackedDeliveries unacked = new UnackedDeliveries();
-    private final List<FakeDelivery> ignored = new ArrayList<>();
+    private final List<RecordingDelivery> ignored = new ArrayList<>();
 
     private Delivery delivery() {
-        return new FakeDelivery(FakeClient.message("x"), false, ignored);
+        return new RecordingDelivery(StubBrokerSession.message("x"), false, ignored);
     }
 
     /** Holds with gaps between tags and for any removal order. */
@@ -38,7 +38,7 @@ class UnackedDeliveriesTest {
                         ? step
                         : model.firstKey() + (model.lastKey() - model.firstKey()) * (step - 55) / 34;
                 List<Delivery> taken = new ArrayList<>();
-                boolean found = ring.take(tag, (t, d, c) -> taken.add(d));
+                boolean found = ring.remove(tag, (t, d, c) -> taken.add(d));
                 Delivery expected = model.remove(tag);
                 assertThat(found).isEqualTo(expected != null);
                 assertThat(taken).isEqualTo(expected == null ? List.of() : List.of(expected));
@@ -46,7 +46,7 @@ class UnackedDeliveriesTest {
                 long tag = next - (99 - step) * 3L;
                 List<Long> expected = new ArrayList<>(model.headMap(tag, true).keySet());
                 List<Long> taken = new ArrayList<>();
-                ring.takeUpTo(tag, (t, d, c) -> taken.add(t));
+                ring.removeUpTo(tag, (t, d, c) -> taken.add(t));
                 assertThat(taken).isEqualTo(expected);
                 model.headMap(tag, true).clear();
             }
@@ -56,7 +56,7 @@ class UnackedDeliveriesTest {
             assertThat(ring.contains(tag)).isEqualTo(model.containsKey(tag));
         }
         List<Delivery> all = new ArrayList<>();
-        ring.takeUpTo(Long.MAX_VALUE, (t, d, c) -> all.add(d));
+        ring.removeUpTo(Long.MAX_VALUE, (t, d, c) -> all.add(d));
         assertThat(all).isEqualTo(new ArrayList<>(model.values()));
     }
 
@@ -66,12 +66,12 @@ class UnackedDeliveriesTest {
         unacked.add(1, delivery(), null);
         for (long tag = 2; tag < 1_000_000; tag++) {
             unacked.add(tag, delivery(), null);
-            assertThat(unacked.take(tag, (t, d, c) -> {})).isTrue();
+            assertThat(unacked.remove(tag, (t, d, c) -> {})).isTrue();
             if (tag % 3 == 0) {
                 unacked.add(++tag, delivery(), null);
                 unacked.add(++tag, delivery(), null);
-                unacked.take(tag - 1, (t, d, c) -> {});
-                unacked.take(tag, (t, d, c) -> {});
+                unacked.remove(tag - 1, (t, d, c) -> {});
+                unacked.remove(tag, (t, d, c) -> {});
             }
         }
         assertThat(unacked.size()).isOne();
@@ -86,7 +86,7 @@ class UnackedDeliveriesTest {
         }
         long[] next = {17};
         List<Long> taken = new ArrayList<>();
-        unacked.takeUpTo(16, (t, d, c) -> {
+        unacked.removeUpTo(16, (t, d, c) -> {
             taken.add(t);
             unacked.add(next[0]++, delivery(), null);
             unacked.add(next[0]++, delivery(), null);
@@ -102,12 +102,12 @@ class UnackedDeliveriesTest {
         }
         UnackedDeliveries taken = new UnackedDeliveries();
         for (long tag : new long[] {2, 5, 10}) {
-            unacked.take(tag, taken::add);
+            unacked.remove(tag, taken::add);
         }
-        unacked.take(1, (t, d, c) -> {});
-        unacked.putBack(taken);
+        unacked.remove(1, (t, d, c) -> {});
+        unacked.restore(taken);
         List<Long> order = new ArrayList<>();
-        unacked.takeUpTo(Long.MAX_VALUE, (t, d, c) -> order.add(t));
+        unacked.removeUpTo(Long.MAX_VALUE, (t, d, c) -> order.add(t));
         assertThat(order).containsExactly(2L, 3L, 4L, 5L, 6L, 7L, 8L, 9L, 10L);
     }
 }

@@ -14,8 +14,8 @@ import java.util.Set;
  * @param frameMax the maximum frame size in bytes
  * @param handleMax the highest link handle in a session
  * @param idleTimeout how long a peer may send nothing; zero disables the timeout
- * @param handshakeLimit how long a peer may take to open the connection
- * @param closeLimit how long to wait for the peer's close frame
+ * @param handshakeTimeout how long a peer may take to open the connection
+ * @param closeTimeout how long to wait for the peer's close frame
  * @param windowBytes the maximum credit of a producer link, in estimated bytes
  * @param windowMessages the maximum credit of a producer link, in messages
  */
@@ -27,8 +27,8 @@ public record Amqp10Options(
         int frameMax,
         int handleMax,
         Duration idleTimeout,
-        Duration handshakeLimit,
-        Duration closeLimit,
+        Duration handshakeTimeout,
+        Duration closeTimeout,
         long maxMessageBytes,
         int windowBytes,
         int windowMessages,

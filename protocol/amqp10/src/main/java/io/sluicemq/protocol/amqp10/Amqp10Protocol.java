@@ -4,12 +4,12 @@ import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.Authenticator;
 import io.sluicemq.api.Broker;
 import io.sluicemq.api.Protocol;
-import io.sluicemq.api.ProtocolSession;
-import io.sluicemq.api.Wire;
-import io.sluicemq.base.LogLimit;
+import io.sluicemq.api.ProtocolEngine;
+import io.sluicemq.api.TransportConnection;
+import io.sluicemq.base.LogRateLimiter;
 import java.util.concurrent.TimeUnit;
 
-/** The AMQP 1.0 entry point. Callable from any event loop; shared state is in the {@link LinkRegistry}. */
+/** The AMQP 1.0 entry point. Callable from any event loop; shared state is in the {@link ResumableLinkRegistry}. */
 public final class Amqp10Protocol implements Protocol {
 
     public static final String NAME = "AMQP 1.0";
@@ -17,15 +17,15 @@ public final class Amqp10Protocol implements Protocol {
     private final Broker broker;
     private final Authenticator authenticator;
     private final Amqp10Options options;
-    private final LinkRegistry links;
+    private final ResumableLinkRegistry links;
     /** Rate-limits log lines caused by peers that have not completed the handshake. */
-    private final LogLimit strangers = new LogLimit(TimeUnit.SECONDS.toNanos(10), 10);
+    private final LogRateLimiter handshakeLogLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 10);
 
     public Amqp10Protocol(Broker broker, Authenticator authenticator, Amqp10Options options) {
-        this(broker, authenticator, options, new LinkRegistry(broker));
+        this(broker, authenticator, options, new ResumableLinkRegistry(broker));
     }
 
-    Amqp10Protocol(Broker broker, Authenticator authenticator, Amqp10Options options, LinkRegistry links) {
+    Amqp10Protocol(Broker broker, Authenticator authenticator, Amqp10Options options, ResumableLinkRegistry links) {
         this.broker = broker;
         this.authenticator = authenticator;
         this.options = options;
@@ -39,7 +39,7 @@ public final class Amqp10Protocol implements Protocol {
 
     @Override
     public Match match(ByteBuf firstBytes) {
-        return switch (Header.examine(firstBytes)) {
+        return switch (Amqp10ProtocolHeader.peek(firstBytes)) {
             case SASL, AMQP, TLS -> Match.YES;
             case NEED_MORE -> Match.NEED_MORE;
             case OTHER -> Match.NO;
@@ -47,12 +47,12 @@ public final class Amqp10Protocol implements Protocol {
     }
 
     @Override
-    public ProtocolSession open(Wire wire) {
-        return new ConnectionSession(wire, broker, authenticator, options, links, strangers);
+    public ProtocolEngine open(TransportConnection transport) {
+        return new Amqp10Connection(transport, broker, authenticator, options, links, handshakeLogLimiter);
     }
 
     @Override
-    public byte[] invitation() {
-        return Header.SASL_BYTES.clone();
+    public byte[] protocolHeader() {
+        return Amqp10ProtocolHeader.SASL_BYTES.clone();
     }
 }

@@ -1,20 +1,20 @@
 package io.sluicemq.protocol.amqp10;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Consumer;
-import io.sluicemq.api.ConsumerSink;
+import io.sluicemq.api.ConsumerHandle;
+import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
-import io.sluicemq.api.Reply;
-import io.sluicemq.api.connection.WindowOwner;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.connection.OutputFlushListener;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.protocol.amqp10.codec.FrameReader;
-import io.sluicemq.protocol.amqp10.terminus.Answer;
-import io.sluicemq.protocol.amqp10.terminus.Keeping;
-import io.sluicemq.protocol.amqp10.terminus.LinkEnd;
-import io.sluicemq.protocol.amqp10.terminus.SourceNode;
-import io.sluicemq.protocol.amqp10.terminus.TerminusError;
+import io.sluicemq.protocol.amqp10.codec.Amqp10FrameReader;
+import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
+import io.sluicemq.protocol.amqp10.terminus.LinkRetention;
+import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
+import io.sluicemq.protocol.amqp10.terminus.ResolvedSource;
+import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -34,43 +34,43 @@ import org.apache.qpid.protonj2.types.transport.SenderSettleMode;
 /**
  * A link on which the peer receives messages (part 2, §2.6): a queue consumer limited by link credit.
  *
- * <p>Invariants: no delivery starts without credit; a link that could send is waiting either in the {@link Output} for
+ * <p>Invariants: no delivery starts without credit; a link that could send is waiting either in the {@link LinkOutputScheduler} for
  * the socket or in its session for the transfer window.
  */
 @LoopOwned
-final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Output.Source {
+final class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFlushListener, LinkOutputScheduler.Source {
 
     /** The number of bytes a link sends before yielding to other links. */
     private static final int SLICE_BYTES = 64 * 1024;
 
     /** Limits retries when the source queue is deleted between resolving and subscribing. */
-    private static final int MOST_ATTEMPTS = 20;
+    private static final int MAX_RESOLVE_ATTEMPTS = 20;
 
     private static final Symbol PRIORITY = Symbol.valueOf("priority");
 
-    private final Attach peersAttach;
+    private final Attach remoteAttach;
     private final boolean presettles;
     /** The receiver's max-message-size, unsigned; 0 means unlimited. */
-    private final long mostBytes;
+    private final long maxMessageBytes;
     private final ArrayDeque<Delivery> pending = new ArrayDeque<>(0);
     /** Writes the head of {@link #resuming}, or of {@link #pending} if nothing is being resumed. */
-    private final CurrentDelivery current = new CurrentDelivery(this);
+    private final DeliveryFrameWriter current = new DeliveryFrameWriter(this);
 
-    private final ReceiverOutcomes outcomes;
+    private final ConsumerDispositionHandler outcomes;
 
     /** Deliveries resumed from the previous link. They are sent first. */
-    private final SentBefore resuming = new SentBefore(this);
+    private final OutgoingResumeState resuming = new OutgoingResumeState(this);
 
-    private SourceNode node;
-    private Consumer consumer;
+    private ResolvedSource node;
+    private ConsumerHandle consumer;
     /** State inherited but not yet restored, or state to pass on to the next link; may be null. */
-    private KeptLink kept;
+    private SuspendedLinkState suspended;
     private Flow earlyFlow;
-    private boolean asking;
+    private boolean resolving;
     private int attempts;
-    private LinkEnd ends;
+    private LinkEndCause endCause;
     private boolean orderlyEnd;
-    private boolean wasCut;
+    private boolean disconnectedAsSlow;
     /** If true, there are no deliveries to revoke. */
     private boolean queueDeleted;
 
@@ -80,7 +80,7 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
     /** Cumulative credit since the attach. */
     private long limit;
     private boolean draining;
-    private boolean drainAsked;
+    private boolean drainInFlight;
     /** Set when a drain request arrives while another is in flight. */
     private boolean drainAgain;
     /** Deliveries requeued without being sent. The queue still counts them against the consumer's limit. */
@@ -88,14 +88,14 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
 
     private boolean waitsForOutput;
     private boolean waitsForWindow;
-    private long owedBytes;
+    private long unflushedBytes;
 
-    ConsumerLink(AmqpSession session, Attach attach, int handle) {
+    ConsumerLink(Amqp10Session session, Attach attach, int handle) {
         super(session, attach, handle);
-        this.peersAttach = attach;
-        this.outcomes = new ReceiverOutcomes(this, attach.getSource());
+        this.remoteAttach = attach;
+        this.outcomes = new ConsumerDispositionHandler(this, attach.getSource());
         this.presettles = attach.getSenderSettleMode() == SenderSettleMode.SETTLED;
-        this.mostBytes = attach.getMaxMessageSize() == null ? 0 : attach.getMaxMessageSize().longValue();
+        this.maxMessageBytes = attach.getMaxMessageSize() == null ? 0 : attach.getMaxMessageSize().longValue();
     }
 
     @Override
@@ -104,26 +104,26 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
     }
 
     /** Returns null before subscribing and after the broker cancels the consumer. */
-    Consumer consumer() {
+    ConsumerHandle consumer() {
         return consumer;
     }
 
     @Override
-    String roleInWords() {
+    String roleName() {
         return "consumer";
     }
 
     @Override
-    String addressInWords() {
+    String address() {
         return node == null ? "" : node.queue();
     }
 
     @Override
-    long creditLeft() {
+    long remainingCredit() {
         return Math.max(0, limit - begun);
     }
 
-    ReceiverOutcomes outcomes() {
+    ConsumerDispositionHandler outcomes() {
         return outcomes;
     }
 
@@ -131,9 +131,9 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
 
     @Override
     void open() {
-        Source wanted = peersAttach.getSource();
-        asking = true;
-        if (wanted != null && Keeping.seconds(wanted) != 0) {
+        Source requested = remoteAttach.getSource();
+        resolving = true;
+        if (requested != null && LinkRetention.seconds(requested) != 0) {
             claim();
         } else {
             findSource();
@@ -141,63 +141,63 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
     }
 
     @Override
-    void claimed(KeptLink left) {
-        kept = left;
+    void onClaimGranted(SuspendedLinkState retained) {
+        suspended = retained;
         if (!pending()) {
-            asking = false;
-            leaveNode();
-        } else if (left == null) {
+            resolving = false;
+            releaseTerminus();
+        } else if (retained == null) {
             findSource();
         } else {
-            kept = null;
-            resuming.take(left, peersAttach.getUnsettled(), !presettles, this::resolved);
+            suspended = null;
+            resuming.restore(retained, remoteAttach.getUnsettled(), !presettles, this::onReconciled);
         }
     }
 
     @Override
-    void claimFailed() {
-        asking = false;
-        leaveNode();
+    void onClaimFailed() {
+        resolving = false;
+        releaseTerminus();
     }
 
     /** Called once the in-doubt deliveries of the previous link are settled. */
-    private void resolved() {
+    private void onReconciled() {
         if (pending()) {
             findSource();
         } else {
-            asking = false;
+            resolving = false;
             cancel();
         }
     }
 
     private void findSource() {
-        Source wanted = peersAttach.getSource();
-        Answer<SourceNode> answer = new Answer<>() {
+        Source requested = remoteAttach.getSource();
+        TerminusCallback<ResolvedSource> callback = new TerminusCallback<>() {
             @Override
-            public void done(SourceNode found) {
+            public void onSuccess(ResolvedSource found) {
                 node = found;
                 if (pending()) {
                     subscribe();
                 } else {
-                    asking = false;
+                    resolving = false;
                     cancel();
                 }
             }
 
             @Override
-            public void refused(TerminusError error) {
-                asking = false;
+            public void onFailure(Amqp10Error error) {
+                resolving = false;
                 refuseOrEnd(error);
             }
         };
-        if (wanted == null) {
-            connection().termini().lookup(name(), answer);
+        if (requested == null) {
+            connection().termini().lookup(name(), callback);
         } else {
-            connection().termini().source(name(), wanted, answer);
+            connection().termini().source(name(), requested, callback);
         }
     }
 
-    private void refuseOrEnd(TerminusError error) {
+    private void refuseOrEnd(Amqp10Error error) {
         if (pending()) {
             refuse(error.condition(), error.description());
         } else {
@@ -206,17 +206,17 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
     }
 
     private void subscribe() {
-        if (node.tenure() == SourceNode.Tenure.LOOKED_UP) {
-            asking = false;
+        if (node.lifetime() == ResolvedSource.QueueLifetime.LOOKED_UP) {
+            resolving = false;
             attach();
             return;
         }
-        connection().client().subscribe(node.consumer(presettles, priority()), this, new Reply<>() {
+        connection().client().subscribe(node.consumer(presettles, priority()), this, new Callback<>() {
             @Override
-            public void done(Consumer opened) {
-                asking = false;
+            public void onSuccess(ConsumerHandle opened) {
+                resolving = false;
                 consumer = opened;
-                resuming.giveBackRefused();
+                resuming.requeueUndeliverable();
                 if (pending()) {
                     attach();
                 } else {
@@ -225,18 +225,18 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
             }
 
             @Override
-            public void failed(BrokerError error) {
-                if (error instanceof BrokerError.NotFound && mayAskAgain()) {
+            public void onFailure(BrokerError error) {
+                if (error instanceof BrokerError.NotFound && mayRetry()) {
                     // For example, a shared subscription just lost its last link and must be recreated.
-                    connection().termini().lost(node);
+                    connection().termini().onQueueLost(node);
                     node = null;
                     findSource();
                     return;
                 }
-                asking = false;
+                resolving = false;
                 if (pending()) {
-                    TerminusError told = TerminusError.of(error);
-                    refuse(told.condition(), told.description());
+                    Amqp10Error mapped = Amqp10Error.of(error);
+                    refuse(mapped.condition(), mapped.description());
                 } else {
                     cancel();
                 }
@@ -244,41 +244,41 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
         });
     }
 
-    private boolean mayAskAgain() {
-        return pending() && !peersAttach.getSource().isDynamic() && ++attempts < MOST_ATTEMPTS;
+    private boolean mayRetry() {
+        return pending() && !remoteAttach.getSource().isDynamic() && ++attempts < MAX_RESOLVE_ATTEMPTS;
     }
 
     private int priority() {
-        Map<Symbol, Object> properties = peersAttach.getProperties();
+        Map<Symbol, Object> properties = remoteAttach.getProperties();
         return properties != null && properties.get(PRIORITY) instanceof Number number ? number.intValue() : 0;
     }
 
-    private Attach answer() {
+    private Attach attachResponse() {
         return new Attach()
                 .setRole(Role.SENDER)
                 .setSenderSettleMode(presettles || node != null && node.browses()
                         ? SenderSettleMode.SETTLED
                         : SenderSettleMode.UNSETTLED)
                 .setReceiverSettleMode(
-                        peersAttach.getReceiverSettleMode() == ReceiverSettleMode.SECOND
+                        remoteAttach.getReceiverSettleMode() == ReceiverSettleMode.SECOND
                                 ? ReceiverSettleMode.SECOND
                                 : ReceiverSettleMode.FIRST)
                 .setInitialDeliveryCount(0)
-                .setTarget(peersAttach.getTarget() instanceof Target target
+                .setTarget(remoteAttach.getTarget() instanceof Target target
                         ? target
                         : null);
     }
 
     @Override
     Attach refusal() {
-        return answer().setTarget((Target) null);
+        return attachResponse().setTarget((Target) null);
     }
 
     private void attach() {
-        attach(resuming.tell(answer())
-                .setSource(node.answer())
+        attach(resuming.addUnsettledMap(attachResponse())
+                .setSource(node.response())
                 .setMaxMessageSize(UnsignedLong.valueOf(connection().options().maxMessageBytes())));
-        connection().leftTermini().takenUp(this);
+        connection().detachedTermini().onReattached(this);
         if (earlyFlow != null) {
             Flow flow = earlyFlow;
             earlyFlow = null;
@@ -289,45 +289,45 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
     // ---- credit
 
     /** Sets the cumulative number of messages that the queue may dispatch. */
-    private void tellLimit() {
+    private void updateLimit() {
         consumer.limit(Math.max(0, limit + returned - resuming.total()));
     }
 
     @Override
     void flow(Flow flow) {
         if (pending()) {
-            earlyFlow = earlyFlow == null ? flow.copy() : joined(earlyFlow, flow);
+            earlyFlow = earlyFlow == null ? flow.copy() : merge(earlyFlow, flow);
             return;
         }
         if (!attached()) {
             return;
         }
         if (consumer == null) {
-            withoutMessages(flow);
+            flowWithoutConsumer(flow);
             return;
         }
         if (flow.hasLinkCredit()) {
             // The peer's delivery-count may lag behind the deliveries already sent (§2.6.7).
             int seen = flow.hasDeliveryCount() ? (int) flow.getDeliveryCount() : 0;
             long credit = Math.max(0, flow.getLinkCredit() + (seen - deliveryCount));
-            limit = begun - (current.isUnderWay() ? 1 : 0) + Math.min(credit, Integer.MAX_VALUE);
-            tellLimit();
-            giveBackSurplus();
+            limit = begun - (current.isInProgress() ? 1 : 0) + Math.min(credit, Integer.MAX_VALUE);
+            updateLimit();
+            requeueSurplus();
             sendIfPossible();
         }
-        boolean saysHow = flow.hasLinkCredit() || flow.hasDrain();
-        if (saysHow) {
+        boolean setsDrainMode = flow.hasLinkCredit() || flow.hasDrain();
+        if (setsDrainMode) {
             draining = flow.getDrain();
         }
-        if (draining && saysHow) {
+        if (draining && setsDrainMode) {
             drain();
         } else if (flow.getEcho()) {
-            tellCredit();
+            sendFlow();
         }
     }
 
     /** Merges two flow frames. Fields omitted from the later frame keep their earlier values. */
-    private static Flow joined(Flow earlier, Flow later) {
+    private static Flow merge(Flow earlier, Flow later) {
         boolean echo = earlier.getEcho() || later.getEcho();
         if (later.hasLinkCredit()) {
             return later.copy().setEcho(echo);
@@ -339,16 +339,16 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
     }
 
     /** Handles a flow on a link that was attached only to look up a subscription. */
-    private void withoutMessages(Flow flow) {
+    private void flowWithoutConsumer(Flow flow) {
         if (flow.getDrain() && flow.hasLinkCredit()) {
             int seen = flow.hasDeliveryCount() ? (int) flow.getDeliveryCount() : 0;
             session().sendFlow(handle(), seen + (int) flow.getLinkCredit(), 0, true);
         } else if (flow.getEcho()) {
-            tellCredit();
+            sendFlow();
         }
     }
 
-    private void tellCredit() {
+    private void sendFlow() {
         session().sendFlow(handle(), deliveryCount, credit(), draining);
     }
 
@@ -357,50 +357,50 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
     }
 
     private void drain() {
-        if (drainAsked) {
+        if (drainInFlight) {
             drainAgain = true;
             return;
         }
-        drainAsked = true;
+        drainInFlight = true;
         drainAgain = false;
-        consumer.drain(new Reply<>() {
+        consumer.drain(new Callback<>() {
             @Override
-            public void done(Void result) {
-                drainAnswered();
+            public void onSuccess(Void result) {
+                onDrained();
             }
 
             @Override
-            public void failed(BrokerError error) {
-                drainAnswered();
+            public void onFailure(BrokerError error) {
+                onDrained();
             }
         });
     }
 
-    private void drainAnswered() {
-        drainAsked = false;
+    private void onDrained() {
+        drainInFlight = false;
         if (!attached() || consumer == null) {
             return;
         }
         if (!draining) {
             // The peer cancelled the drain, so restore the credit that the queue has just discarded.
-            tellLimit();
+            updateLimit();
         } else if (drainAgain) {
             drain();
         } else {
-            drainedIfDone();
+            finishDrainIfDone();
         }
     }
 
     /** Requeues pending deliveries that exceed the peer's reduced credit (§2.6.7). */
-    private void giveBackSurplus() {
+    private void requeueSurplus() {
         int resumed = current.isResumed() ? 1 : 0;
-        long keep = (current.isUnderWay() ? 1 - resumed : 0) + Math.max(0, limit - begun - (resuming.size() - resumed));
+        long keep = (current.isInProgress() ? 1 - resumed : 0) + Math.max(0, limit - begun - (resuming.size() - resumed));
         long bytes = 0;
         while (pending.size() > keep && !pending.peekLast().settled()) {
             Delivery delivery = pending.pollLast();
             returned++;
             bytes += delivery.windowBytes();
-            giveBack(delivery);
+            requeue(delivery);
         }
         if (bytes > 0) {
             // These bytes were never buffered, so no flush would release them.
@@ -409,13 +409,13 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
     }
 
     /** Once all available messages are sent, consumes the remaining credit and notifies the peer (§2.6.7). */
-    private void drainedIfDone() {
-        if (!draining || drainAsked || !attached() || canBegin()) {
+    private void finishDrainIfDone() {
+        if (!draining || drainInFlight || !attached() || canBegin()) {
             return;
         }
         deliveryCount += credit();
         limit = begun;
-        tellCredit();
+        sendFlow();
         draining = false;
     }
 
@@ -424,7 +424,7 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
     @Override
     public void deliver(Delivery delivery) {
         if (!attached() && !pending()) {
-            giveBack(delivery);
+            requeue(delivery);
             return;
         }
         pending.add(delivery);
@@ -432,7 +432,7 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
     }
 
     /** Requeues an unsent delivery without marking it as redelivered. */
-    private void giveBack(Delivery delivery) {
+    private void requeue(Delivery delivery) {
         if (!delivery.settled()) {
             connection().settleLater(delivery, Outcome.RELEASED);
         }
@@ -442,7 +442,7 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
         if (waitsForOutput || waitsForWindow || !attached() || !canBegin()) {
             return;
         }
-        if (connection().output().isFree()) {
+        if (connection().output().canSendNow()) {
             if (sendSlice()) {
                 waitsForOutput = true;
                 connection().output().add(this);
@@ -454,7 +454,7 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
     }
 
     private boolean canBegin() {
-        return current.isUnderWay() || begun < limit && !(pending.isEmpty() && resuming.isEmpty());
+        return current.isInProgress() || begun < limit && !(pending.isEmpty() && resuming.isEmpty());
     }
 
     @Override
@@ -468,19 +468,19 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
                 session().block(this);
                 return false;
             }
-            if (!connection().output().hasRoom() || slice >= SLICE_BYTES) {
+            if (!connection().output().isWritable() || slice >= SLICE_BYTES) {
                 waitsForOutput = true;
                 return true;
             }
-            if (!current.isUnderWay() && resuming.isNextOver()) {
+            if (!current.isInProgress() && resuming.nextHasOutcome()) {
                 sendOutcome();
-            } else if (!current.isUnderWay() && resuming.isEmpty() && mostBytes != 0 && isTooLarge(pending.peek())) {
-                passOver(pending.poll());
+            } else if (!current.isInProgress() && resuming.isEmpty() && maxMessageBytes != 0 && isTooLarge(pending.peek())) {
+                skipOversized(pending.poll());
             } else {
                 slice += sendFrame();
             }
         }
-        drainedIfDone();
+        finishDrainIfDone();
         return false;
     }
 
@@ -488,27 +488,27 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
     private void sendOutcome() {
         begun++;
         deliveryCount++;
-        connection().write(session().channel(), resuming.takeOver().setHandle(handle()).setDeliveryId(
-                session().takeDeliveryId()));
+        connection().write(session().channel(), resuming.pollOutcome().setHandle(handle()).setDeliveryId(
+                session().nextDeliveryId()));
         session().frameSent();
     }
 
     private boolean isTooLarge(Delivery delivery) {
-        return Long.compareUnsigned(current.lengthOf(delivery), mostBytes) > 0;
+        return Long.compareUnsigned(current.lengthOf(delivery), maxMessageBytes) > 0;
     }
 
     /** Leaves a message that exceeds the receiver's max-message-size (§2.7.3) to other consumers. */
-    private void passOver(Delivery delivery) {
-        connection().log().line(LogEvent.MESSAGE_TOO_LARGE,
+    private void skipOversized(Delivery delivery) {
+        connection().log().log(LogEvent.MESSAGE_TOO_LARGE,
                 "Skipped a message in queue '{}': it exceeds max-message-size {} of link '{}'", delivery.queue(),
-                Long.toUnsignedString(mostBytes), name());
+                Long.toUnsignedString(maxMessageBytes), name());
         returned++;
         int bytes = delivery.windowBytes();
         if (!delivery.settled()) {
             connection().settleLater(delivery, Outcome.RELEASED_ELSEWHERE);
         }
         if (consumer != null) {
-            tellLimit();
+            updateLimit();
             consumer.written(bytes);
             if (draining) {
                 // The drain must include any message dispatched in place of this one.
@@ -519,60 +519,60 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
 
     /** Sends a frame of the first delivery; returns its size in bytes. */
     private int sendFrame() {
-        if (!current.isUnderWay()) {
+        if (!current.isInProgress()) {
             begin();
         }
         boolean resumed = current.isResumed();
         int length = current.writeFrame();
-        if (!current.isUnderWay()) {
+        if (!current.isInProgress()) {
             deliveryCount++;
             if (resumed) {
-                resuming.sent();
+                resuming.advance();
             } else {
                 pending.poll();
-                owe(current.windowBytes());
+                addUnflushed(current.windowBytes());
             }
         }
-        return length + FrameReader.HEAD_BYTES;
+        return length + Amqp10FrameReader.HEADER_BYTES;
     }
 
     private void begin() {
         boolean resumed = !resuming.isEmpty();
         Delivery delivery = resumed ? resuming.nextDelivery() : pending.peek();
         boolean settled = presettles || delivery.settled();
-        int id = session().takeDeliveryId();
+        int id = session().nextDeliveryId();
         long tag = resumed ? resuming.nextTag() : resuming.newTag(id);
         current.begin(delivery, id, tag, resumed, settled);
         begun++;
         if (!settled) {
-            session().sent().add(id, new Sent(this, id, tag, delivery));
+            session().sent().add(id, new OutgoingDelivery(this, id, tag, delivery));
         }
     }
 
-    private void owe(int bytes) {
-        if (owedBytes == 0) {
-            connection().owes(this);
+    private void addUnflushed(int bytes) {
+        if (unflushedBytes == 0) {
+            connection().releaseWindowOnFlush(this);
         }
-        owedBytes += bytes;
+        unflushedBytes += bytes;
     }
 
     @Override
-    public void giveBack() {
-        long bytes = owedBytes;
-        owedBytes = 0;
+    public void onOutputFlushed() {
+        long bytes = unflushedBytes;
+        unflushedBytes = 0;
         if (consumer != null && bytes > 0) {
             consumer.written(bytes);
         }
     }
 
     @Override
-    public void cancelled(String reason) {
+    public void onCancelled(String reason) {
         queueDeleted = true;
         ended(AmqpError.RESOURCE_DELETED, reason);
     }
 
     @Override
-    public void revoked(String reason) {
+    public void onAccessRevoked(String reason) {
         ended(AmqpError.UNAUTHORIZED_ACCESS, reason);
     }
 
@@ -586,19 +586,19 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
     }
 
     @Override
-    public void tooSlow(Cut cut) {
+    public void disconnectSlowConsumer(DisconnectScope scope) {
         if (pending()) {
             refuse(AmqpError.RESOURCE_LIMIT_EXCEEDED, TOO_SLOW);
         } else if (attached()) {
-            wasCut = true;
-            connection().transactions().doom(this);
+            disconnectedAsSlow = true;
+            connection().transactions().setRollbackOnly(this);
             detach(new ErrorCondition(AmqpError.RESOURCE_LIMIT_EXCEEDED, TOO_SLOW));
         }
     }
 
     /** If true, the link's deliveries can no longer be acknowledged in a transaction. */
-    boolean isCut() {
-        return wasCut;
+    boolean isDisconnectedAsSlow() {
+        return disconnectedAsSlow;
     }
 
     @Override
@@ -607,12 +607,12 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
     }
 
     @Override
-    public void creditWanted() {
+    public void onCreditNeeded() {
         throw new IllegalStateException("AMQP 1.0 links do not use shared consumer credit");
     }
 
     @Override
-    public void creditReturned(int messages) {
+    public void onCreditReturned(int messages) {
         throw new IllegalStateException("AMQP 1.0 links do not use shared consumer credit");
     }
 
@@ -620,134 +620,134 @@ final class ConsumerLink extends Link implements ConsumerSink, WindowOwner, Outp
 
     @Override
     void beforeDetach() {
-        if (current.isUnderWay() && session().isOpen()) {
+        if (current.isInProgress() && session().isOpen()) {
             current.abort();
         }
     }
 
     @Override
-    void release(LinkEnd end, boolean orderly) {
-        ends = end;
+    void release(LinkEndCause end, boolean orderly) {
+        endCause = end;
         orderlyEnd = orderly;
         connection().output().remove(this);
         session().unblock(this);
-        if (!asking) {
+        if (!resolving) {
             cancel();
         }
     }
 
     private void cancel() {
         if (consumer == null) {
-            giveBackAll();
-            leaveNode();
+            releaseDeliveries();
+            releaseTerminus();
             return;
         }
         // Cancel first, so that requeued messages are not dispatched to this consumer again.
-        consumer.cancel(new Reply<>() {
+        consumer.cancel(new Callback<>() {
             @Override
-            public void done(Void result) {
-                giveBackAll();
-                leaveNode();
+            public void onSuccess(Void result) {
+                releaseDeliveries();
+                releaseTerminus();
             }
 
             @Override
-            public void failed(BrokerError error) {
-                giveBackAll();
-                leaveNode();
+            public void onFailure(BrokerError error) {
+                releaseDeliveries();
+                releaseTerminus();
             }
         });
     }
 
     /** Returns whether unsettled deliveries are retained for a link that reattaches under this name. */
-    private boolean keeps() {
-        return claims()
-                && (ends == LinkEnd.DETACHED || ends == LinkEnd.SESSION_ENDED || ends == LinkEnd.FAILED && isStolen());
+    private boolean retainsUnsettled() {
+        return hasClaim()
+                && (endCause == LinkEndCause.DETACHED || endCause == LinkEndCause.SESSION_ENDED || endCause == LinkEndCause.FAILED && isStolen());
     }
 
-    private void giveBackAll() {
-        if (wasCut) {
-            connection().transactions().takeBack(this);
+    private void releaseDeliveries() {
+        if (disconnectedAsSlow) {
+            connection().transactions().revoke(this);
         }
         if (current.isResumed()) {
-            resuming.sent(); // already in the session's unsettled map
+            resuming.advance(); // already in the session's unsettled map
             current.stop();
         }
-        boolean partly = current.isUnderWay();
+        boolean partly = current.isInProgress();
         current.stop();
-        if (partly && keeps() && session().sent().get(current.id()) != null) {
+        if (partly && retainsUnsettled() && session().sent().get(current.id()) != null) {
             pending.poll(); // already in the session's unsettled map
             partly = false;
         }
         while (!pending.isEmpty()) {
             Delivery delivery = pending.poll();
             // The receiver may already have settled a partly sent delivery, or added it to a transaction.
-            Sent started = partly && !current.isSettled() ? session().sent().get(current.id()) : null;
+            OutgoingDelivery started = partly && !current.isSettled() ? session().sent().get(current.id()) : null;
             if (!partly) {
-                giveBack(delivery);
-            } else if (started != null && !started.isBound()) {
-                forget(current.id());
+                requeue(delivery);
+            } else if (started != null && !started.isOutcomePending()) {
+                removeUnsettled(current.id());
                 connection().settleLater(delivery, Outcome.RETURNED);
             }
             partly = false;
         }
-        List<KeptLink.Sent> left = new ArrayList<>();
+        List<SuspendedLinkState.Outgoing> retained = new ArrayList<>();
         session().sent().forEach(sent -> {
-            if (sent.link() == this && !sent.isBound()) {
-                forget(sent.id());
-                if (keeps() && left.size() < LinkRegistry.MOST_DELIVERIES_OF_LINK) {
-                    left.add(kept(sent));
+            if (sent.link() == this && !sent.isOutcomePending()) {
+                removeUnsettled(sent.id());
+                if (retainsUnsettled() && retained.size() < ResumableLinkRegistry.MAX_DELIVERIES_PER_LINK) {
+                    retained.add(suspend(sent));
                 } else {
                     connection().settleLater(
-                            sent.delivery(), outcomes.atEnd(node.answer().getExpiryPolicy(), ends, orderlyEnd));
+                            sent.delivery(), outcomes.outcomeAtLinkEnd(node.response().getExpiryPolicy(), endCause, orderlyEnd));
                 }
             }
         });
-        resuming.end(keeps(), left);
-        if (!left.isEmpty()) {
-            kept = new KeptLink(List.of(), left, resuming.epoch(), Keeping.seconds(peersAttach.getSource()));
+        resuming.end(retainsUnsettled(), retained);
+        if (!retained.isEmpty()) {
+            suspended = new SuspendedLinkState(List.of(), retained, resuming.epoch(), LinkRetention.seconds(remoteAttach.getSource()));
         }
     }
 
     /** Also records the revocation if the broker detached the link, since the receiver may not know yet. */
-    private void forget(int deliveryId) {
+    private void removeUnsettled(int deliveryId) {
         session().sent().remove(deliveryId);
-        if (wasCut) {
-            session().tookBack(deliveryId, Transactions.CUT);
-        } else if (ends == LinkEnd.FAILED && !queueDeleted) {
-            session().tookBack(deliveryId, Transactions.ENDED);
+        if (disconnectedAsSlow) {
+            session().onRevoked(deliveryId, Amqp10TransactionRegistry.SLOW_CONSUMER);
+        } else if (endCause == LinkEndCause.FAILED && !queueDeleted) {
+            session().onRevoked(deliveryId, Amqp10TransactionRegistry.LINK_DETACHED);
         }
     }
 
-    private KeptLink.Sent kept(Sent sent) {
-        return sent.delivery() instanceof MovedDelivery moved
-                ? new KeptLink.Sent(sent.tag(), moved.delivery(), moved.loop(), orderlyEnd)
-                : new KeptLink.Sent(sent.tag(), sent.delivery(), connection().loop(), orderlyEnd);
+    private SuspendedLinkState.Outgoing suspend(OutgoingDelivery sent) {
+        return sent.delivery() instanceof CrossConnectionDelivery moved
+                ? new SuspendedLinkState.Outgoing(sent.tag(), moved.delivery(), moved.loop(), orderlyEnd)
+                : new SuspendedLinkState.Outgoing(sent.tag(), sent.delivery(), connection().loop(), orderlyEnd);
     }
 
-    private void leaveNode() {
-        if (kept != null && ends == LinkEnd.CLOSED) {
+    private void releaseTerminus() {
+        if (suspended != null && endCause == LinkEndCause.CLOSED) {
             // The link was closed before it restored the inherited state.
-            kept.drop(connection().loop());
-            kept = null;
+            suspended.discard(connection().loop());
+            suspended = null;
         }
-        letGo(kept);
-        if (node != null && node.tenure() == SourceNode.Tenure.LOOKED_UP && ends == LinkEnd.CLOSED) {
-            connection().forgetKept(this);
+        releaseClaim(suspended);
+        if (node != null && node.lifetime() == ResolvedSource.QueueLifetime.LOOKED_UP && endCause == LinkEndCause.CLOSED) {
+            connection().discardSuspended(this);
         }
         if (node == null) {
-            released();
+            onReleased();
             return;
         }
-        SourceNode left = node;
+        ResolvedSource source = node;
         node = null;
-        if (ends == LinkEnd.DETACHED && left.endsWithSession()) {
-            connection().leftTermini().leave(
-                    this, left.answer().getExpiryPolicy(), (how, done) -> end(left, how, done));
+        if (endCause == LinkEndCause.DETACHED && source.endsWithSession()) {
+            connection().detachedTermini().add(
+                    this, source.response().getExpiryPolicy(), (cause, done) -> end(source, cause, done));
         }
-        end(left, ends, this::released);
+        end(source, endCause, this::onReleased);
     }
 
-    private void end(SourceNode ended, LinkEnd how, Runnable done) {
-        connection().termini().ended(ended, how, whenLeft(done));
+    private void end(ResolvedSource ended, LinkEndCause cause, Runnable done) {
+        connection().termini().onLinkEnded(ended, cause, cleanupCallback(done));
     }
 }

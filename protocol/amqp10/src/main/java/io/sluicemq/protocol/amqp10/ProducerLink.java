@@ -1,25 +1,25 @@
 package io.sluicemq.protocol.amqp10;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Client;
-import io.sluicemq.api.ClientDetails;
-import io.sluicemq.api.Hold;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.ConnectionDetails;
+import io.sluicemq.api.BlockedReason;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.Producer;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.protocol.amqp10.codec.AmqpFault;
-import io.sluicemq.protocol.amqp10.message.IncomingMessage;
-import io.sluicemq.protocol.amqp10.message.MessageAssembly;
-import io.sluicemq.protocol.amqp10.message.MessageFault;
-import io.sluicemq.protocol.amqp10.terminus.Answer;
-import io.sluicemq.protocol.amqp10.terminus.Destination;
-import io.sluicemq.protocol.amqp10.terminus.Keeping;
-import io.sluicemq.protocol.amqp10.terminus.LinkEnd;
-import io.sluicemq.protocol.amqp10.terminus.NodeKind;
-import io.sluicemq.protocol.amqp10.terminus.Relay;
-import io.sluicemq.protocol.amqp10.terminus.TargetNode;
-import io.sluicemq.protocol.amqp10.terminus.TerminusError;
+import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
+import io.sluicemq.protocol.amqp10.message.Amqp10MessageParser;
+import io.sluicemq.protocol.amqp10.message.TransferAssembler;
+import io.sluicemq.protocol.amqp10.message.MalformedMessageException;
+import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
+import io.sluicemq.protocol.amqp10.terminus.PublishDestination;
+import io.sluicemq.protocol.amqp10.terminus.LinkRetention;
+import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
+import io.sluicemq.protocol.amqp10.terminus.DestinationKind;
+import io.sluicemq.protocol.amqp10.terminus.AnonymousRelay;
+import io.sluicemq.protocol.amqp10.terminus.ResolvedTarget;
+import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.HashSet;
@@ -51,36 +51,36 @@ import org.apache.qpid.protonj2.types.transport.Transfer;
  * transfer until settlement, an unsettled delivery is tracked by the session and its tag is in use.
  */
 @LoopOwned
-final class ProducerLink extends Link {
+final class ProducerLink extends Amqp10Link {
 
     private static final Symbol DELAYED_DELIVERY = Symbol.valueOf("DELAYED_DELIVERY");
 
     /** Credit stops when this many windows of deliveries are unsettled. */
-    private static final int MOST_UNSETTLED_WINDOWS = 16;
+    private static final int MAX_UNSETTLED_WINDOWS = 16;
 
-    private final Attach peersAttach;
+    private final Attach remoteAttach;
     private final boolean settlesSecond;
-    private final ProducerCredit credit;
+    private final ProducerLinkCredit credit;
     /** Tags of unsettled deliveries, which must be unique (§2.6.12). */
     private final Set<ByteBuffer> tags = new HashSet<>();
 
-    private final ReceivedBefore before = new ReceivedBefore(this);
-    private TargetNode node;
-    private Partial partial;
+    private final IncomingResumeState resumeState = new IncomingResumeState(this);
+    private ResolvedTarget node;
+    private PartialDelivery partial;
     /** The payload of {@link #partial}. */
-    private MessageAssembly assembly;
+    private TransferAssembler assembly;
     /** Null unless {@link #assembly} is a large message. */
-    private MemoryTurn turn;
-    private boolean asking;
+    private LargeTransferReservation reservation;
+    private boolean resolving;
     private boolean echoDue;
-    private LinkEnd ends;
-    private long arrivedMessages;
+    private LinkEndCause endCause;
+    private long receivedMessages;
 
-    ProducerLink(AmqpSession session, Attach attach, int handle) {
+    ProducerLink(Amqp10Session session, Attach attach, int handle) {
         super(session, attach, handle);
-        this.peersAttach = attach;
+        this.remoteAttach = attach;
         this.settlesSecond = attach.getReceiverSettleMode() == ReceiverSettleMode.SECOND;
-        this.credit = new ProducerCredit(this, (int) attach.getInitialDeliveryCount());
+        this.credit = new ProducerLinkCredit(this, (int) attach.getInitialDeliveryCount());
     }
 
     @Override
@@ -89,23 +89,23 @@ final class ProducerLink extends Link {
     }
 
     @Override
-    String roleInWords() {
+    String roleName() {
         return "producer";
     }
 
     @Override
-    String addressInWords() {
-        if (!(node instanceof TargetNode.Fixed fixed)) {
+    String address() {
+        if (!(node instanceof ResolvedTarget.Fixed fixed)) {
             return "";
         }
-        Destination to = fixed.destination();
+        PublishDestination to = fixed.destination();
         String key = to.routingKey() == null ? "" : to.routingKey();
         return to.exchange().isEmpty() ? key : key.isEmpty() ? to.exchange() : to.exchange() + "/" + key;
     }
 
     @Override
-    long creditLeft() {
-        return credit.left();
+    long remainingCredit() {
+        return credit.remaining();
     }
 
     Producer producer() {
@@ -113,168 +113,168 @@ final class ProducerLink extends Link {
     }
 
     /** Returns the publish target, or null for the anonymous relay. */
-    ClientDetails.Target target() {
-        if (!(node instanceof TargetNode.Fixed fixed)) {
+    ConnectionDetails.Target target() {
+        if (!(node instanceof ResolvedTarget.Fixed fixed)) {
             return null;
         }
-        Destination to = fixed.destination();
+        PublishDestination to = fixed.destination();
         String key = to.exchange().isEmpty() && to.routingKey() != null ? to.routingKey() : "";
-        return new ClientDetails.Target(producer().description(), to.exchange(), key, arrivedMessages);
+        return new ConnectionDetails.Target(producer().description(), to.exchange(), key, receivedMessages);
     }
 
     /** Describes why the producer is blocked; empty if it is not. */
-    String waitsFor() {
-        Hold hold = credit.producer().latestHold();
-        if (hold != null) {
-            return "capacity in '" + hold.address() + "' (" + hold.limit() + ")";
+    String blockedOn() {
+        BlockedReason reason = credit.producer().blockedReason();
+        if (reason != null) {
+            return "capacity in '" + reason.address() + "' (" + reason.limit() + ")";
         }
-        return credit.isAsking() ? "credit for '" + addressInWords() + "'" : "";
+        return credit.isWaiting() ? "credit for '" + address() + "'" : "";
     }
 
     // ---- attach
 
     @Override
     void open() {
-        if (!(peersAttach.<Terminus>getTarget() instanceof Target wanted)) {
+        if (!(remoteAttach.<Terminus>getTarget() instanceof Target requested)) {
             refuse(AmqpError.INVALID_FIELD, "sender attach has no target");
             return;
         }
-        asking = true;
-        if (Keeping.seconds(wanted) != 0) {
+        resolving = true;
+        if (LinkRetention.seconds(requested) != 0) {
             claim();
         } else {
-            findTarget(wanted);
+            findTarget(requested);
         }
     }
 
     @Override
-    void claimed(KeptLink left) {
-        before.take(left);
+    void onClaimGranted(SuspendedLinkState state) {
+        resumeState.restore(state);
         if (pending()) {
-            findTarget(peersAttach.<Target>getTarget());
+            findTarget(remoteAttach.<Target>getTarget());
         } else {
-            asking = false;
-            leaveNode();
+            resolving = false;
+            releaseTerminus();
         }
     }
 
     @Override
-    void claimFailed() {
-        asking = false;
-        leaveNode();
+    void onClaimFailed() {
+        resolving = false;
+        releaseTerminus();
     }
 
-    private void findTarget(Target wanted) {
-        connection().termini().target(name(), wanted, new Answer<>() {
+    private void findTarget(Target requested) {
+        connection().termini().target(name(), requested, new TerminusCallback<>() {
             @Override
-            public void done(TargetNode found) {
-                asking = false;
+            public void onSuccess(ResolvedTarget found) {
+                resolving = false;
                 node = found;
                 if (pending()) {
                     attach();
                 } else {
-                    leaveNode();
+                    releaseTerminus();
                 }
             }
 
             @Override
-            public void refused(TerminusError error) {
-                asking = false;
+            public void onFailure(Amqp10Error error) {
+                resolving = false;
                 if (pending()) {
                     refuse(error.condition(), error.description());
                 } else {
-                    leaveNode();
+                    releaseTerminus();
                 }
             }
         });
     }
 
-    private Attach answer() {
+    private Attach attachResponse() {
         return new Attach()
                 .setRole(Role.RECEIVER)
-                .setSenderSettleMode(peersAttach.getSenderSettleMode())
+                .setSenderSettleMode(remoteAttach.getSenderSettleMode())
                 .setReceiverSettleMode(settlesSecond ? ReceiverSettleMode.SECOND : ReceiverSettleMode.FIRST)
-                .setSource(peersAttach.getSource());
+                .setSource(remoteAttach.getSource());
     }
 
     @Override
     Attach refusal() {
-        return answer();
+        return attachResponse();
     }
 
     private void attach() {
-        Attach answer = answer();
-        tags.addAll(before.tell(answer, peersAttach.getUnsettled(), settlesSecond));
-        attach(answer
-                .setTarget(node.answer())
+        Attach response = attachResponse();
+        tags.addAll(resumeState.addUnsettledMap(response, remoteAttach.getUnsettled(), settlesSecond));
+        attach(response
+                .setTarget(node.response())
                 .setMaxMessageSize(UnsignedLong.valueOf(
                         Math.min(connection().options().maxMessageBytes(), connection().client().maxMessageBytes())))
                 .setOfferedCapabilities(DELAYED_DELIVERY));
         if (!attached()) {
             return;
         }
-        if (node instanceof TargetNode.Fixed fixed && fixed.destination().routingKey() != null) {
-            credit.openLine(fixed.destination());
+        if (node instanceof ResolvedTarget.Fixed fixed && fixed.destination().routingKey() != null) {
+            credit.open(fixed.destination());
         }
-        connection().leftTermini().takenUp(this);
-        regulateCredit();
+        connection().detachedTermini().onReattached(this);
+        replenishCredit();
         if (echoDue && credit.isZero()) {
-            credit.tell();
+            credit.sendFlow();
         }
     }
 
     @Override
-    void keptOutcome(KeptLink.Arrived arrived, DeliveryState outcome) {
-        if (hasLetGo()) {
-            passOn(arrived, outcome);
+    void onSuspendedOutcome(SuspendedLinkState.Incoming arrived, DeliveryState outcome) {
+        if (isClaimReleased()) {
+            forwardOutcome(arrived, outcome);
             return;
         }
-        Received received = before.outcome(arrived, outcome);
+        IncomingDelivery received = resumeState.outcome(arrived, outcome);
         if (received != null) {
             finish(received, outcome instanceof Accepted ? null : outcome);
         }
     }
 
     /** Handles a resumed delivery. Unknown deliveries are ignored (§2.7.5, resume). */
-    private void resumed(Partial resumed) {
+    private void resumed(PartialDelivery resumed) {
         credit.spend();
-        credit.forgo();
-        Received received = before.resumed(resumed.tag);
+        credit.releaseUnused();
+        IncomingDelivery received = resumeState.resume(resumed.tag);
         if (received != null) {
             if (resumed.settled) {
                 tags.remove(resumed.tag);
-                received.over();
+                received.markSettled();
             } else {
-                received.resumed(this, resumed.id);
+                received.resume(this, resumed.id);
                 session().received().add(resumed.id, received);
                 if (received.outcome() != null) {
                     finish(received, received.outcome() instanceof Accepted ? null : received.outcome());
                 }
             }
         }
-        regulateCredit();
+        replenishCredit();
     }
 
     // ---- credit
 
     @Override
-    void regulateCredit() {
-        credit.regulate();
+    void replenishCredit() {
+        credit.replenish();
     }
 
-    boolean takesMore() {
+    boolean canGrantCredit() {
         return attached() && !tooManyUnsettled();
     }
 
     private boolean tooManyUnsettled() {
-        return tags.size() >= MOST_UNSETTLED_WINDOWS * connection().options().windowMessages();
+        return tags.size() >= MAX_UNSETTLED_WINDOWS * connection().options().windowMessages();
     }
 
     @Override
     void flow(Flow flow) {
         if (flow.getEcho()) {
             if (attached()) {
-                credit.tell();
+                credit.sendFlow();
             } else {
                 echoDue = true;
             }
@@ -283,45 +283,45 @@ final class ProducerLink extends Link {
 
     // ---- transfers
 
-    void transfer(Transfer transfer, byte[] bytes, int at, int length) throws AmqpFault {
+    void transfer(Transfer transfer, byte[] bytes, int at, int length) throws Amqp10Exception {
         if (partial == null) {
-            session().began(transfer);
-            if (!credit.isLeft()) {
-                throw AmqpFault.link(LinkError.TRANSFER_LIMIT_EXCEEDED, "transfer received without link credit");
+            session().onDeliveryStarted(transfer);
+            if (!credit.permitsDelivery()) {
+                throw Amqp10Exception.link(LinkError.TRANSFER_LIMIT_EXCEEDED, "transfer received without link credit");
             }
-            ByteBuffer tag = Partial.tag(transfer);
+            ByteBuffer tag = PartialDelivery.tag(transfer);
             if (transfer.getResume()) {
                 resume(transfer, tag);
                 return;
             }
             if (tags.contains(tag)) {
-                throw AmqpFault.link(AmqpError.NOT_ALLOWED, "delivery-tag is in use by an unsettled delivery");
+                throw Amqp10Exception.link(AmqpError.NOT_ALLOWED, "delivery-tag is in use by an unsettled delivery");
             }
             if (!transfer.getMore() && !transfer.getAborted()) {
                 checkSize(length);
                 complete(
-                        enter(transfer, tag), (int) transfer.getMessageFormat(), transfer.getState(), null, bytes, at,
+                        track(transfer, tag), (int) transfer.getMessageFormat(), transfer.getState(), null, bytes, at,
                         length);
                 return;
             }
-            partial = new Partial(transfer, tag);
-            partial.received = enter(transfer, tag);
-            assembly = new MessageAssembly();
+            partial = new PartialDelivery(transfer, tag);
+            partial.received = track(transfer, tag);
+            assembly = new TransferAssembler();
         } else {
             partial.checkContinuation(transfer);
         }
         if (transfer.getAborted()) {
             dropPartial();
             credit.spendOnAborted();
-            regulateCredit();
+            replenishCredit();
             return;
         }
         partial.settled |= settles(transfer);
         if (partial.resumes) {
             if (!transfer.getMore()) {
-                Partial whole = partial;
+                PartialDelivery assembled = partial;
                 partial = null;
-                resumed(whole);
+                resumed(assembled);
             }
             return;
         }
@@ -330,43 +330,43 @@ final class ProducerLink extends Link {
         }
         checkSize((long) assembly.length() + length);
         int grown = assembly.add(bytes, at, length, connection().options().maxMessageBytes());
-        if (turn != null) {
-            turn.grown(grown);
+        if (reservation != null) {
+            reservation.onGrown(grown);
         } else {
-            connection().holdsPartial(grown);
+            connection().addPartialBytes(grown);
             if (connection().largeMessages().isLarge(assembly.length(), assembly.announcedBytes())) {
-                turn = connection().largeMessages().turn(this, assembly);
-                turn.ask();
+                reservation = connection().largeMessages().newReservation(this, assembly);
+                reservation.request();
             }
         }
         if (partial == null) {
             return; // the reservation failed and detached the link
         }
         if (!transfer.getMore()) {
-            Partial whole = partial;
-            MessageAssembly payload = assembly;
-            MemoryTurn ofLarge = turn;
-            if (ofLarge == null) {
-                connection().holdsPartial(-payload.heldBytes());
+            PartialDelivery assembled = partial;
+            TransferAssembler payload = assembly;
+            LargeTransferReservation reserved = reservation;
+            if (reserved == null) {
+                connection().addPartialBytes(-payload.allocatedBytes());
             }
-            turn = null;
+            reservation = null;
             partial = null;
             assembly = null;
-            complete(stillOwed(whole), whole.format, whole.state, payload, bytes, at, length);
+            complete(stillUnsettled(assembled), assembled.format, assembled.state, payload, bytes, at, length);
             connection().reader().clear();
-            if (ofLarge != null) {
-                ofLarge.end();
+            if (reserved != null) {
+                reserved.release();
             }
         }
     }
 
     /** Returns the state of the partly received delivery, or null. */
-    DeliveryState arrivingState() {
+    DeliveryState partialState() {
         return partial == null ? null : partial.state;
     }
 
     private void resume(Transfer transfer, ByteBuffer tag) {
-        Partial resumes = new Partial(transfer, tag);
+        PartialDelivery resumes = new PartialDelivery(transfer, tag);
         resumes.resumes = true;
         resumes.settled = settles(transfer) || transfer.getAborted();
         if (transfer.getMore() && !transfer.getAborted()) {
@@ -377,64 +377,64 @@ final class ProducerLink extends Link {
     }
 
     /** Starts tracking a delivery; returns null if it is pre-settled. */
-    private Received enter(Transfer first, ByteBuffer tag) {
+    private IncomingDelivery track(Transfer first, ByteBuffer tag) {
         if (settles(first)) {
             return null;
         }
-        Received received = new Received(this, (int) first.getDeliveryId(), tag, settlesSecond(first));
+        IncomingDelivery received = new IncomingDelivery(this, (int) first.getDeliveryId(), tag, settlesSecond(first));
         tags.add(tag);
         session().received().add(received.id(), received);
         return received;
     }
 
     /** Returns null if the peer settled the delivery while sending it. */
-    private Received stillOwed(Partial whole) {
-        if (whole.received == null || whole.received.isOver()) {
+    private IncomingDelivery stillUnsettled(PartialDelivery assembled) {
+        if (assembled.received == null || assembled.received.isSettled()) {
             return null;
         }
-        if (whole.settled) {
-            forget(whole.received);
+        if (assembled.settled) {
+            removeUnsettled(assembled.received);
             return null;
         }
-        return whole.received;
+        return assembled.received;
     }
 
     private boolean settles(Transfer transfer) {
-        return transfer.getSettled() || peersAttach.getSenderSettleMode() == SenderSettleMode.SETTLED;
+        return transfer.getSettled() || remoteAttach.getSenderSettleMode() == SenderSettleMode.SETTLED;
     }
 
     private boolean settlesSecond(Transfer transfer) {
         return settlesSecond && transfer.getRcvSettleMode() != ReceiverSettleMode.FIRST;
     }
 
-    private void checkSize(long bytes) throws AmqpFault {
-        long most = connection().options().maxMessageBytes();
-        if (bytes > most) {
-            throw tooLarge(most);
+    private void checkSize(long bytes) throws Amqp10Exception {
+        long max = connection().options().maxMessageBytes();
+        if (bytes > max) {
+            throw tooLarge(max);
         }
-        long mostOfClient = connection().client().maxMessageBytes();
-        if (bytes > mostOfClient) {
-            connection().client().tooLarge();
-            throw tooLarge(mostOfClient);
+        long userMax = connection().client().maxMessageBytes();
+        if (bytes > userMax) {
+            connection().client().onMessageTooLarge();
+            throw tooLarge(userMax);
         }
     }
 
-    private static AmqpFault tooLarge(long most) {
-        return AmqpFault.link(LinkError.MESSAGE_SIZE_EXCEEDED, "message exceeds the size limit of " + most + " bytes");
+    private static Amqp10Exception tooLarge(long max) {
+        return Amqp10Exception.link(LinkError.MESSAGE_SIZE_EXCEEDED, "message exceeds the size limit of " + max + " bytes");
     }
 
     private void dropPartial() {
-        if (turn != null) {
-            turn.end();
-            turn = null;
+        if (reservation != null) {
+            reservation.release();
+            reservation = null;
         } else if (assembly != null) {
-            connection().holdsPartial(-assembly.heldBytes());
+            connection().addPartialBytes(-assembly.allocatedBytes());
         }
-        Received owed = partial == null ? null : partial.received;
+        IncomingDelivery unsettled = partial == null ? null : partial.received;
         partial = null;
         assembly = null;
-        if (owed != null && !owed.isOver()) {
-            forget(owed);
+        if (unsettled != null && !unsettled.isSettled()) {
+            removeUnsettled(unsettled);
         }
     }
 
@@ -446,55 +446,55 @@ final class ProducerLink extends Link {
      * @param payload null if the entire message is in {@code bytes}
      */
     private void complete(
-            Received received, int format, DeliveryState state, MessageAssembly payload, byte[] bytes, int at,
+            IncomingDelivery received, int format, DeliveryState state, TransferAssembler payload, byte[] bytes, int at,
             int length) {
         credit.spend();
-        arrivedMessages++;
-        Transactions.Transaction transaction = null;
+        receivedMessages++;
+        Amqp10TransactionRegistry.Transaction transaction = null;
         if (state instanceof TransactionalState transactional) {
             transaction = connection().transactions().find(transactional.getTxnId());
             if (transaction == null) {
                 if (received != null) {
-                    forget(received);
+                    removeUnsettled(received);
                 }
-                detach(AmqpFault.link(Transactions.UNKNOWN_ID, "transfer refers to an unknown transaction"));
+                detach(Amqp10Exception.link(Amqp10TransactionRegistry.UNKNOWN_ID, "transfer refers to an unknown transaction"));
                 return;
             }
         }
-        if (format != Partial.AMQP_MESSAGE) {
-            refuseUnpublished(received, transaction, AmqpError.NOT_IMPLEMENTED, Partial.unknown(format));
+        if (format != PartialDelivery.AMQP_MESSAGE) {
+            rejectUnpublished(received, transaction, AmqpError.NOT_IMPLEMENTED, PartialDelivery.unsupportedFormat(format));
             return;
         }
-        IncomingMessage message = connection().reader();
+        Amqp10MessageParser message = connection().reader();
         try {
             if (payload == null) {
                 message.read(bytes, at, length);
             } else {
                 payload.read(message);
             }
-        } catch (MessageFault e) {
-            refuseUnpublished(received, transaction, AmqpError.DECODE_ERROR, e.getMessage());
+        } catch (MalformedMessageException e) {
+            rejectUnpublished(received, transaction, AmqpError.DECODE_ERROR, e.getMessage());
             return;
         }
         byte[] userId = message.userId();
         if (userId != null && !connection().user().anonymous()
                 && !new String(userId, StandardCharsets.UTF_8).equals(connection().user().name())) {
-            refuseUnpublished(
+            rejectUnpublished(
                     received, transaction, AmqpError.UNAUTHORIZED_ACCESS,
                     "message user-id does not match the authenticated user");
             return;
         }
         switch (node) {
-            case TargetNode.Fixed fixed -> route(
+            case ResolvedTarget.Fixed fixed -> route(
                     received, message, fixed.destination(), null, transaction, false);
-            case Relay relay -> relay(received, message, relay, transaction);
+            case AnonymousRelay relay -> relay(received, message, relay, transaction);
         }
     }
 
-    private void relay(Received received, IncomingMessage message, Relay relay, Transactions.Transaction transaction) {
+    private void relay(IncomingDelivery received, Amqp10MessageParser message, AnonymousRelay relay, Amqp10TransactionRegistry.Transaction transaction) {
         String to = message.to();
-        NodeKind kind = NodeKind.ofAnnotation(message.jmsDestination());
-        Destination known = to == null ? null : relay.known(to, kind);
+        DestinationKind kind = DestinationKind.ofAnnotation(message.jmsDestination());
+        PublishDestination known = to == null ? null : relay.cached(to, kind);
         if (known != null) {
             route(received, message, known, to, transaction, false);
         } else {
@@ -502,66 +502,66 @@ final class ProducerLink extends Link {
         }
     }
 
-    /** @param again whether this is a retry because the cached destination no longer exists */
+    /** @param retried whether this is a retry because the cached destination no longer exists */
     private void lookUp(
-            Received received, IncomingMessage message, Relay relay, Transactions.Transaction transaction,
-            boolean again) {
+            IncomingDelivery received, Amqp10MessageParser message, AnonymousRelay relay, Amqp10TransactionRegistry.Transaction transaction,
+            boolean retried) {
         String to = message.to();
-        NodeKind kind = NodeKind.ofAnnotation(message.jmsDestination());
-        IncomingMessage kept;
+        DestinationKind kind = DestinationKind.ofAnnotation(message.jmsDestination());
+        Amqp10MessageParser copy;
         try {
             // The next frame overwrites the parser's buffer.
-            kept = message.copy();
-        } catch (MessageFault e) {
+            copy = message.copy();
+        } catch (MalformedMessageException e) {
             throw new IllegalStateException("failed to parse the copy of a valid message", e);
         }
-        int heldBytes = kept.sizeBytes();
-        credit.lookedUp(heldBytes);
+        int heldBytes = copy.sizeBytes();
+        credit.addResolvingBytes(heldBytes);
         if (transaction != null) {
-            transaction.expect();
+            transaction.onLookupStarted();
         }
-        relay.resolve(to, kind, new Answer<>() {
+        relay.resolve(to, kind, new TerminusCallback<>() {
             @Override
-            public void done(Destination destination) {
-                credit.lookedUp(-heldBytes);
+            public void onSuccess(PublishDestination destination) {
+                credit.addResolvingBytes(-heldBytes);
                 // Publish even if the link has since detached, because the message arrived first.
-                if (transaction != null && transaction.isOver()) {
+                if (transaction != null && transaction.isDischarged()) {
                     if (received != null) {
                         finish(received, transaction.accepted());
                     }
                 } else if (connection().running()) {
-                    route(received, kept, destination, to, transaction, again);
+                    route(received, copy, destination, to, transaction, retried);
                 }
                 if (transaction != null) {
-                    transaction.arrived();
+                    transaction.onLookupFinished();
                 }
             }
 
             @Override
-            public void refused(TerminusError error) {
-                credit.lookedUp(-heldBytes);
-                refuseUnpublished(received, transaction, error.condition(), error.description());
+            public void onFailure(Amqp10Error error) {
+                credit.addResolvingBytes(-heldBytes);
+                rejectUnpublished(received, transaction, error.condition(), error.description());
                 if (transaction != null) {
-                    transaction.arrived();
+                    transaction.onLookupFinished();
                 }
             }
         });
         // Like a publish, a lookup adds load to other event loops.
-        connection().published();
-        regulateCredit();
+        connection().onPublished();
+        replenishCredit();
     }
 
-    /** @param again whether the relay has already retried the address lookup */
+    /** @param retried whether the relay has already retried the address lookup */
     private void route(
-            Received received, IncomingMessage incoming, Destination to, String address,
-            Transactions.Transaction transaction, boolean again) {
+            IncomingDelivery received, Amqp10MessageParser incoming, PublishDestination to, String address,
+            Amqp10TransactionRegistry.Transaction transaction, boolean retried) {
         String key = to.keyOf(incoming.subject());
         if (key == null) {
-            refuseUnpublished(
+            rejectUnpublished(
                     received, transaction, AmqpError.INVALID_FIELD, "message subject is too long for a routing key");
             return;
         }
-        Client client = connection().client();
+        BrokerSession client = connection().client();
         Message message =
                 incoming.toMessage(to.exchange(), key, client, connection().loop().currentTimeMillis());
         credit.estimate(message.sizeBytes());
@@ -571,66 +571,66 @@ final class ProducerLink extends Link {
         } else {
             reached = client.publish(message, received, credit.producer());
         }
-        connection().published();
-        if (reached > 0 || to.unreached() == Destination.Unreached.ACCEPTED && reached == 0) {
+        connection().onPublished();
+        if (reached > 0 || to.unroutable() == PublishDestination.UnroutableOutcome.ACCEPTED && reached == 0) {
             if (transaction != null && received != null) {
                 finish(received, transaction.accepted());
             } else if (received != null) {
-                received.handedOut();
+                received.seal();
             }
-        } else if (reached == 0 && to.unreached() == Destination.Unreached.RELEASED) {
+        } else if (reached == 0 && to.unroutable() == PublishDestination.UnroutableOutcome.RELEASED) {
             release(received, transaction, to);
-        } else if (reached == Client.NO_ACCESS) {
-            BrokerError refusal = client.publishRefusal(to.exchange(), key);
-            TerminusError error = refusal == null
-                    ? new TerminusError(AmqpError.UNAUTHORIZED_ACCESS, "not allowed to publish to " + describe(to))
-                    : TerminusError.of(refusal);
-            refuse(received, transaction, error.condition(), error.description());
+        } else if (reached == BrokerSession.NO_ACCESS) {
+            BrokerError refusal = client.checkPublishAccess(to.exchange(), key);
+            Amqp10Error error = refusal == null
+                    ? new Amqp10Error(AmqpError.UNAUTHORIZED_ACCESS, "not allowed to publish to " + describe(to))
+                    : Amqp10Error.of(refusal);
+            reject(received, transaction, error.condition(), error.description());
         } else {
-            if (node instanceof Relay relay) {
-                relay.missed(address);
-                if (!again) {
+            if (node instanceof AnonymousRelay relay) {
+                relay.invalidate(address);
+                if (!retried) {
                     // Resolve again: the queue may be auto-created, or the name may now refer to something else.
                     lookUp(received, incoming, relay, transaction, true);
                     return;
                 }
             }
-            refuse(received, transaction, AmqpError.NOT_FOUND, describe(to) + " no longer exists");
+            reject(received, transaction, AmqpError.NOT_FOUND, describe(to) + " no longer exists");
         }
-        regulateCredit();
+        replenishCredit();
     }
 
-    private static String describe(Destination to) {
+    private static String describe(PublishDestination to) {
         return to.exchange().isEmpty() ? "queue '" + to.routingKey() + "'" : "exchange '" + to.exchange() + "'";
     }
 
     // ---- outcomes
 
-    private void refuseUnpublished(
-            Received received, Transactions.Transaction transaction, Symbol condition, String description) {
-        credit.forgo();
-        refuse(received, transaction, condition, description);
+    private void rejectUnpublished(
+            IncomingDelivery received, Amqp10TransactionRegistry.Transaction transaction, Symbol condition, String description) {
+        credit.releaseUnused();
+        reject(received, transaction, condition, description);
     }
 
     /** Rejects a delivery and marks its transaction rollback-only. A pre-settled delivery is dropped and logged. */
-    private void refuse(
-            Received received, Transactions.Transaction transaction, Symbol condition, String description) {
+    private void reject(
+            IncomingDelivery received, Amqp10TransactionRegistry.Transaction transaction, Symbol condition, String description) {
         if (transaction != null) {
-            transaction.doom(condition, description);
+            transaction.setRollbackOnly(condition, description);
         }
         if (received == null) {
-            connection().log().line(LogEvent.SETTLED_MESSAGE_DROPPED,
+            connection().log().log(LogEvent.SETTLED_MESSAGE_DROPPED,
                     "Dropped a pre-settled message on link '{}': {}", name(), description);
         } else {
             finish(received, within(transaction, new Rejected().setError(new ErrorCondition(condition, description))));
         }
-        regulateCredit();
+        replenishCredit();
     }
 
     /** Releases an unroutable delivery and marks its transaction rollback-only. */
-    private void release(Received received, Transactions.Transaction transaction, Destination to) {
+    private void release(IncomingDelivery received, Amqp10TransactionRegistry.Transaction transaction, PublishDestination to) {
         if (transaction != null) {
-            transaction.doom(AmqpError.NOT_FOUND, "message is unroutable in " + describe(to));
+            transaction.setRollbackOnly(AmqpError.NOT_FOUND, "message is unroutable in " + describe(to));
         }
         if (received != null) {
             finish(received, within(transaction, Released.getInstance()));
@@ -639,87 +639,87 @@ final class ProducerLink extends Link {
 
     /** Wraps the outcome in a transactional state if there is a transaction (part 4, §4.4.1). */
     private static <O extends DeliveryState & Outcome> DeliveryState within(
-            Transactions.Transaction transaction, O outcome) {
+            Amqp10TransactionRegistry.Transaction transaction, O outcome) {
         return transaction == null ? outcome : new TransactionalState().setTxnId(transaction.id()).setOutcome(outcome);
     }
 
-    void resolved(Received received, BrokerError refusal) {
+    void onPublishComplete(IncomingDelivery received, BrokerError refusal) {
         if (refusal == null) {
             finish(received, null);
-        } else if (refusal instanceof BrokerError.Unavailable && ends != null) {
+        } else if (refusal instanceof BrokerError.Unavailable && endCause != null) {
             // The message was blocked and then dropped with its connection; a resuming sender may resend it.
             finish(received, Released.getInstance());
         } else {
-            TerminusError error = TerminusError.of(refusal);
+            Amqp10Error error = Amqp10Error.of(refusal);
             finish(received, new Rejected().setError(new ErrorCondition(error.condition(), error.description())));
         }
     }
 
     /** @param state the outcome; null for accepted */
-    private void finish(Received received, DeliveryState state) {
-        if (received.isOver()) {
+    private void finish(IncomingDelivery received, DeliveryState state) {
+        if (received.isSettled()) {
             return;
         }
-        if (ends != null && ends != LinkEnd.CLOSED && received.kept() != null) {
-            keptOutcome(received.kept(), state == null ? Accepted.getInstance() : state);
+        if (endCause != null && endCause != LinkEndCause.CLOSED && received.suspended() != null) {
+            onSuspendedOutcome(received.suspended(), state == null ? Accepted.getInstance() : state);
             return;
         }
-        if (ends == LinkEnd.DETACHED || ends == LinkEnd.SESSION_ENDED) {
+        if (endCause == LinkEndCause.DETACHED || endCause == LinkEndCause.SESSION_ENDED) {
             // The peer learns the outcome when it resumes the link.
             received.outcome(state == null ? Accepted.getInstance() : state);
             return;
         }
         boolean settles = !received.settlesSecond();
-        if (settles || ends == LinkEnd.CLOSED) {
-            forget(received);
+        if (settles || endCause == LinkEndCause.CLOSED) {
+            removeUnsettled(received);
         } else {
-            received.told();
+            received.markOutcomeSent();
             received.outcome(state == null ? Accepted.getInstance() : state);
         }
         if (state == null) {
-            session().settlements().accepted(received.id(), settles);
+            session().dispositions().acceptIncoming(received.id(), settles);
         } else {
-            session().settlements().other(received.id(), settles, state);
+            session().dispositions().disposeIncoming(received.id(), settles, state);
         }
     }
 
-    void forget(Received received) {
-        received.over();
+    void removeUnsettled(IncomingDelivery received) {
+        received.markSettled();
         session().received().remove(received.id());
         boolean tooMany = tooManyUnsettled();
         tags.remove(received.tag());
         if (tooMany) {
-            regulateCredit();
+            replenishCredit();
         }
     }
 
     // ---- shutdown
 
     @Override
-    void release(LinkEnd end, boolean orderly) {
-        ends = end;
-        if (partial != null && !peerEnds(end)) {
-            connection().transactions().lost(
+    void release(LinkEndCause end, boolean orderly) {
+        endCause = end;
+        if (partial != null && !isEndedByPeer(end)) {
+            connection().transactions().onTransferLost(
                     partial.state, LinkError.DETACH_FORCED, "link ended before the message was fully received");
         }
         dropPartial();
-        if (end == LinkEnd.CLOSED) {
+        if (end == LinkEndCause.CLOSED) {
             // The peer will never settle these deliveries.
             session().received().forEach(received -> {
-                if (received.link() == this && received.isTold()) {
-                    forget(received);
+                if (received.link() == this && received.isOutcomeSent()) {
+                    removeUnsettled(received);
                 }
             });
         }
-        before.end(end, Keeping.seconds(peersAttach.<Terminus>getTarget() instanceof Target target ? target : null));
+        resumeState.end(end, LinkRetention.seconds(remoteAttach.<Terminus>getTarget() instanceof Target target ? target : null));
         credit.close();
-        if (!asking) {
-            leaveNode();
+        if (!resolving) {
+            releaseTerminus();
         }
     }
 
     /** A peer that ends the link itself knows that its last delivery is incomplete. */
-    private boolean peerEnds(LinkEnd end) {
+    private boolean isEndedByPeer(LinkEndCause end) {
         return switch (end) {
             case CLOSED, DETACHED -> true;
             case FAILED -> false;
@@ -727,20 +727,20 @@ final class ProducerLink extends Link {
         };
     }
 
-    private void leaveNode() {
-        letGo(before.left());
+    private void releaseTerminus() {
+        releaseClaim(resumeState.suspendedState());
         if (node == null) {
-            released();
+            onReleased();
             return;
         }
-        if (ends == LinkEnd.DETACHED && node.endsWithSession()) {
-            connection().leftTermini().leave(
-                    this, node.answer().getExpiryPolicy(), (how, done) -> end(node, how, done));
+        if (endCause == LinkEndCause.DETACHED && node.endsWithSession()) {
+            connection().detachedTermini().add(
+                    this, node.response().getExpiryPolicy(), (cause, done) -> end(node, cause, done));
         }
-        end(node, ends, this::released);
+        end(node, endCause, this::onReleased);
     }
 
-    private void end(TargetNode ended, LinkEnd how, Runnable done) {
-        connection().termini().ended(ended, how, whenLeft(done));
+    private void end(ResolvedTarget ended, LinkEndCause cause, Runnable done) {
+        connection().termini().onLinkEnded(ended, cause, cleanupCallback(done));
     }
 }

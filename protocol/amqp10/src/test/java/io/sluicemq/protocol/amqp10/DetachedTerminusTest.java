@@ -22,15 +22,15 @@ class DetachedTerminusTest {
 
     private static final Symbol LIFETIME = Symbol.valueOf("lifetime-policy");
 
-    private final Lab lab = new Lab();
-    private final Peer peer = Peer.connected(lab, 1);
+    private final Amqp10BrokerFixture lab = new Amqp10BrokerFixture();
+    private final Amqp10TestPeer peer = Amqp10TestPeer.connected(lab, 1);
 
     private long queues() {
         return lab.counters().queues();
     }
 
     private static Attach dynamic(Object lifetime) {
-        return Peer.sender(0, "l", null).setTarget(
+        return Amqp10TestPeer.sender(0, "l", null).setTarget(
                 new Target().setDynamic(true).setDynamicNodeProperties(Map.of(LIFETIME, lifetime)));
     }
 
@@ -56,7 +56,7 @@ class DetachedTerminusTest {
         String node = create(DeleteOnNoLinks.getInstance());
         for (int i = 0; i < 3; i++) {
             detach(0, 0, false);
-            attach(0, Peer.sender(0, "l", node));
+            attach(0, Amqp10TestPeer.sender(0, "l", node));
         }
         detach(0, 0, true);
         assertThat(queues()).isZero();
@@ -66,8 +66,8 @@ class DetachedTerminusTest {
     void shouldDeleteNodeWithCreatingLinkAfterReattach() {
         String node = create(DeleteOnClose.getInstance());
         detach(0, 0, false);
-        attach(0, Peer.sender(0, "l", node));
-        attach(0, Peer.sender(1, "other", node));
+        attach(0, Amqp10TestPeer.sender(0, "l", node));
+        attach(0, Amqp10TestPeer.sender(1, "other", node));
         detach(0, 1, true);
         assertThat(queues()).isEqualTo(1);
         detach(0, 0, true);
@@ -79,7 +79,7 @@ class DetachedTerminusTest {
     void shouldDeleteNodeWhenLinkReattachesElsewhere(boolean toANewOne) {
         create(DeleteOnClose.getInstance());
         detach(0, 0, false);
-        attach(0, toANewOne ? dynamic(DeleteOnClose.getInstance()) : Peer.sender(0, "l", "q"));
+        attach(0, toANewOne ? dynamic(DeleteOnClose.getInstance()) : Amqp10TestPeer.sender(0, "l", "q"));
         assertThat(queues()).isEqualTo(1);
         detach(0, 0, true);
         assertThat(queues()).isEqualTo(toANewOne ? 0 : 1);
@@ -92,7 +92,7 @@ class DetachedTerminusTest {
         String node = create(DeleteOnClose.getInstance());
         detach(0, 0, false);
         peer.begin(1);
-        attach(1, Peer.sender(0, "l", node));
+        attach(1, Amqp10TestPeer.sender(0, "l", node));
         peer.send(new End());
         peer.expect(End.class);
         assertThat(queues()).isEqualTo(1);
@@ -105,37 +105,37 @@ class DetachedTerminusTest {
 
     @Test
     void shouldDeleteSubscriptionWhenLinkReattachesElsewhere() {
-        attach(0, Peer.receiver(0, "l", "topic://t"));
+        attach(0, Amqp10TestPeer.receiver(0, "l", "topic://t"));
         assertThat(queues()).isEqualTo(1);
         detach(0, 0, false);
         assertThat(queues()).isEqualTo(1);
-        attach(0, Peer.receiver(0, "l", "queue://q"));
+        attach(0, Amqp10TestPeer.receiver(0, "l", "queue://q"));
         assertThat(queues()).isEqualTo(1);
     }
 
     @Test
     void shouldDeleteSubscriptionOfEndedSessionWhenLinkReattachesElsewhere() {
-        attach(0, Peer.receiver(0, "l", null).setSource(
+        attach(0, Amqp10TestPeer.receiver(0, "l", null).setSource(
                 new Source().setAddress("topic://t").setExpiryPolicy(TerminusExpiryPolicy.CONNECTION_CLOSE)));
         detach(0, 0, false);
         peer.send(new End());
         peer.expect(End.class);
         assertThat(queues()).isEqualTo(1);
         peer.begin(0);
-        attach(0, Peer.receiver(0, "l", "queue://q"));
+        attach(0, Amqp10TestPeer.receiver(0, "l", "queue://q"));
         assertThat(queues()).isEqualTo(1);
     }
 
     @Test
     void shouldKeepSubscriptionWhenReattachFails() {
-        attach(0, Peer.receiver(0, "l", "topic://t"));
+        attach(0, Amqp10TestPeer.receiver(0, "l", "topic://t"));
         detach(0, 0, false);
-        peer.send(Peer.receiver(0, "l", "/queues/missing"));
+        peer.send(Amqp10TestPeer.receiver(0, "l", "/queues/missing"));
         peer.expect(Attach.class);
         peer.expect(Detach.class);
         peer.send(new Detach().setHandle(0).setClosed(true));
         assertThat(queues()).isEqualTo(1);
-        attach(0, Peer.receiver(0, "l", "topic://t"));
+        attach(0, Amqp10TestPeer.receiver(0, "l", "topic://t"));
         assertThat(queues()).isEqualTo(1);
         detach(0, 0, false);
         peer.send(new End());

@@ -3,9 +3,9 @@ package io.sluicemq.protocol.amqp10;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.broker.flow.AddressSettings;
-import io.sluicemq.broker.flow.FullPolicy;
-import io.sluicemq.protocol.amqp10.codec.Frames;
-import io.sluicemq.protocol.amqp10.codec.Frames.Frame;
+import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
+import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.Frame;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -41,7 +41,7 @@ class LinkRegistryRaceTest {
 
     /** A connection and the state of its two handles. */
     private static final class Client {
-        final Peer peer;
+        final Amqp10TestPeer peer;
         /** Whether each handle is attached from the client's side. */
         final boolean[] attached = new boolean[2];
         /** The number of attaches awaiting a response. */
@@ -50,22 +50,22 @@ class LinkRegistryRaceTest {
         final Map<Long, Integer> handles = new HashMap<>();
         long nextId;
 
-        Client(Peer peer) {
+        Client(Amqp10TestPeer peer) {
             this.peer = peer;
         }
     }
 
-    private final Lab lab = new Lab(new AddressSettings(List.of(new AddressSettings.Rule(
-            "full", null, 2L, FullPolicy.BLOCK, null, null, null, null))));
+    private final Amqp10BrokerFixture lab = new Amqp10BrokerFixture(new AddressSettings(List.of(new AddressSettings.Rule(
+            "full", null, 2L, AddressFullPolicy.BLOCK, null, null, null, null))));
     private final Map<Binary, DeliveryState> receivedTags = new HashMap<>();
     private long lastTag;
 
     private Attach attach(int handle) {
         return handle == RECEIVER
-                ? Peer.receiver(RECEIVER, "r", null)
+                ? Amqp10TestPeer.receiver(RECEIVER, "r", null)
                         .setSource(new Source().setAddress("q").setExpiryPolicy(TerminusExpiryPolicy.NEVER))
                         .setUnsettled(new HashMap<>(receivedTags))
-                : Peer.sender(SENDER, "s", null)
+                : Amqp10TestPeer.sender(SENDER, "s", null)
                         .setTarget(new Target().setExpiryPolicy(TerminusExpiryPolicy.NEVER))
                         .setReceiverSettleMode(ReceiverSettleMode.SECOND)
                         .setUnsettled(sentTags());
@@ -84,7 +84,7 @@ class LinkRegistryRaceTest {
     }
 
     private void read(Client client) {
-        for (Frame frame : Frames.read(client.peer.wire.writtenBytes())) {
+        for (Frame frame : Amqp10TestFrames.read(client.peer.wire.writtenBytes())) {
             switch (frame.performative()) {
                 case Attach answer -> {
                     int handle = answer.getName().equals("r") ? RECEIVER : SENDER;
@@ -106,15 +106,15 @@ class LinkRegistryRaceTest {
     }
 
     private void say(Client client, Object performative) {
-        client.peer.wire.arrive(Frames.frame(0, performative));
+        client.peer.wire.receive(Amqp10TestFrames.frame(0, performative));
     }
 
     private void transfer(Client client, boolean resumes, long number, String to) {
-        byte[] address = Frames.encode(new Properties().setTo(to));
-        Transfer transfer = Peer.transfer(SENDER, client.nextId++)
+        byte[] address = Amqp10TestFrames.encode(new Properties().setTo(to));
+        Transfer transfer = Amqp10TestPeer.transfer(SENDER, client.nextId++)
                 .setDeliveryTag(tag(number).asByteArray())
                 .setResume(resumes);
-        client.peer.wire.arrive(Frames.frame(0, transfer, Frames.join(address, Peer.message("" + number))));
+        client.peer.wire.receive(Amqp10TestFrames.frame(0, transfer, Amqp10TestFrames.join(address, Amqp10TestPeer.message("" + number))));
     }
 
     private void step(Client client, SplittableRandom random) {
@@ -142,10 +142,10 @@ class LinkRegistryRaceTest {
             }
             case 5 -> {
                 if (client.attached[RECEIVER]) {
-                    say(client, Peer.credit(RECEIVER, 0, random.nextInt(1, 20)));
+                    say(client, Amqp10TestPeer.credit(RECEIVER, 0, random.nextInt(1, 20)));
                 }
             }
-            default -> say(client, Peer.settle(
+            default -> say(client, Amqp10TestPeer.settle(
                     random.nextBoolean() ? Role.RECEIVER : Role.SENDER, 0, random.nextInt(20), Accepted.getInstance()));
         }
     }
@@ -161,15 +161,15 @@ class LinkRegistryRaceTest {
         SplittableRandom random = new SplittableRandom(seed);
         ArrayDeque<Client> spare = new ArrayDeque<>();
         for (int i = 0; i < 12; i++) {
-            spare.add(new Client(Peer.connected(lab, i % 2)));
+            spare.add(new Client(Amqp10TestPeer.connected(lab, i % 2)));
         }
         List<Client> clients = new ArrayList<>();
         for (int i = 0; i < 3; i++) {
             clients.add(spare.poll());
         }
-        Peer drain = Peer.connected(lab, 0);
-        drain.send(Peer.receiver(7, "drain", "full"));
-        drain.send(Peer.credit(7, 0, 1_000));
+        Amqp10TestPeer drain = Amqp10TestPeer.connected(lab, 0);
+        drain.send(Amqp10TestPeer.receiver(7, "drain", "full"));
+        drain.send(Amqp10TestPeer.credit(7, 0, 1_000));
         for (int step = 0; step < 200; step++) {
             int index = random.nextInt(clients.size());
             Client client = clients.get(index);
@@ -180,13 +180,13 @@ class LinkRegistryRaceTest {
                 step(client, random);
             }
             if (random.nextInt(10) == 0) {
-                drain.wire.arrive(Frames.frame(
-                        0, Peer.settle(Role.RECEIVER, 0, random.nextInt(60), Accepted.getInstance())));
+                drain.wire.receive(Amqp10TestFrames.frame(
+                        0, Amqp10TestPeer.settle(Role.RECEIVER, 0, random.nextInt(60), Accepted.getInstance())));
             }
             for (int turns = random.nextInt(4); turns > 0; turns--) {
                 var loop = lab.loops.get(random.nextInt(2));
                 if (loop.isReady()) {
-                    loop.runTurn();
+                    loop.runIteration();
                 }
             }
             clients.forEach(this::read);
@@ -203,15 +203,15 @@ class LinkRegistryRaceTest {
         clients.forEach(LinkRegistryRaceTest::cut);
         spare.forEach(LinkRegistryRaceTest::cut);
         lab.loops.runAll(random);
-        Peer last = Peer.connected(lab, 0);
+        Amqp10TestPeer last = Amqp10TestPeer.connected(lab, 0);
         for (int handle : new int[] {RECEIVER, SENDER}) {
             last.send(attach(handle).setUnsettled((Map<Binary, DeliveryState>) null));
             last.expect(Attach.class);
             last.send(new Detach().setHandle(handle).setClosed(true));
             last.expect(Detach.class);
         }
-        last.cutSocket();
-        drain.cutSocket();
+        last.dropConnection();
+        drain.dropConnection();
         lab.deleteQueue("q");
         lab.deleteQueue("full");
         var counters = lab.counters();

@@ -2,7 +2,7 @@ package io.sluicemq.protocol.amqp10;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.protocol.amqp10.codec.Frames.Frame;
+import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.Frame;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -35,13 +35,13 @@ class LinkRegistryScheduleTest {
 
     /** One connection's view of the link. */
     private static final class Client {
-        Peer peer;
+        Amqp10TestPeer peer;
         boolean attached;
         /** The tags of unsettled deliveries by delivery-id. */
         final Map<Long, Long> held = new HashMap<>();
     }
 
-    private final Lab lab = new Lab();
+    private final Amqp10BrokerFixture lab = new Amqp10BrokerFixture();
     /** The link's unsettled tags across all connections. */
     private final Map<Long, String> unsettled = new HashMap<>();
     private final Set<String> done = new HashSet<>();
@@ -51,7 +51,7 @@ class LinkRegistryScheduleTest {
         for (long tag : unsettled.keySet()) {
             map.put(new Binary(ByteBuffer.allocate(Long.BYTES).putLong(tag).array()), null);
         }
-        return Peer.receiver(0, "r", null)
+        return Amqp10TestPeer.receiver(0, "r", null)
                 .setSource(new Source().setAddress("q").setExpiryPolicy(TerminusExpiryPolicy.NEVER))
                 .setUnsettled(map);
     }
@@ -61,7 +61,7 @@ class LinkRegistryScheduleTest {
             switch (frame.performative()) {
                 case Transfer transfer -> {
                     long tag = ByteBuffer.wrap(transfer.getDeliveryTag().tagBytes()).getLong();
-                    String text = Peer.text(frame.payload());
+                    String text = Amqp10TestPeer.text(frame.payload());
                     if (transfer.getResume()) {
                         assertThat(unsettled).as("resumed").containsEntry(tag, text);
                     } else {
@@ -92,17 +92,17 @@ class LinkRegistryScheduleTest {
     @MethodSource("seeds")
     void shouldNeitherLoseNorLeakMessages(int seed) {
         SplittableRandom random = new SplittableRandom(seed);
-        Peer publisher = Peer.opened(lab, 1, Lab.OPTIONS, Peer.open().setContainerId("publisher"));
+        Amqp10TestPeer publisher = Amqp10TestPeer.opened(lab, 1, Amqp10BrokerFixture.OPTIONS, Amqp10TestPeer.open().setContainerId("publisher"));
         publisher.begin(0);
         publisher.attachSender(0, "q");
         for (int i = 0; i < MESSAGES; i++) {
-            publisher.send(Peer.send(0, i, "" + i));
+            publisher.send(Amqp10TestPeer.send(0, i, "" + i));
         }
-        publisher.cutSocket();
+        publisher.dropConnection();
         List<Client> clients = new ArrayList<>();
         for (int i = 0; i < 3; i++) {
             Client client = new Client();
-            client.peer = Peer.connected(lab, i % 2);
+            client.peer = Amqp10TestPeer.connected(lab, i % 2);
             clients.add(client);
         }
         for (int step = 0; step < 120; step++) {
@@ -110,8 +110,8 @@ class LinkRegistryScheduleTest {
             Client client = clients.get(index);
             switch (random.nextInt(6)) {
                 case 0 -> {
-                    client.peer.cutSocket();
-                    client.peer = Peer.connected(lab, random.nextInt(2));
+                    client.peer.dropConnection();
+                    client.peer = Amqp10TestPeer.connected(lab, random.nextInt(2));
                     client.attached = false;
                     client.held.clear();
                 }
@@ -131,7 +131,7 @@ class LinkRegistryScheduleTest {
                 }
                 case 3 -> {
                     if (client.attached) {
-                        client.peer.send(Peer.credit(0, 0, random.nextInt(1, 60)));
+                        client.peer.send(Amqp10TestPeer.credit(0, 0, random.nextInt(1, 60)));
                     }
                 }
                 default -> {
@@ -139,19 +139,19 @@ class LinkRegistryScheduleTest {
                     if (!ids.isEmpty()) {
                         long id = ids.get(random.nextInt(ids.size()));
                         assertThat(done.add(unsettled.remove(client.held.remove(id)))).as("once").isTrue();
-                        client.peer.send(Peer.settle(Role.RECEIVER, id, id, Accepted.getInstance()));
+                        client.peer.send(Amqp10TestPeer.settle(Role.RECEIVER, id, id, Accepted.getInstance()));
                     }
                 }
             }
             read(client);
         }
-        clients.forEach(each -> each.peer.cutSocket());
-        Peer last = Peer.connected(lab, 0);
+        clients.forEach(each -> each.peer.dropConnection());
+        Amqp10TestPeer last = Amqp10TestPeer.connected(lab, 0);
         last.send(attach(Map.of()));
         last.expect(Attach.class);
         last.send(new Detach().setHandle(0).setClosed(true));
         last.expect(Detach.class);
-        last.cutSocket();
+        last.dropConnection();
         var counters = lab.counters();
         assertThat(counters.unsettledMessages()).isZero();
         assertThat(counters.readyMessages()).isEqualTo(MESSAGES - done.size());

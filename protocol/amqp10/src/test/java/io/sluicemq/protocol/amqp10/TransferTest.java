@@ -2,8 +2,8 @@ package io.sluicemq.protocol.amqp10;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.protocol.amqp10.codec.Frames;
-import io.sluicemq.protocol.amqp10.codec.Frames.Frame;
+import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
+import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.Frame;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -33,12 +33,12 @@ import org.junit.jupiter.api.Test;
 /** Transfers of a peer, and how they are settled (1.0 §2.6.10 to §2.6.12, §2.6.14, §2.7.5, §2.8.2, §2.8.3). */
 class TransferTest {
 
-    private final Lab lab = new Lab();
-    private final Peer peer = Peer.connected(lab);
+    private final Amqp10BrokerFixture lab = new Amqp10BrokerFixture();
+    private final Amqp10TestPeer peer = Amqp10TestPeer.connected(lab);
     private int nextReceived;
 
     private static byte[] more(int handle, boolean more, byte[] payload) {
-        return Frames.frame(0, new Transfer().setHandle(handle).setMore(more), payload);
+        return Amqp10TestFrames.frame(0, new Transfer().setHandle(handle).setMore(more), payload);
     }
 
     private byte[] receiveAll() {
@@ -51,7 +51,7 @@ class TransferTest {
                 more = transfer.getMore();
             }
         }
-        return Frames.join(parts.toArray(byte[][]::new));
+        return Amqp10TestFrames.join(parts.toArray(byte[][]::new));
     }
 
     /** Expects a link error and no stored message. */
@@ -70,14 +70,14 @@ class TransferTest {
     void shouldReassembleMessageSplitAtAnyOffset() {
         peer.attachSender(0, "q");
         peer.attachReceiver(1, "q");
-        peer.send(Peer.credit(1, 0, 100_000));
+        peer.send(Amqp10TestPeer.credit(1, 0, 100_000));
         byte[] body = new byte[700];
         new Random(1).nextBytes(body);
-        byte[] message = Peer.message(body);
+        byte[] message = Amqp10TestPeer.message(body);
         int id = 0;
-        for (int most : new int[] {1, 2, 3, 5, 7, 8, 16, 100, 350, 351, 352, 699, 700, 701, 705, 706, 1000}) {
-            peer.send(Peer.inFrames(0, id++, message, most));
-            assertThat(Peer.data(receiveAll())).isEqualTo(body);
+        for (int max : new int[] {1, 2, 3, 5, 7, 8, 16, 100, 350, 351, 352, 699, 700, 701, 705, 706, 1000}) {
+            peer.send(Amqp10TestPeer.inFrames(0, id++, message, max));
+            assertThat(Amqp10TestPeer.data(receiveAll())).isEqualTo(body);
             peer.frames();
         }
     }
@@ -85,25 +85,25 @@ class TransferTest {
     /** Bodies around the sizes where one, two or three frames are needed for them. */
     @Test
     void shouldSendMessagesOfEverySizeAroundFrameBorders() {
-        Peer small = Peer.opened(lab, 0, Lab.OPTIONS, Peer.open().setMaxFrameSize(512));
+        Amqp10TestPeer small = Amqp10TestPeer.opened(lab, 0, Amqp10BrokerFixture.OPTIONS, Amqp10TestPeer.open().setMaxFrameSize(512));
         small.begin(0);
         small.attachReceiver(0, "q");
-        small.send(Peer.credit(0, 0, 100_000));
+        small.send(Amqp10TestPeer.credit(0, 0, 100_000));
         peer.attachSender(0, "q");
         Random random = new Random(2);
         long id = 0;
         for (int size = 380; size < 960; size++) {
             byte[] body = new byte[size];
             random.nextBytes(body);
-            peer.send(Frames.frame(0, Peer.transfer(0, id++), Peer.message(body)));
+            peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, id++), Amqp10TestPeer.message(body)));
             peer.frames();
             List<byte[]> parts = new ArrayList<>();
             for (Frame frame : small.frames()) {
                 assertThat(frame.size()).isLessThanOrEqualTo(512);
                 parts.add(frame.payload());
             }
-            assertThat(Peer.data(Frames.join(parts.toArray(byte[][]::new)))).isEqualTo(body);
-            small.send(Peer.settle(Role.RECEIVER, id - 1, id - 1, Accepted.getInstance()));
+            assertThat(Amqp10TestPeer.data(Amqp10TestFrames.join(parts.toArray(byte[][]::new)))).isEqualTo(body);
+            small.send(Amqp10TestPeer.settle(Role.RECEIVER, id - 1, id - 1, Accepted.getInstance()));
         }
         assertThat(lab.counters().messageBytes()).isZero();
     }
@@ -112,25 +112,25 @@ class TransferTest {
     void shouldAcceptEmptyFramesWithinMessage() {
         peer.attachSender(0, "q");
         peer.attachReceiver(1, "q");
-        peer.send(Peer.credit(1, 0, 10));
+        peer.send(Amqp10TestPeer.credit(1, 0, 10));
         peer.send(
-                Frames.frame(0, Peer.transfer(0, 0).setMore(true)),
-                more(0, true, Peer.message("hello")),
+                Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 0).setMore(true)),
+                more(0, true, Amqp10TestPeer.message("hello")),
                 more(0, true, new byte[0]),
                 more(0, false, new byte[0]));
-        assertThat(Peer.text(receiveAll())).isEqualTo("hello");
+        assertThat(Amqp10TestPeer.text(receiveAll())).isEqualTo("hello");
     }
 
     @Test
     void shouldReassembleInterleavedMessages() {
         peer.attachSender(0, "q");
         peer.attachSender(2, "q");
-        byte[] message = Peer.message("0123456789");
+        byte[] message = Amqp10TestPeer.message("0123456789");
         byte[] first = Arrays.copyOf(message, 5);
         byte[] second = Arrays.copyOfRange(message, 5, message.length);
         peer.send(
-                Frames.frame(0, Peer.transfer(0, 0).setMore(true), first),
-                Frames.frame(0, Peer.transfer(2, 1).setMore(true), first),
+                Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 0).setMore(true), first),
+                Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(2, 1).setMore(true), first),
                 more(0, false, second),
                 more(2, false, second));
         peer.expectOutcome(0, 1, Accepted.class);
@@ -139,10 +139,10 @@ class TransferTest {
     @Test
     void shouldAcceptRepeatedDeliveryIdInContinuation() {
         peer.attachSender(0, "q");
-        byte[] message = Peer.message("hello");
+        byte[] message = Amqp10TestPeer.message("hello");
         peer.send(
-                Frames.frame(0, Peer.transfer(0, 0).setMore(true), message),
-                Frames.frame(0, Peer.transfer(0, 0), new byte[0]));
+                Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 0).setMore(true), message),
+                Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 0), new byte[0]));
         peer.expectOutcome(0, 0, Accepted.class);
     }
 
@@ -150,8 +150,8 @@ class TransferTest {
     void shouldEndSessionWhenDeliveryIdChanges() {
         peer.attachSender(0, "q");
         peer.send(
-                Frames.frame(0, Peer.transfer(0, 0).setMore(true), Peer.message("hello")),
-                Frames.frame(0, Peer.transfer(0, 1), new byte[0]));
+                Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 0).setMore(true), Amqp10TestPeer.message("hello")),
+                Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 1), new byte[0]));
         peer.expectEnd(AmqpError.INVALID_FIELD);
         assertThat(lab.counters().readyMessages()).isZero();
     }
@@ -160,8 +160,8 @@ class TransferTest {
     void shouldAcceptDeliverySettledInLastFrame() {
         peer.attachSender(0, "q");
         peer.send(
-                Frames.frame(0, Peer.transfer(0, 0).setMore(true), Peer.message("hello")),
-                Frames.frame(0, new Transfer().setHandle(0).setSettled(true)));
+                Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 0).setMore(true), Amqp10TestPeer.message("hello")),
+                Amqp10TestFrames.frame(0, new Transfer().setHandle(0).setSettled(true)));
         peer.expectNothing();
         assertThat(lab.counters().readyMessages()).isEqualTo(1);
     }
@@ -180,21 +180,21 @@ class TransferTest {
     @Test
     void shouldRejectUnknownMessageFormat() {
         peer.attachSender(0, "q");
-        byte[] message = Peer.message("x");
-        peer.send(Frames.frame(0, Peer.transfer(0, 0).setMessageFormat(17), message));
+        byte[] message = Amqp10TestPeer.message("x");
+        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 0).setMessageFormat(17), message));
         expectNotImplemented(0);
         // Also covers a later format version (lowest octet), a non-AMQP payload and the highest format number.
-        peer.send(Frames.frame(0, Peer.transfer(0, 1).setMessageFormat(1), new byte[] {1, 2, 3}));
+        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 1).setMessageFormat(1), new byte[] {1, 2, 3}));
         expectNotImplemented(1);
-        peer.send(Frames.frame(0, Peer.transfer(0, 2).setMessageFormat(0xFFFF_FFFFL).setMore(true), message));
+        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 2).setMessageFormat(0xFFFF_FFFFL).setMore(true), message));
         peer.send(more(0, false, message));
         expectNotImplemented(2);
-        peer.send(Frames.frame(0, Peer.transfer(0, 3).setMessageFormat(17).setSettled(true), message));
+        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 3).setMessageFormat(17).setSettled(true), message));
         peer.expectNothing();
         assertThat(lab.counters().readyMessages()).isZero();
-        peer.send(Frames.frame(0, Peer.transfer(0, 4).setMessageFormat(0), message));
+        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 4).setMessageFormat(0), message));
         peer.expectOutcome(4, 4, Accepted.class);
-        peer.send(Frames.frame(
+        peer.send(Amqp10TestFrames.frame(
                 0, new Transfer().setHandle(0).setDeliveryId(5).setDeliveryTag(new byte[] {5}), message));
         peer.expectOutcome(5, 5, Accepted.class);
     }
@@ -204,24 +204,24 @@ class TransferTest {
     @Test
     void shouldDropADeliveryThatIsAbortedAtAnyPoint() {
         int credit = peer.attachSender(0, "q");
-        byte[] message = Peer.message("x".repeat(100));
+        byte[] message = Amqp10TestPeer.message("x".repeat(100));
         long id = 0;
         for (int round = 0; round < 3 * credit; round++) {
             int sent = round % 5;
             if (sent == 0) {
-                peer.send(Frames.frame(0, Peer.transfer(0, id++).setAborted(true)));
+                peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, id++).setAborted(true)));
                 continue;
             }
-            peer.send(Frames.frame(0, Peer.transfer(0, id++).setMore(true), message));
+            peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, id++).setMore(true), message));
             for (int i = 1; i < sent; i++) {
                 peer.send(more(0, true, message));
             }
-            peer.send(Frames.frame(0, new Transfer().setHandle(0).setAborted(true).setMore(round % 2 == 0)));
+            peer.send(Amqp10TestFrames.frame(0, new Transfer().setHandle(0).setAborted(true).setMore(round % 2 == 0)));
         }
         assertThat(peer.frames()).allMatch(frame -> frame.performative() instanceof Flow);
         assertThat(lab.counters().readyMessages()).isZero();
         assertThat(lab.counters().messageBytes()).isZero();
-        peer.send(Frames.frame(0, Peer.transfer(0, id), message));
+        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, id), message));
         assertThat(peer.frames()).anyMatch(frame -> frame.performative() instanceof Disposition);
     }
 
@@ -230,34 +230,34 @@ class TransferTest {
     @Test
     void shouldEndSessionForMissingDeliveryId() {
         peer.attachSender(0, "q");
-        peer.send(Frames.frame(0, new Transfer().setHandle(0).setDeliveryTag(new byte[] {1}), Peer.message("x")));
+        peer.send(Amqp10TestFrames.frame(0, new Transfer().setHandle(0).setDeliveryTag(new byte[] {1}), Amqp10TestPeer.message("x")));
         peer.expectEnd(AmqpError.INVALID_FIELD);
     }
 
     @Test
     void shouldEndSessionForDecreasingDeliveryId() {
         peer.attachSender(0, "q");
-        peer.send(Peer.send(0, 5, "x"));
+        peer.send(Amqp10TestPeer.send(0, 5, "x"));
         peer.expectOutcome(5, 5, Accepted.class);
-        peer.send(Peer.send(0, 4, "x"));
+        peer.send(Amqp10TestPeer.send(0, 4, "x"));
         peer.expectEnd(AmqpError.INVALID_FIELD);
     }
 
     @Test
     void shouldDetachForADeliveryWithoutTag() {
         peer.attachSender(0, "q");
-        peer.send(Frames.frame(0, new Transfer().setHandle(0).setDeliveryId(0), Peer.message("x")));
+        peer.send(Amqp10TestFrames.frame(0, new Transfer().setHandle(0).setDeliveryId(0), Amqp10TestPeer.message("x")));
         shouldDetach(AmqpError.INVALID_FIELD);
     }
 
     /** C049. */
     @Test
     void shouldDetachForDuplicateUnsettledTag() {
-        peer.send(Peer.sender(0, "s", "q").setReceiverSettleMode(ReceiverSettleMode.SECOND));
+        peer.send(Amqp10TestPeer.sender(0, "s", "q").setReceiverSettleMode(ReceiverSettleMode.SECOND));
         peer.expect(Attach.class);
         peer.expect(Flow.class);
-        byte[] first = Frames.frame(0, Peer.transfer(0, 0).setDeliveryTag(new byte[] {7}), Peer.message("a"));
-        byte[] second = Frames.frame(0, Peer.transfer(0, 1).setDeliveryTag(new byte[] {7}), Peer.message("b"));
+        byte[] first = Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 0).setDeliveryTag(new byte[] {7}), Amqp10TestPeer.message("a"));
+        byte[] second = Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 1).setDeliveryTag(new byte[] {7}), Amqp10TestPeer.message("b"));
         peer.send(first, second);
         peer.expectDetach(AmqpError.NOT_ALLOWED);
         peer.frames();
@@ -269,7 +269,7 @@ class TransferTest {
     void shouldAllowReuseOfSettledTag() {
         peer.attachSender(0, "q");
         for (int i = 0; i < 3; i++) {
-            peer.send(Frames.frame(0, Peer.transfer(0, i).setDeliveryTag(new byte[] {7}), Peer.message("a")));
+            peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, i).setDeliveryTag(new byte[] {7}), Amqp10TestPeer.message("a")));
             peer.expectOutcome(i, i, Accepted.class);
         }
     }
@@ -277,14 +277,14 @@ class TransferTest {
     @Test
     void shouldDetachForAMessageThatIsTooLarge() {
         Amqp10Options few = new Amqp10Options(
-                "1", "broker", Lab.OPTIONS.virtualHosts(), 10, 4096, 10, Lab.OPTIONS.idleTimeout(),
-                Lab.OPTIONS.handshakeLimit(), Lab.OPTIONS.closeLimit(), 10_000, 4096, 100, Lab.OPTIONS.termini());
-        Peer sender = Peer.opened(lab, 0, few, Peer.open());
+                "1", "broker", Amqp10BrokerFixture.OPTIONS.virtualHosts(), 10, 4096, 10, Amqp10BrokerFixture.OPTIONS.idleTimeout(),
+                Amqp10BrokerFixture.OPTIONS.handshakeTimeout(), Amqp10BrokerFixture.OPTIONS.closeTimeout(), 10_000, 4096, 100, Amqp10BrokerFixture.OPTIONS.termini());
+        Amqp10TestPeer sender = Amqp10TestPeer.opened(lab, 0, few, Amqp10TestPeer.open());
         sender.begin(0);
-        sender.send(Peer.sender(0, "s", "q"));
+        sender.send(Amqp10TestPeer.sender(0, "s", "q"));
         assertThat(sender.expect(Attach.class).getMaxMessageSize().longValue()).isEqualTo(10_000);
         sender.expect(Flow.class);
-        sender.send(Frames.frame(0, Peer.transfer(0, 0).setMore(true), Peer.message(new byte[3000])));
+        sender.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 0).setMore(true), Amqp10TestPeer.message(new byte[3000])));
         for (int i = 0; i < 2; i++) {
             sender.send(more(0, true, new byte[3000]));
         }
@@ -299,7 +299,7 @@ class TransferTest {
     @Test
     void shouldEndSessionForTransferOnReceivingLink() {
         peer.attachReceiver(0, "q");
-        peer.send(Peer.send(0, 0, "x"));
+        peer.send(Amqp10TestPeer.send(0, 0, "x"));
         peer.expectEnd(AmqpError.NOT_ALLOWED);
     }
 
@@ -310,9 +310,9 @@ class TransferTest {
         for (byte[] bad : List.of(
                 new byte[] {1, 2, 3},
                 new byte[] {0, 0x53, 0x75, (byte) 0xA0, 100, 1},
-                Frames.join(Peer.message("a"), Frames.encode(new Header())),
-                Frames.join(Peer.message("a"), Frames.encode(new AmqpValue<>("b"))))) {
-            peer.send(Frames.frame(0, Peer.transfer(0, id++), bad));
+                Amqp10TestFrames.join(Amqp10TestPeer.message("a"), Amqp10TestFrames.encode(new Header())),
+                Amqp10TestFrames.join(Amqp10TestPeer.message("a"), Amqp10TestFrames.encode(new AmqpValue<>("b"))))) {
+            peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, id++), bad));
             Disposition outcome = peer.expect(Disposition.class);
             assertThat(((Rejected) outcome.getState()).getError().getCondition()).isEqualTo(AmqpError.DECODE_ERROR);
         }
@@ -324,7 +324,7 @@ class TransferTest {
     void shouldForwardUnusualBodies() {
         peer.attachSender(0, "q");
         peer.attachReceiver(1, "q");
-        peer.send(Peer.credit(1, 0, 100));
+        peer.send(Amqp10TestPeer.credit(1, 0, 100));
         for (List<Section<?>> odd : List.<List<Section<?>>>of(
                 List.of(new Header(), new Properties().setSubject("s")),
                 List.of(new Data(new byte[0])),
@@ -332,11 +332,11 @@ class TransferTest {
                 List.of(new AmqpValue<>("")),
                 List.of(new Data(new byte[] {1}), new Data(new byte[] {2})),
                 List.of(new AmqpSequence<>(List.of())))) {
-            byte[] bytes = Frames.join(odd.stream().map(Frames::encode).toArray(byte[][]::new));
-            peer.send(Frames.frame(0, Peer.transfer(0, nextReceived++), bytes));
+            byte[] bytes = Amqp10TestFrames.join(odd.stream().map(Amqp10TestFrames::encode).toArray(byte[][]::new));
+            peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, nextReceived++), bytes));
             byte[] received = receiveAll();
             byte[] sent = odd.getFirst() instanceof Header
-                    ? Frames.encode(odd.get(1))
+                    ? Amqp10TestFrames.encode(odd.get(1))
                     : bytes;
             assertThat(received).endsWith(sent);
             peer.frames();
@@ -346,7 +346,7 @@ class TransferTest {
     @Test
     void shouldCountMessagesWithoutBytesAsMessages() {
         peer.attachSender(0, "q");
-        peer.send(Frames.frame(0, Peer.transfer(0, 0)));
+        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 0)));
         assertThat(peer.expect(Disposition.class).getState()).isInstanceOfAny(Accepted.class, Rejected.class);
     }
 
@@ -354,11 +354,11 @@ class TransferTest {
 
     @Test
     void shouldSendNoOutcomeForPresettledDelivery() {
-        peer.send(Peer.sender(0, "s", "q").setSenderSettleMode(SenderSettleMode.SETTLED));
+        peer.send(Amqp10TestPeer.sender(0, "s", "q").setSenderSettleMode(SenderSettleMode.SETTLED));
         peer.expect(Attach.class);
         peer.expect(Flow.class);
-        peer.send(Peer.send(0, 0, "a"));
-        peer.send(Frames.frame(0, Peer.transfer(0, 1).setSettled(true), Peer.message("b")));
+        peer.send(Amqp10TestPeer.send(0, 0, "a"));
+        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 1).setSettled(true), Amqp10TestPeer.message("b")));
         peer.expectNothing();
         assertThat(lab.counters().readyMessages()).isEqualTo(2);
     }
@@ -367,10 +367,10 @@ class TransferTest {
     void shouldAcceptBothSettleModesOnMixedLink() {
         peer.attachSender(0, "q");
         peer.send(
-                Frames.frame(0, Peer.transfer(0, 0).setSettled(true), Peer.message("a")),
-                Peer.send(0, 1, "b"),
-                Frames.frame(0, Peer.transfer(0, 2).setSettled(true), Peer.message("c")),
-                Peer.send(0, 3, "d"));
+                Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 0).setSettled(true), Amqp10TestPeer.message("a")),
+                Amqp10TestPeer.send(0, 1, "b"),
+                Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 2).setSettled(true), Amqp10TestPeer.message("c")),
+                Amqp10TestPeer.send(0, 3, "d"));
         peer.expectOutcome(1, 1, Accepted.class);
         peer.expectOutcome(3, 3, Accepted.class);
     }
@@ -378,46 +378,46 @@ class TransferTest {
     /** The broker sends the outcome but settles only after the sender. */
     @Test
     void shouldSettleSecond() {
-        peer.send(Peer.sender(0, "s", "q").setReceiverSettleMode(ReceiverSettleMode.SECOND));
+        peer.send(Amqp10TestPeer.sender(0, "s", "q").setReceiverSettleMode(ReceiverSettleMode.SECOND));
         peer.expect(Attach.class);
         peer.expect(Flow.class);
-        peer.send(Peer.send(0, 0, "a"));
+        peer.send(Amqp10TestPeer.send(0, 0, "a"));
         Disposition outcome = peer.expect(Disposition.class);
         assertThat(outcome.getState()).isEqualTo(Accepted.getInstance());
         assertThat(outcome.getSettled()).isFalse();
-        peer.send(Peer.settle(Role.SENDER, 0, 0, Accepted.getInstance()));
+        peer.send(Amqp10TestPeer.settle(Role.SENDER, 0, 0, Accepted.getInstance()));
         peer.expectNothing();
-        peer.send(Frames.frame(0,
-                Peer.transfer(0, 1).setDeliveryTag("tag 0".getBytes(java.nio.charset.StandardCharsets.US_ASCII)),
-                Peer.message("b")));
+        peer.send(Amqp10TestFrames.frame(0,
+                Amqp10TestPeer.transfer(0, 1).setDeliveryTag("tag 0".getBytes(java.nio.charset.StandardCharsets.US_ASCII)),
+                Amqp10TestPeer.message("b")));
         assertThat(peer.expect(Disposition.class).getFirst()).isEqualTo(1);
     }
 
     /** §2.7.5, rcv-settle-mode: a transfer may override the link's mode second with first. */
     @Test
     void shouldHonourPerTransferSettleMode() {
-        peer.send(Peer.sender(0, "s", "q").setReceiverSettleMode(ReceiverSettleMode.SECOND));
+        peer.send(Amqp10TestPeer.sender(0, "s", "q").setReceiverSettleMode(ReceiverSettleMode.SECOND));
         peer.expect(Attach.class);
         peer.expect(Flow.class);
-        peer.send(Frames.frame(
-                0, Peer.transfer(0, 0).setRcvSettleMode(ReceiverSettleMode.FIRST), Peer.message("a")));
+        peer.send(Amqp10TestFrames.frame(
+                0, Amqp10TestPeer.transfer(0, 0).setRcvSettleMode(ReceiverSettleMode.FIRST), Amqp10TestPeer.message("a")));
         assertThat(peer.expect(Disposition.class).getSettled()).isTrue();
     }
 
     @Test
     void shouldDiscardUnsettledDeliveriesOnClose() {
         for (int round = 0; round < 3; round++) {
-            peer.send(Peer.sender(0, "s", "q").setReceiverSettleMode(ReceiverSettleMode.SECOND));
+            peer.send(Amqp10TestPeer.sender(0, "s", "q").setReceiverSettleMode(ReceiverSettleMode.SECOND));
             peer.expect(Attach.class);
             peer.expect(Flow.class);
             for (int i = 0; i < 10; i++) {
-                peer.send(Peer.send(0, 10 * round + i, "a"));
+                peer.send(Amqp10TestPeer.send(0, 10 * round + i, "a"));
             }
             peer.send(new Detach().setHandle(0).setClosed(true));
             peer.frames();
         }
         assertThat(lab.counters().readyMessages()).isEqualTo(30);
-        peer.send(Peer.settle(Role.SENDER, 0, 29, Accepted.getInstance()));
+        peer.send(Amqp10TestPeer.settle(Role.SENDER, 0, 29, Accepted.getInstance()));
         peer.expectNothing();
     }
 
@@ -428,14 +428,14 @@ class TransferTest {
     void shouldAcceptDeliverySettledMidTransfer() {
         peer.attachSender(0, "q");
         for (int settled = 0; settled < 2; settled++) {
-            peer.send(Frames.frame(0, Peer.transfer(0, settled).setMore(true), Peer.message("x")));
-            peer.send(Peer.settle(Role.SENDER, settled, settled, null));
-            peer.send(Frames.frame(0, new Transfer().setHandle(0)));
+            peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, settled).setMore(true), Amqp10TestPeer.message("x")));
+            peer.send(Amqp10TestPeer.settle(Role.SENDER, settled, settled, null));
+            peer.send(Amqp10TestFrames.frame(0, new Transfer().setHandle(0)));
             peer.expectNothing();
         }
         assertThat(lab.counters().readyMessages()).isEqualTo(2);
-        peer.send(Frames.frame(
-                0, Peer.transfer(0, 2).setDeliveryTag("tag 0".getBytes(StandardCharsets.US_ASCII)), Peer.message("x")));
+        peer.send(Amqp10TestFrames.frame(
+                0, Amqp10TestPeer.transfer(0, 2).setDeliveryTag("tag 0".getBytes(StandardCharsets.US_ASCII)), Amqp10TestPeer.message("x")));
         peer.expectOutcome(2, 2, Accepted.class);
     }
 
@@ -443,22 +443,22 @@ class TransferTest {
     @Test
     void shouldTrackDeliveriesCompletedOutOfOrder() {
         peer.send(
-                Frames.frame(0, second(Peer.sender(1, "second", "q"))),
-                Frames.frame(0, second(Peer.sender(2, "third", "q"))));
+                Amqp10TestFrames.frame(0, second(Amqp10TestPeer.sender(1, "second", "q"))),
+                Amqp10TestFrames.frame(0, second(Amqp10TestPeer.sender(2, "third", "q"))));
         peer.frames();
-        peer.send(Frames.frame(0, Peer.transfer(1, 0).setMore(true), Peer.message("a")));
+        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(1, 0).setMore(true), Amqp10TestPeer.message("a")));
         for (int id = 1; id < 40; id++) {
-            peer.send(Frames.frame(0, Peer.transfer(2, id), Peer.message("b")));
+            peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(2, id), Amqp10TestPeer.message("b")));
         }
-        peer.send(Frames.frame(0, new Transfer().setHandle(1)));
+        peer.send(Amqp10TestFrames.frame(0, new Transfer().setHandle(1)));
         for (int id = 40; id < 60; id++) {
-            peer.send(Frames.frame(0, Peer.transfer(2, id), Peer.message("c")));
+            peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(2, id), Amqp10TestPeer.message("c")));
         }
         assertThat(peer.frames().stream().filter(frame -> frame.performative() instanceof Disposition)).isNotEmpty();
-        peer.send(Peer.settle(Role.SENDER, 0, 0, Accepted.getInstance()));
-        peer.send(Frames.frame(
-                0, Peer.transfer(1, 60).setDeliveryTag("tag 0".getBytes(StandardCharsets.US_ASCII)),
-                Peer.message("d")));
+        peer.send(Amqp10TestPeer.settle(Role.SENDER, 0, 0, Accepted.getInstance()));
+        peer.send(Amqp10TestFrames.frame(
+                0, Amqp10TestPeer.transfer(1, 60).setDeliveryTag("tag 0".getBytes(StandardCharsets.US_ASCII)),
+                Amqp10TestPeer.message("d")));
         assertThat(peer.expect(Disposition.class).getFirst()).isEqualTo(60);
     }
 
@@ -470,8 +470,8 @@ class TransferTest {
     @Test
     void shouldDetachForAnotherTagWithinADelivery() {
         peer.attachSender(0, "q");
-        peer.send(Frames.frame(0, Peer.transfer(0, 0).setMore(true), Peer.message("x")));
-        peer.send(Frames.frame(0, Peer.transfer(0, 0).setDeliveryTag(new byte[] {7}), new byte[0]));
+        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 0).setMore(true), Amqp10TestPeer.message("x")));
+        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 0).setDeliveryTag(new byte[] {7}), new byte[0]));
         peer.expectDetach(AmqpError.INVALID_FIELD);
     }
 
@@ -480,21 +480,21 @@ class TransferTest {
     @Test
     void shouldRecreateDeletedQueueOnRelay() {
         for (int loop = 0; loop < 2; loop++) {
-            Peer sender = Peer.connected(lab, loop);
-            sender.send(Peer.sender(3, "relay", null).setTarget(new Target()));
+            Amqp10TestPeer sender = Amqp10TestPeer.connected(lab, loop);
+            sender.send(Amqp10TestPeer.sender(3, "relay", null).setTarget(new Target()));
             sender.expect(Attach.class);
-            byte[] to = Frames.join(
-                    Frames.encode(new Properties().setTo("fresh")), Peer.message("x"));
+            byte[] to = Amqp10TestFrames.join(
+                    Amqp10TestFrames.encode(new Properties().setTo("fresh")), Amqp10TestPeer.message("x"));
             for (int i = 0; i < 3; i++) {
-                sender.send(Frames.frame(0, Peer.transfer(3, i), to));
+                sender.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(3, i), to));
                 sender.expectOutcome(i, i, Accepted.class);
                 assertThat(lab.counters().readyMessages()).isEqualTo(1);
                 lab.deleteQueue("fresh");
                 assertThat(lab.counters().readyMessages()).isZero();
             }
-            byte[] missing = Frames.join(
-                    Frames.encode(new Properties().setTo("/queues/fresh")), Peer.message("x"));
-            sender.send(Frames.frame(0, Peer.transfer(3, 3), missing));
+            byte[] missing = Amqp10TestFrames.join(
+                    Amqp10TestFrames.encode(new Properties().setTo("/queues/fresh")), Amqp10TestPeer.message("x"));
+            sender.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(3, 3), missing));
             sender.expectOutcome(3, 3, Rejected.class);
         }
     }

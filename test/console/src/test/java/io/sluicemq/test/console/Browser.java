@@ -43,15 +43,15 @@ final class Browser implements AutoCloseable {
     private final HttpClient http = HttpClient.newHttpClient();
     private final WebSocket socket;
     private final AtomicInteger ids = new AtomicInteger();
-    private final Map<Integer, CompletableFuture<JsonNode>> asked = new ConcurrentHashMap<>();
-    private final List<String> complaints = new CopyOnWriteArrayList<>();
+    private final Map<Integer, CompletableFuture<JsonNode>> requestFlow = new ConcurrentHashMap<>();
+    private final List<String> drainErrors = new CopyOnWriteArrayList<>();
     private final List<String> requests = new CopyOnWriteArrayList<>();
     private final String session;
 
     /** The program, if this machine has it. */
     static Optional<Path> program() {
         return Stream.of(System.getenv("PATH").split(":"))
-                .flatMap(folder -> NAMES.stream().map(name -> Path.of(folder, name)))
+                .flatMap(directory -> NAMES.stream().map(name -> Path.of(directory, name)))
                 .filter(Files::isExecutable)
                 .findFirst();
     }
@@ -109,7 +109,7 @@ final class Browser implements AutoCloseable {
 
     private void received(JsonNode message) {
         if (message.has("id")) {
-            asked.remove(message.path("id").asInt()).complete(message);
+            requestFlow.remove(message.path("id").asInt()).complete(message);
             return;
         }
         JsonNode of = message.path("params");
@@ -117,13 +117,13 @@ final class Browser implements AutoCloseable {
             case "Log.entryAdded" -> {
                 JsonNode entry = of.path("entry");
                 if (List.of("error", "warning").contains(entry.path("level").asString())) {
-                    complaints.add(entry.path("text").asString() + " " + entry.path("url").asString());
+                    drainErrors.add(entry.path("text").asString() + " " + entry.path("url").asString());
                 }
             }
-            case "Runtime.exceptionThrown" -> complaints.add(of.path("exceptionDetails").toString());
+            case "Runtime.exceptionThrown" -> drainErrors.add(of.path("exceptionDetails").toString());
             case "Runtime.consoleAPICalled" -> {
                 if (List.of("error", "warning", "assert").contains(of.path("type").asString())) {
-                    complaints.add(of.path("args").toString());
+                    drainErrors.add(of.path("args").toString());
                 }
             }
             case "Network.requestWillBeSent" -> requests.add(of.path("request").path("url").asString());
@@ -144,11 +144,11 @@ final class Browser implements AutoCloseable {
         if (to != null) {
             message.put("sessionId", to);
         }
-        CompletableFuture<JsonNode> answer = new CompletableFuture<>();
-        asked.put(id, answer);
+        CompletableFuture<JsonNode> response = new CompletableFuture<>();
+        requestFlow.put(id, response);
         socket.sendText(message.toString(), true).join();
         try {
-            JsonNode answered = answer.get(SECONDS, TimeUnit.SECONDS);
+            JsonNode answered = response.get(SECONDS, TimeUnit.SECONDS);
             if (answered.has("error")) {
                 throw new AssertionError(method + ": " + answered.path("error"));
             }
@@ -169,13 +169,13 @@ final class Browser implements AutoCloseable {
 
     /** The value of an expression; waits if it is a promise. */
     JsonNode eval(String expression) {
-        JsonNode answer = send(
+        JsonNode response = send(
                 "Runtime.evaluate",
                 Map.of("expression", expression, "returnByValue", true, "awaitPromise", true, "userGesture", true));
-        if (answer.has("exceptionDetails")) {
-            throw new AssertionError(expression + ": " + answer.path("exceptionDetails"));
+        if (response.has("exceptionDetails")) {
+            throw new AssertionError(expression + ": " + response.path("exceptionDetails"));
         }
-        return answer.path("result").path("value");
+        return response.path("result").path("value");
     }
 
     /** All the text that the page shows. */
@@ -228,9 +228,9 @@ final class Browser implements AutoCloseable {
     }
 
     /** What the page has complained of since it was asked before. */
-    List<String> complaints() {
-        List<String> all = List.copyOf(complaints);
-        complaints.clear();
+    List<String> drainErrors() {
+        List<String> all = List.copyOf(drainErrors);
+        drainErrors.clear();
         return all;
     }
 

@@ -7,11 +7,11 @@ import static org.awaitility.Awaitility.await;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
-import io.sluicemq.api.users.Role;
-import io.sluicemq.broker.flow.ConsumerPolicy;
-import io.sluicemq.broker.flow.FullPolicy;
-import io.sluicemq.server.AddressSetting;
-import io.sluicemq.server.ConsumerSetting;
+import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.broker.flow.SlowConsumerPolicy;
+import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.server.AddressOptions;
+import io.sluicemq.server.SlowConsumerOptions;
 import io.sluicemq.server.SluiceMQ;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Queue;
@@ -43,8 +43,8 @@ import tools.jackson.databind.json.JsonMapper;
 class ConsoleTest {
 
     private static final JsonMapper JSON = new JsonMapper();
-    private static final Duration SOON = Duration.ofSeconds(60);
-    private static final String NASTY = "<img src=x onerror=alert(1)>/%2F?#&\"'";
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    private static final String HOSTILE_NAME = "<img src=x onerror=alert(1)>/%2F?#&\"'";
     private static final List<String> PAGES = List.of(
             "", "flow", "queues", "queues/%2F/orders", "addresses", "exchanges", "exchanges/%2F/stocks", "connections",
             "queues/%2F/reports", "events", "settings", "flow/queue/%2F/orders", "flow/exchange/%2F/stocks",
@@ -56,7 +56,7 @@ class ConsoleTest {
 
     private static SluiceMQ broker;
     private static Browser browser;
-    private static Connection held;
+    private static Connection blocked;
     private static Connection busy;
     private static jakarta.jms.Connection office;
     private static ScheduledExecutorService clock;
@@ -71,24 +71,24 @@ class ConsoleTest {
                 .port(0)
                 .httpPort(0)
                 .virtualHosts("/", "other")
-                .loops(2)
+                .ioThreads(2)
                 .addressSettings(
-                        AddressSetting.match("orders").maxSizeBytes(20_000).fullPolicy(FullPolicy.BLOCK),
-                        AddressSetting.match("stocks").maxMessages(1_000_000).fullPolicy(FullPolicy.BLOCK),
-                        AddressSetting.match("reports").consumer(ConsumerSetting.policy(ConsumerPolicy.NOTIFY)
+                        AddressOptions.match("orders").maxSizeBytes(20_000).fullPolicy(AddressFullPolicy.BLOCK),
+                        AddressOptions.match("stocks").maxSizeMessages(1_000_000).fullPolicy(AddressFullPolicy.BLOCK),
+                        AddressOptions.match("reports").slowConsumer(SlowConsumerOptions.policy(SlowConsumerPolicy.NOTIFY)
                                 .messageCount(2).checkPeriod(Duration.ofSeconds(1))))
                 .user("guest", "guest")
-                .role("guest", Role.ADMINISTRATOR)
+                .role("guest", AdminRole.ADMINISTRATOR)
                 .user("moni", "look")
-                .role("moni", Role.MONITOR)
+                .role("moni", AdminRole.MONITOR)
                 .start();
         ConnectionFactory factory = new ConnectionFactory();
         factory.setUri(broker.amqpUri());
-        held = factory.newConnection("the shop");
+        blocked = factory.newConnection("the shop");
         busy = factory.newConnection("the feed");
-        haveSomebodyHeld();
-        haveMessagesFlow();
-        haveASlowConsumer();
+        startBlockedProducer();
+        startMessageFlow();
+        startSlowConsumer();
         try (InputStream in = ConsoleTest.class.getResourceAsStream("/axe.min.js")) {
             axe = new String(in.readAllBytes(), StandardCharsets.UTF_8);
         }
@@ -96,10 +96,10 @@ class ConsoleTest {
     }
 
     /** Starts a stalled consumer with two unacknowledged messages, and a blocked producer. */
-    private static void haveSomebodyHeld() throws IOException {
-        Channel channel = held.createChannel();
+    private static void startBlockedProducer() throws IOException {
+        Channel channel = blocked.createChannel();
         channel.queueDeclare("orders", false, false, false, null);
-        Channel consumer = held.createChannel();
+        Channel consumer = blocked.createChannel();
         consumer.basicQos(2);
         consumer.basicConsume("orders", false, "the stuck one", (tag, delivery) -> {}, tag -> {});
         for (int i = 0; i < 30; i++) {
@@ -108,14 +108,14 @@ class ConsoleTest {
     }
 
     /** An exchange with two queues, one of which has a consumer that keeps up. */
-    private static void haveMessagesFlow() throws IOException {
+    private static void startMessageFlow() throws IOException {
         Channel channel = busy.createChannel();
         channel.exchangeDeclare("stocks", "topic");
         channel.queueDeclare("prices", false, false, false, null);
         channel.queueDeclare("archive", false, false, false, Map.of("x-max-length", 100));
         channel.queueBind("prices", "stocks", "eu.#");
         channel.queueBind("archive", "stocks", "#");
-        channel.queueDeclare(NASTY, false, false, false, null);
+        channel.queueDeclare(HOSTILE_NAME, false, false, false, null);
         channel.queueDeclare("notes", false, false, false, null);
         channel.queueDeclare("reports", false, false, false, null);
         Channel consumer = busy.createChannel();
@@ -125,7 +125,7 @@ class ConsoleTest {
     }
 
     /** Starts an AMQP 1.0 consumer that never acknowledges and is therefore detected as slow. */
-    private static void haveASlowConsumer() throws Exception {
+    private static void startSlowConsumer() throws Exception {
         office = new JmsConnectionFactory(
                 "guest", "guest", broker.amqpUri() + "?jms.clientID=the-office&jms.prefetchPolicy.all=2")
                 .createConnection();
@@ -157,7 +157,7 @@ class ConsoleTest {
         try {
             clock.shutdown();
             clock.awaitTermination(10, TimeUnit.SECONDS);
-            held.abort(1000); // reads are paused, so close() would hang
+            blocked.abort(1000); // reads are paused, so close() would hang
             busy.close();
             office.close();
         } finally {
@@ -171,23 +171,23 @@ class ConsoleTest {
         browser.size(1360, 900);
         browser.dark(false);
         browser.open(broker.httpUri().orElseThrow() + "/");
-        untilThereIs("[name=password], #menu");
+        awaitElement("[name=password], #menu");
         if (is("document.querySelector('[name=password]') !== null")) {
             logIn("guest", "guest");
         }
-        untilTextHas("Overview");
+        awaitText("Overview");
     }
 
     /** No test may cause a browser error, warning or CSP violation. */
     @AfterEach
-    void nothingIsWrong() {
+    void assertNoBrowserErrors() {
         if (browser != null) {
-            assertThat(browser.complaints()).isEmpty();
+            assertThat(browser.drainErrors()).isEmpty();
         }
     }
 
     private static void logIn(String name, String password) {
-        untilThereIs("[name=password]");
+        awaitElement("[name=password]");
         browser.eval("document.querySelector('[name=name]').focus()");
         browser.type(name);
         browser.eval("document.querySelector('[name=password]').focus()");
@@ -202,15 +202,15 @@ class ConsoleTest {
     }
 
     private static void until(String condition) {
-        await().atMost(SOON).until(() -> is(condition));
+        await().atMost(TIMEOUT).until(() -> is(condition));
     }
 
-    private static void untilThereIs(String selector) {
+    private static void awaitElement(String selector) {
         until("document.querySelector(" + quoted(selector) + ")");
     }
 
-    private static void untilTextHas(String text) {
-        await().atMost(SOON).untilAsserted(() -> assertThat(browser.text()).contains(text));
+    private static void awaitText(String text) {
+        await().atMost(TIMEOUT).untilAsserted(() -> assertThat(browser.text()).contains(text));
     }
 
     private static String quoted(String text) {
@@ -238,8 +238,8 @@ class ConsoleTest {
     }
 
     /** Waits for an error in the open dialog. */
-    private static void untilErrorIs(String text) {
-        await().atMost(SOON).untilAsserted(() -> assertThat(
+    private static void awaitDialogError(String text) {
+        await().atMost(TIMEOUT).untilAsserted(() -> assertThat(
                 browser.eval("document.querySelector('dialog[open] .error')?.textContent").asString())
                 .isEqualTo(text));
     }
@@ -254,24 +254,24 @@ class ConsoleTest {
     void shouldRejectAWrongPasswordWithoutStoringIt() {
         click("Log out");
         logIn("guest", "a-wrong-password");
-        untilTextHas("The name or the password is not right.");
+        awaitText("The name or the password is not right.");
 
         assertThat(browser.eval("sessionStorage.length + localStorage.length").asInt()).isZero();
         assertThat(browser.eval("document.cookie + location.href").asString()).doesNotContain("password");
         assertThat(browser.requests()).noneMatch(url -> url.contains("wrong") || url.contains("guest"));
-        assertThat(browser.complaints()).singleElement().asString().contains("401");
+        assertThat(browser.drainErrors()).singleElement().asString().contains("401");
     }
 
     @Test
     void shouldKeepALoginForTheTabUntilTheUserLogsOut() {
         browser.open(broker.httpUri().orElseThrow() + "/?again#/queues");
-        untilTextHas("prices");
+        awaitText("prices");
         click("Log out");
-        untilThereIs("[name=password]");
+        awaitElement("[name=password]");
 
         assertThat(browser.eval("sessionStorage.length").asInt()).isZero();
         browser.open(broker.httpUri().orElseThrow() + "/?more#/queues");
-        untilThereIs("[name=password]");
+        awaitElement("[name=password]");
         assertThat(browser.text()).doesNotContain("prices");
     }
 
@@ -285,31 +285,31 @@ class ConsoleTest {
                 .map(each -> each.asString().substring(2))
                 .forEach(each -> assertThat(pages).contains(each));
         for (String page : pages) {
-            openAlone(page);
-            untilItIsShown(page);
+            openDirectly(page);
+            awaitPage(page);
         }
         for (String page : List.of("flow", "queues/%2F/orders")) {
             browser.eval("sessionStorage.clear()");
-            openAlone(page);
+            openDirectly(page);
             logIn("guest", "guest");
-            untilItIsShown(page + " after a login");
+            awaitPage(page + " after a login");
         }
     }
 
     /** A unique query string forces a full reload. */
-    private static void openAlone(String page) {
+    private static void openDirectly(String page) {
         browser.open(broker.httpUri().orElseThrow() + "/?" + browser.requests().size() + "#/" + page);
     }
 
-    private static void untilItIsShown(String page) {
-        await().atMost(SOON).untilAsserted(() -> {
+    private static void awaitPage(String page) {
+        await().atMost(TIMEOUT).untilAsserted(() -> {
             assertThat(browser.eval("document.querySelector('main:not(.login) h1')?.innerText").asString())
                     .as(page).isNotBlank().isNotIn("Not there", "Refused");
             assertThat(browser.text()).as(page).doesNotContain("Loading…").doesNotContain("not reachable");
             assertThat(browser.eval("[...document.querySelectorAll('.banner.bad')].map(each => each.innerText)"))
                     .as(page).isEmpty();
         });
-        assertThat(browser.complaints()).as(page).isEmpty();
+        assertThat(browser.drainErrors()).as(page).isEmpty();
     }
 
     @Test
@@ -318,12 +318,12 @@ class ConsoleTest {
                 + " ? Promise.resolve(new Response('{}')) : asIs(url, how); true");
         for (String page : List.of("queues", "flow")) { // one fails in view, the other in load
             go(page);
-            untilTextHas("This is a defect of the console, not of the broker");
+            awaitText("This is a defect of the console, not of the broker");
             assertThat(browser.text()).as(page).doesNotContainIgnoringCase("not reachable").doesNotContain("next try");
-            assertThat(browser.complaints()).as(page).singleElement().asString().contains("TypeError");
+            assertThat(browser.drainErrors()).as(page).singleElement().asString().contains("TypeError");
         }
         browser.eval("window.fetch = asIs; true");
-        untilThereIs(".map a");
+        awaitElement(".map a");
 
         assertThat(browser.eval("document.querySelector('main').innerText").asString()).doesNotContain("defect");
     }
@@ -333,7 +333,7 @@ class ConsoleTest {
         go("queues");
         go("queues/%2F/notes");
         click("Purge…");
-        untilThereIs("dialog[open]");
+        awaitElement("dialog[open]");
         browser.eval("history.back()");
         until("document.querySelector('h1').innerText === 'Queues'");
 
@@ -344,28 +344,28 @@ class ConsoleTest {
 
     @Test
     void shouldShowMessageRates() {
-        await().atMost(SOON).untilAsserted(() -> assertThat(
+        await().atMost(TIMEOUT).untilAsserted(() -> assertThat(
                 Double.parseDouble(
                         browser.eval("document.querySelector('.tiles b').textContent").asString().replace("/s", "")))
                 .isBetween(20.0, 100.0));
         until("document.querySelector('.chart path.line.s1').getAttribute('d').includes('L')");
-        untilTextHas("Listeners");
+        awaitText("Listeners");
         assertThat(browser.eval("[...document.querySelectorAll('.chart > svg')].map(each => new Set("
                 + "[...each.querySelectorAll('.grid text')].map(text => parseFloat(text.textContent))"
                 + ".map((level, i, all) => level - (all[i - 1] ?? 2 * level - all[i + 1]))).size)").toString())
                 .as("how many different steps each chart has").isEqualTo("[1,1]");
-        untilTextHas("14 waiting");
+        awaitText("14 waiting");
     }
 
     @Test
     void shouldExplainBlockedProducersOnTheFlowMap() {
         go("flow");
 
-        untilThereIs(".map a.held[aria-label^='Producer'][aria-label*='the shop']");
-        untilThereIs(".map a.held[aria-label^='Queue orders']");
-        untilThereIs(".map path.edge.held");
-        untilThereIs(".map a[aria-label^='Exchange stocks']");
-        untilThereIs(".map a[aria-label^='Consumer'][aria-label*='the feed']");
+        awaitElement(".map a.held[aria-label^='Producer'][aria-label*='the shop']");
+        awaitElement(".map a.held[aria-label^='Queue orders']");
+        awaitElement(".map path.edge.held");
+        awaitElement(".map a[aria-label^='Exchange stocks']");
+        awaitElement(".map a[aria-label^='Consumer'][aria-label*='the feed']");
         assertThat(browser.eval("document.querySelector('.reason').innerText").asString())
                 .contains("queue orders")
                 .contains("% of 19.5 KiB")
@@ -388,7 +388,7 @@ class ConsoleTest {
     void shouldHideActionsFromMonitors() {
         click("Log out");
         logIn("moni", "look");
-        untilTextHas("Overview");
+        awaitText("Overview");
         go("connections");
         String connection = browser.eval(
                 "[...document.querySelectorAll('tbody a')].find(each => each.textContent.includes('the shop')).hash")
@@ -396,32 +396,32 @@ class ConsoleTest {
         try {
             for (String page : List.of("queues/%2F/orders", "exchanges/%2F/stocks", connection.substring(2))) {
                 go(page);
-                untilTextHas("To act, an operator's role is needed.");
+                awaitText("To act, an operator's role is needed.");
                 assertThat(browser.eval("document.querySelectorAll('.acts button').length").asInt()).as(page).isZero();
             }
             assertThat(browser.text()).contains("has waited").contains("must move first");
             go("settings");
-            untilTextHas("They are shown to administrators; moni is monitor.");
+            awaitText("They are shown to administrators; moni is monitor.");
             go("flow");
-            untilThereIs(".map a.held");
+            awaitElement(".map a.held");
         } finally {
             click("Log out");
-            untilThereIs("[name=password]");
+            awaitElement("[name=password]");
         }
     }
 
     @Test
     void shouldShowSlowConsumers() {
         go("events?kind=slow_consumer");
-        untilTextHas("reports");
+        awaitText("reports");
         go("queues/%2F/reports");
-        untilTextHas("too slow for");
-        untilTextHas("a consumer is too slow");
-        untilTextHas("with more than 2 messages; then it is told of");
+        awaitText("too slow for");
+        awaitText("a consumer is too slow");
+        awaitText("with more than 2 messages; then it is told of");
         go("queues");
-        untilTextHas("its own: 100 messages");
+        awaitText("its own: 100 messages");
         go("queues/%2F/archive");
-        untilTextHas("x-max-length = 100");
+        awaitText("x-max-length = 100");
     }
 
     /** Pages have 50 rows however many queues there are, and the map says how many it leaves out. */
@@ -440,29 +440,29 @@ class ConsoleTest {
 
             long begun = System.nanoTime();
             go("queues?vhost=other");
-            untilTextHas("1–50 of 10,000 queues");
-            assertThat(Duration.ofNanos(System.nanoTime() - begun)).as("until rows were there").isLessThan(SOON);
+            awaitText("1–50 of 10,000 queues");
+            assertThat(Duration.ofNanos(System.nanoTime() - begun)).as("until rows were there").isLessThan(TIMEOUT);
             assertThat(browser.eval("document.querySelectorAll('tbody tr').length").asInt()).isEqualTo(50);
             click("Ready");
             until("document.querySelector('tbody tr')?.innerText.includes('many.07777')");
             click("Next →");
-            untilTextHas("51–100 of 10,000 queues");
+            awaitText("51–100 of 10,000 queues");
             go("flow?vhost=other");
-            untilThereIs(".map a[aria-label^='Queue many.07777']");
+            awaitElement(".map a[aria-label^='Queue many.07777']");
             until("document.querySelector('#left-out').innerText.includes('Not shown: 9,999 queues')");
             assertThat(browser.eval("document.querySelectorAll('.map a').length").asInt()).isLessThan(60);
         }
-        await().atMost(SOON).until(() -> broker.counters().queues() < 20);
+        await().atMost(TIMEOUT).until(() -> broker.counters().queues() < 20);
     }
 
     @Test
     void shouldFocusTheFlowMapOnOneQueue() {
         go("flow");
-        untilThereIs(".map a[aria-label^='Queue prices']");
+        awaitElement(".map a[aria-label^='Queue prices']");
         browser.eval("document.querySelector('.map a[aria-label^=\"Queue prices\"]')"
                 + ".dispatchEvent(new MouseEvent('click', {bubbles: true}))");
-        untilTextHas("Flow map of queue prices");
-        untilThereIs(".map a[aria-label^='Producer'][aria-label*='the feed']");
+        awaitText("Flow map of queue prices");
+        awaitElement(".map a[aria-label^='Producer'][aria-label*='the feed']");
 
         assertThat(browser.eval("document.querySelectorAll('.map a[aria-label^=Queue]').length").asInt()).isEqualTo(1);
         assertThat(browser.eval("location.hash").asString()).isEqualTo("#/flow/queue/%2F/prices");
@@ -471,12 +471,12 @@ class ConsoleTest {
     @Test
     void shouldEscapeAndTruncateNames() {
         go("queues");
-        untilTextHas(NASTY);
-        click(NASTY);
-        untilTextHas("Queue " + NASTY);
-        untilTextHas("Bindings");
-        go("flow/queue/%2F/" + browser.eval("encodeURIComponent(" + quoted(NASTY) + ")").asString());
-        untilThereIs(".map a[aria-label^='Queue <img']");
+        awaitText(HOSTILE_NAME);
+        click(HOSTILE_NAME);
+        awaitText("Queue " + HOSTILE_NAME);
+        awaitText("Bindings");
+        go("flow/queue/%2F/" + browser.eval("encodeURIComponent(" + quoted(HOSTILE_NAME) + ")").asString());
+        awaitElement(".map a[aria-label^='Queue <img']");
         assertThat(browser.eval("document.querySelector('.map a[aria-label^=\"Queue <img\"] .label').textContent")
                 .asString())
                 .startsWith("<img src=x").endsWith("…");
@@ -502,7 +502,7 @@ class ConsoleTest {
         assertThat(browser.text()).contains("1–1 of 1 queues (of 6)");
         assertThat(browser.eval("document.activeElement.name").asString()).isEqualTo("name");
         browser.type("-there-is-none");
-        untilTextHas("no queues (of 6)");
+        awaitText("no queues (of 6)");
     }
 
     // ---- actions
@@ -513,17 +513,17 @@ class ConsoleTest {
         click("Publish…");
         fill("payload", "a <b>test</b> message");
         submit();
-        untilTextHas("Published: 1 queue took it.");
+        awaitText("Published: 1 queue took it.");
         click("Look at messages…");
         submit();
-        untilTextHas("a <b>test</b> message");
+        awaitText("a <b>test</b> message");
         assertThat(browser.text()).contains("1 message at");
         click("Purge…");
         submit();
-        untilTextHas("Purged: the ready messages of notes were dropped.");
+        awaitText("Purged: the ready messages of notes were dropped.");
         click("Look at messages…");
         submit();
-        untilTextHas("There is no ready message.");
+        awaitText("There is no ready message.");
     }
 
     @Test
@@ -534,21 +534,21 @@ class ConsoleTest {
         click("Publish…");
         fill("payload", "there is one to move");
         submit();
-        untilTextHas("Published: 1 queue took it.");
+        awaitText("Published: 1 queue took it.");
         click("Pause…");
         submit();
-        untilTextHas("letters is paused.");
+        awaitText("letters is paused.");
         until("document.querySelector('.title .chip').innerText.includes('paused')");
         click("Resume…");
         submit();
-        untilTextHas("letters goes on.");
+        awaitText("letters goes on.");
         click("Move…");
         fill("to", "no such queue");
         browser.eval("document.querySelector('dialog [name=where]').value = 'queue'");
         submit();
-        untilErrorIs("Refused: queue 'letters' in vhost '/': cannot move messages: the destination routes to no queue (400)");
+        awaitDialogError("Refused: queue 'letters' in vhost '/': cannot move messages: the destination routes to no queue (400)");
         browser.eval("document.querySelector('dialog')?.close()");
-        browser.complaints(); // discard the expected HTTP 400
+        browser.drainErrors(); // discard the expected HTTP 400
         channel.queueDelete("letters"); // other tests count the queues
         channel.close();
     }
@@ -564,34 +564,34 @@ class ConsoleTest {
         click("Look at messages…");
         fill("mode", "reject_requeue_false");
         submit();
-        untilTextHas("Shows 1 message.");
-        untilTextHas("to die");
-        await().atMost(SOON).until(() -> channel.messageCount("dead") == 1);
+        awaitText("Shows 1 message.");
+        awaitText("to die");
+        await().atMost(TIMEOUT).until(() -> channel.messageCount("dead") == 1);
 
         go("queues/%2F/dead");
         click("Move…");
         fill("where", "died");
         submit();
-        untilTextHas("Moved 1 message; 0 remain.");
+        awaitText("Moved 1 message; 0 remain.");
         assertThat(channel.messageCount("work")).isEqualTo(1);
 
         go("queues/%2F/work");
         click("Look at messages…");
         fill("mode", "ack_requeue_false");
         submit();
-        untilTextHas("Shows 1 message.");
+        awaitText("Shows 1 message.");
         assertThat(channel.messageCount("work")).isZero();
         click("Delete…");
         fill("only", "if-empty");
         submit();
-        untilTextHas("Deleted work.");
+        awaitText("Deleted work.");
         assertThat(browser.eval("location.hash").asString()).isEqualTo("#/queues");
         go("queues/%2F/dead");
         click("Delete…");
         submit();
-        untilTextHas("Deleted dead.");
+        awaitText("Deleted dead.");
         go("events?kind=act");
-        untilTextHas("deleted the queue: dead");
+        awaitText("deleted the queue: dead");
         Channel another = busy.createChannel();
         assertThatThrownBy(() -> another.queueDeclarePassive("dead")).isInstanceOf(IOException.class);
         channel.close();
@@ -603,8 +603,8 @@ class ConsoleTest {
         factory.setUri(broker.amqpUri());
         factory.setAutomaticRecoveryEnabled(false);
         Connection victim = factory.newConnection("the victim");
-        CompletableFuture<String> told = new CompletableFuture<>();
-        victim.addShutdownListener(cause -> told.complete(cause.getMessage()));
+        CompletableFuture<String> closeReason = new CompletableFuture<>();
+        victim.addShutdownListener(cause -> closeReason.complete(cause.getMessage()));
         go("connections?name=victim");
         until("document.querySelector('tbody a')?.textContent.includes('the victim')");
         browser.eval("document.querySelector('tbody a').click()");
@@ -612,8 +612,8 @@ class ConsoleTest {
         fill("reason", "too old a client");
         submit();
 
-        assertThat(told.get(20, TimeUnit.SECONDS)).contains("too old a client");
-        untilTextHas("the victim.");
+        assertThat(closeReason.get(20, TimeUnit.SECONDS)).contains("too old a client");
+        awaitText("the victim.");
         assertThat(browser.eval("location.hash").asString()).isEqualTo("#/connections");
     }
 
@@ -622,7 +622,7 @@ class ConsoleTest {
     /** Returns one page of each kind, including connections of both protocols. */
     private static List<String> pages() {
         go("connections");
-        untilTextHas("the shop");
+        awaitText("the shop");
         List<String> pages = new ArrayList<>(PAGES);
         browser.eval("[...document.querySelectorAll('tbody a')].map(each => each.hash)").valueStream()
                 .map(each -> each.asString().substring(2))
@@ -635,13 +635,13 @@ class ConsoleTest {
         browser.size(360, 740);
         for (String page : pages()) {
             go(page);
-            shoot(page, "phone");
+            screenshot(page, "phone");
             assertThat(browser.eval("document.documentElement.scrollWidth").asInt()).as(page).isLessThanOrEqualTo(360);
         }
-        browser.complaints(); // discard errors from the missing page
+        browser.drainErrors(); // discard errors from the missing page
         click("Menu");
         click("Queues");
-        untilTextHas("prices");
+        awaitText("prices");
     }
 
     @Test
@@ -649,24 +649,24 @@ class ConsoleTest {
         for (String page : pages()) {
             go(page);
             assertThat(violations(ALL)).as(page).isEmpty();
-            shoot(page, "light");
+            screenshot(page, "light");
             browser.dark(true);
             assertThat(violations(CONTRAST)).as(page + ", dark").isEmpty();
-            shoot(page, "dark");
+            screenshot(page, "dark");
             browser.dark(false);
         }
-        browser.complaints(); // discard errors from the missing page
+        browser.drainErrors(); // discard errors from the missing page
         go("queues/%2F/notes");
-        untilTextHas("Publish…");
+        awaitText("Publish…");
         browser.eval("[...document.querySelectorAll('button')].find(each => each.textContent === 'Publish…').focus()");
         browser.press("Enter");
-        untilThereIs("dialog[open]");
+        awaitElement("dialog[open]");
         assertThat(violations(ALL)).as("dialog").isEmpty();
         browser.press("Escape");
         until("!document.querySelector('dialog')");
         assertThat(browser.eval("document.activeElement.textContent").asString()).isEqualTo("Publish…");
         click("Log out");
-        untilThereIs("[name=password]");
+        awaitElement("[name=password]");
         assertThat(violations(ALL)).as("login").isEmpty();
     }
 
@@ -682,11 +682,11 @@ class ConsoleTest {
     }
 
     /** Saves a screenshot if {@code console.shots} names a directory. */
-    private static void shoot(String page, String how) throws IOException {
-        String folder = System.getProperty("console.shots", "");
-        if (!folder.isEmpty()) {
+    private static void screenshot(String page, String variant) throws IOException {
+        String directory = System.getProperty("console.shots", "");
+        if (!directory.isEmpty()) {
             browser.screenshot(
-                    Path.of(folder, (page.isEmpty() ? "overview" : page.replaceAll("\\W+", "-")) + "-" + how + ".png"));
+                    Path.of(directory, (page.isEmpty() ? "overview" : page.replaceAll("\\W+", "-")) + "-" + variant + ".png"));
         }
     }
 
@@ -701,7 +701,7 @@ class ConsoleTest {
             browser.press("Tab");
         }
         browser.press("Enter");
-        untilTextHas("Flow map of queue orders");
+        awaitText("Flow map of queue orders");
         until("document.activeElement.tagName === 'H1'");
     }
 
@@ -720,29 +720,29 @@ class ConsoleTest {
     @Test
     void shouldReportAnUnreachableBrokerAndRecover() {
         browser.offline(true);
-        untilTextHas("Not reachable since");
+        awaitText("Not reachable since");
         assertThat(browser.eval("document.getElementById('said').getAttribute('aria-live')").asString())
                 .isEqualTo("polite");
         assertThat(browser.text()).contains("What is shown is from before");
         browser.offline(false);
         until("!document.body.innerText.includes('Not reachable since')");
 
-        assertThat(browser.complaints()).allMatch(each -> each.contains("ERR_INTERNET_DISCONNECTED"));
+        assertThat(browser.drainErrors()).allMatch(each -> each.contains("ERR_INTERNET_DISCONNECTED"));
     }
 
     @Test
     void shouldSwitchThemes() {
-        String ground = "getComputedStyle(document.body).backgroundColor";
-        String light = browser.eval(ground).asString();
+        String background = "getComputedStyle(document.body).backgroundColor";
+        String light = browser.eval(background).asString();
         browser.eval(
                 "const s = document.querySelector('[name=theme]'); s.value = 'dark'; s.dispatchEvent(new Event('change'))");
-        assertThat(browser.eval(ground).asString()).isNotEqualTo(light);
+        assertThat(browser.eval(background).asString()).isNotEqualTo(light);
         browser.open(broker.httpUri().orElseThrow() + "/?kept");
-        untilTextHas("Overview");
-        assertThat(browser.eval(ground).asString()).isNotEqualTo(light);
+        awaitText("Overview");
+        assertThat(browser.eval(background).asString()).isNotEqualTo(light);
         browser.eval(
                 "const s = document.querySelector('[name=theme]'); s.value = 'auto'; s.dispatchEvent(new Event('change'))");
-        assertThat(browser.eval(ground).asString()).isEqualTo(light);
+        assertThat(browser.eval(background).asString()).isEqualTo(light);
     }
 
     @Test

@@ -6,8 +6,8 @@ import static org.awaitility.Awaitility.await;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
-import io.sluicemq.broker.flow.FullPolicy;
-import io.sluicemq.server.AddressSetting;
+import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.SluiceMQ;
 import java.io.IOException;
 import java.net.URI;
@@ -37,10 +37,10 @@ class FlowMapTest {
         broker = SluiceMQ.builder()
                 .port(0)
                 .httpPort(0)
-                .loops(2)
+                .ioThreads(2)
                 .addressSettings(
-                        AddressSetting.match("full").maxMessages(3).fullPolicy(FullPolicy.BLOCK),
-                        AddressSetting.match("news").maxMessages(100).fullPolicy(FullPolicy.BLOCK))
+                        AddressOptions.match("full").maxSizeMessages(3).fullPolicy(AddressFullPolicy.BLOCK),
+                        AddressOptions.match("news").maxSizeMessages(100).fullPolicy(AddressFullPolicy.BLOCK))
                 .start();
         ConnectionFactory factory = new ConnectionFactory();
         factory.setUri(broker.amqpUri());
@@ -83,13 +83,13 @@ class FlowMapTest {
         }
     }
 
-    private static HttpResponse<String> asked(String query) {
+    private static HttpResponse<String> requestFlow(String query) {
         String login = Base64.getEncoder().encodeToString("guest:guest".getBytes(StandardCharsets.UTF_8));
         return get("/api/flow" + query, "Authorization", "Basic " + login);
     }
 
     private static JsonNode flow(String query) {
-        HttpResponse<String> response = asked(query);
+        HttpResponse<String> response = requestFlow(query);
         assertThat(response.statusCode()).as(response.body()).isEqualTo(200);
         return JSON.readTree(response.body());
     }
@@ -153,12 +153,12 @@ class FlowMapTest {
 
     @Test
     void shouldRejectInvalidRequests() {
-        assertThat(asked("?name=full").statusCode()).isEqualTo(400);
-        assertThat(asked("?vhost=%2F&name=nobody").statusCode()).isEqualTo(404);
-        assertThat(asked("?vhost=%2F&kind=exchange&name=nobody").statusCode()).isEqualTo(404);
-        assertThat(asked("?vhost=nowhere").statusCode()).isEqualTo(404);
-        assertThat(asked("?kind=topic").statusCode()).isEqualTo(400);
-        assertThat(asked("?most=51").statusCode()).isEqualTo(400);
+        assertThat(requestFlow("?name=full").statusCode()).isEqualTo(400);
+        assertThat(requestFlow("?vhost=%2F&name=nobody").statusCode()).isEqualTo(404);
+        assertThat(requestFlow("?vhost=%2F&kind=exchange&name=nobody").statusCode()).isEqualTo(404);
+        assertThat(requestFlow("?vhost=nowhere").statusCode()).isEqualTo(404);
+        assertThat(requestFlow("?kind=topic").statusCode()).isEqualTo(400);
+        assertThat(requestFlow("?most=51").statusCode()).isEqualTo(400);
         assertThat(get("/api/flow").statusCode()).isEqualTo(401);
     }
 
@@ -199,9 +199,9 @@ class FlowMapTest {
                 "/console/", "/console", "/index.html", "/console/Console.class", "/console/StaticFile.class",
                 "/console/%2e%2e/http/HttpApi.class", "/console/..%2fhttp%2fHttpApi.class", "/console/pages%2fflow.js",
                 "/console//app.js", "/console/%2fetc%2fpasswd", "/..%2f..%2fetc%2fpasswd", "/console/app.js%00.css")) {
-            HttpResponse<String> answer = get(path);
-            assertThat(answer.statusCode()).as(path).isBetween(400, 499);
-            assertThat(answer.headers().firstValue("Content-Type")).as(path).contains("application/json");
+            HttpResponse<String> response = get(path);
+            assertThat(response.statusCode()).as(path).isBetween(400, 499);
+            assertThat(response.headers().firstValue("Content-Type")).as(path).contains("application/json");
         }
     }
 }

@@ -1,16 +1,16 @@
 package io.sluicemq.interop.amqp10;
 
-import static io.sluicemq.interop.amqp10.JmsClient.receive;
-import static io.sluicemq.interop.amqp10.JmsClient.send;
-import static io.sluicemq.interop.amqp10.JmsClient.shouldBeEmpty;
-import static io.sluicemq.interop.amqp10.JmsClient.text;
-import static io.sluicemq.interop.amqp10.JmsClient.texts;
-import static io.sluicemq.interop.lab.Lab.numbers;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.receive;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.send;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.shouldBeEmpty;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.text;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.texts;
+import static io.sluicemq.interop.lab.InteropFixture.numbers;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.interop.lab.BeyondRabbitMq;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.Spec;
 import jakarta.jms.Connection;
 import jakarta.jms.Message;
@@ -27,8 +27,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The acknowledgement modes of Qpid JMS. */
-@ExtendWith(LabExtension.class)
-@BeyondRabbitMq("speaks AMQP 1.0 with a plugin only")
+@ExtendWith(InteropExtension.class)
+@DisabledOnRabbitMq("speaks AMQP 1.0 with a plugin only")
 class JmsAcknowledgeTest {
 
     /** A Qpid JMS extension. */
@@ -44,9 +44,9 @@ class JmsAcknowledgeTest {
     @ParameterizedTest
     @ValueSource(ints = {Session.AUTO_ACKNOWLEDGE, Session.CLIENT_ACKNOWLEDGE, Session.DUPS_OK_ACKNOWLEDGE, INDIVIDUAL})
     @Spec({"1.0 §2.6.12", "1.0 §3.4.2"})
-    void shouldRemoveAcknowledgedMessages(int mode, Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab);
+    void shouldRemoveAcknowledgedMessages(int mode, InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         Session session = connection.createSession(mode);
         send(session, queue, numbers(1, 50));
         MessageConsumer consumer = session.createConsumer(queue);
@@ -65,9 +65,9 @@ class JmsAcknowledgeTest {
     @ParameterizedTest
     @ValueSource(ints = {Session.AUTO_ACKNOWLEDGE, Session.CLIENT_ACKNOWLEDGE, Session.DUPS_OK_ACKNOWLEDGE, INDIVIDUAL})
     @Spec({"1.0 §2.6.9", "1.0 §2.6.12", "1.0 §3.4.2"})
-    void shouldRemoveMessagesConsumedByListener(int mode, Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.open(lab, null);
+    void shouldRemoveMessagesConsumedByListener(int mode, InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.open(lab, null);
         Session sending = connection.createSession();
         send(sending, queue, numbers(1, 200));
         Session session = connection.createSession(mode);
@@ -83,7 +83,7 @@ class JmsAcknowledgeTest {
         });
         assertThat(got).as("the connection is not started").isEmpty();
         connection.start();
-        Lab.until("all have arrived", () -> got.size() == 200);
+        InteropFixture.until("all have arrived", () -> got.size() == 200);
         connection.close();
         assertThat(failures).isEmpty();
         assertThat(got).containsExactly(numbers(1, 200));
@@ -92,9 +92,9 @@ class JmsAcknowledgeTest {
 
     @Test
     @Spec("1.0 §3.4.5")
-    void shouldRedeliverOnRecover(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab);
+    void shouldRedeliverOnRecover(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         Session session = connection.createSession(Session.CLIENT_ACKNOWLEDGE);
         send(session, queue, numbers(1, 5));
         MessageConsumer consumer = session.createConsumer(queue);
@@ -119,9 +119,9 @@ class JmsAcknowledgeTest {
 
     @Test
     @Spec("1.0 §3.4.4")
-    void shouldRedeliverWhenListenerThrows(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab);
+    void shouldRedeliverWhenListenerThrows(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         Session session = connection.createSession();
         send(session, queue, numbers(1, 3));
         BlockingQueue<String> got = new LinkedBlockingQueue<>();
@@ -138,7 +138,7 @@ class JmsAcknowledgeTest {
                 throw new IllegalStateException("not yet");
             }
         });
-        Lab.until("all have arrived", () -> got.size() == 5);
+        InteropFixture.until("all have arrived", () -> got.size() == 5);
         connection.close();
         assertThat(got).containsExactlyInAnyOrder("1", "2", "2", "2", "3");
         assertThat(lab.depth(queue.getQueueName())).isZero();
@@ -146,9 +146,9 @@ class JmsAcknowledgeTest {
 
     @Test
     @Spec({"1.0 §2.6.12", "1.0 §3.4.2"})
-    void shouldKeepMessagesNotIndividuallyAcknowledged(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab);
+    void shouldKeepMessagesNotIndividuallyAcknowledged(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         Session session = connection.createSession(INDIVIDUAL);
         send(session, queue, numbers(1, 6));
         MessageConsumer consumer = session.createConsumer(queue);
@@ -168,9 +168,9 @@ class JmsAcknowledgeTest {
     @ParameterizedTest
     @ValueSource(ints = {Session.CLIENT_ACKNOWLEDGE, INDIVIDUAL, Session.SESSION_TRANSACTED})
     @Spec({"1.0 §2.5.5", "1.0 §2.6.6"})
-    void shouldRequeueInOrderOnSessionClose(int mode, Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab);
+    void shouldRequeueInOrderOnSessionClose(int mode, InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         send(connection.createSession(), queue, numbers(1, 100));
         for (int i = 0; i < 5; i++) {
             Session session = connection.createSession(mode);
@@ -185,9 +185,9 @@ class JmsAcknowledgeTest {
 
     @Test
     @Spec("1.0 §2.6.6")
-    void shouldAcknowledgeAfterItsConsumerWasClosed(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab);
+    void shouldAcknowledgeAfterItsConsumerWasClosed(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         Session session = connection.createSession(Session.CLIENT_ACKNOWLEDGE);
         send(session, queue, numbers(1, 4));
         MessageConsumer consumer = session.createConsumer(queue);
@@ -204,9 +204,9 @@ class JmsAcknowledgeTest {
 
     @Test
     @Spec("1.0 §2.6.6")
-    void shouldRequeuePrefetchedMessages(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab);
+    void shouldRequeuePrefetchedMessages(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         Session session = connection.createSession();
         send(session, queue, numbers(1, 500));
         MessageConsumer consumer = session.createConsumer(queue);
@@ -221,17 +221,17 @@ class JmsAcknowledgeTest {
 
     @Test
     @Spec("1.0 §2.6.6")
-    void shouldMarkRedeliveredAfterConnectionLoss(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab);
+    void shouldMarkRedeliveredAfterConnectionLoss(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         Session session = connection.createSession(Session.CLIENT_ACKNOWLEDGE);
         send(session, queue, "m");
-        try (CuttableProxy proxy = CuttableProxy.to(lab.broker())) {
-            Connection cut = JmsClient.through(lab, proxy.port());
+        try (DisconnectingProxy proxy = DisconnectingProxy.to(lab.broker())) {
+            Connection cut = QpidJmsClient.through(lab, proxy.port());
             lab.closing(cut::close);
             cut.start();
             receive(cut.createSession(Session.CLIENT_ACKNOWLEDGE).createConsumer(queue));
-            proxy.cut();
+            proxy.disconnect();
             Message again = receive(session.createConsumer(queue));
             assertThat(again.getJMSRedelivered()).isTrue();
             assertThat(again.getIntProperty(DELIVERY_COUNT)).isEqualTo(2);
@@ -242,9 +242,9 @@ class JmsAcknowledgeTest {
     @ParameterizedTest
     @ValueSource(ints = {0, 1, 2})
     @Spec("1.0 §2.6.7")
-    void shouldReceiveWithLittleOrNoPrefetch(int prefetch, Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab, "jms.prefetchPolicy.all=" + prefetch);
+    void shouldReceiveWithLittleOrNoPrefetch(int prefetch, InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab, "jms.prefetchPolicy.all=" + prefetch);
         Session session = connection.createSession();
         MessageConsumer one = session.createConsumer(queue);
         MessageConsumer two = connection.createSession().createConsumer(queue);
@@ -261,7 +261,7 @@ class JmsAcknowledgeTest {
             assertThat(got).containsExactly(numbers(2, 40));
         } else {
             for (int i = 1; i <= 40; i++) {
-                Message message = one.receive(JmsClient.NEVER);
+                Message message = one.receive(QpidJmsClient.QUIET_MILLIS);
                 got.add(text(message == null ? receive(two) : message));
             }
             assertThat(got).containsExactlyInAnyOrder(numbers(1, 40));
@@ -272,9 +272,9 @@ class JmsAcknowledgeTest {
 
     @Test
     @Spec("1.0 §2.6.7")
-    void shouldDrainWhileOthersHoldTheMessages(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab, "jms.prefetchPolicy.all=0");
+    void shouldDrainWhileOthersHoldTheMessages(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab, "jms.prefetchPolicy.all=0");
         Session session = connection.createSession(Session.CLIENT_ACKNOWLEDGE);
         send(session, queue, "m");
         MessageConsumer holding = session.createConsumer(queue);
@@ -292,9 +292,9 @@ class JmsAcknowledgeTest {
 
     @Test
     @Spec("1.0 §2.6.7")
-    void shouldStopAndStart(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab);
+    void shouldStopAndStart(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         Session session = connection.createSession();
         MessageConsumer consumer = session.createConsumer(queue);
         send(session, queue, numbers(1, 20));
@@ -309,9 +309,9 @@ class JmsAcknowledgeTest {
 
     @Test
     @Spec("1.0 §2.6.7")
-    void shouldShareAQueueAmongItsConsumers(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab, "jms.prefetchPolicy.all=5");
+    void shouldShareAQueueAmongItsConsumers(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab, "jms.prefetchPolicy.all=5");
         List<BlockingQueue<String>> got = new ArrayList<>();
         for (int i = 0; i < 4; i++) {
             BlockingQueue<String> mine = new LinkedBlockingQueue<>();
@@ -325,7 +325,7 @@ class JmsAcknowledgeTest {
             });
         }
         send(connection.createSession(), queue, numbers(1, 400));
-        Lab.until("all have arrived", () -> got.stream().mapToInt(BlockingQueue::size).sum() == 400);
+        InteropFixture.until("all have arrived", () -> got.stream().mapToInt(BlockingQueue::size).sum() == 400);
         assertThat(got).allSatisfy(mine -> assertThat(mine.size()).isPositive());
         assertThat(got.stream().flatMap(BlockingQueue::stream)).containsExactlyInAnyOrder(numbers(1, 400));
     }

@@ -1,14 +1,14 @@
 package io.sluicemq.interop.amqp10;
 
-import static io.sluicemq.interop.amqp10.JmsClient.send;
-import static io.sluicemq.interop.amqp10.JmsClient.text;
-import static io.sluicemq.interop.amqp10.JmsClient.texts;
-import static io.sluicemq.interop.lab.Lab.numbers;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.send;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.text;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.texts;
+import static io.sluicemq.interop.lab.InteropFixture.numbers;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.interop.lab.BeyondRabbitMq;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.Spec;
 import jakarta.jms.Connection;
 import jakarta.jms.JMSException;
@@ -29,8 +29,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Queue browsers with Qpid JMS. */
-@ExtendWith(LabExtension.class)
-@BeyondRabbitMq("has no browsers")
+@ExtendWith(InteropExtension.class)
+@DisabledOnRabbitMq("has no browsers")
 class JmsBrowsersTest {
 
     private static List<String> browse(QueueBrowser browser) throws JMSException {
@@ -44,9 +44,9 @@ class JmsBrowsersTest {
     @ParameterizedTest
     @ValueSource(ints = {0, 1, 1_000})
     @Spec({"1.0 §3.5.7", "1.0 §2.6.7"})
-    void shouldBrowseWithoutConsuming(int prefetch, Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab, "jms.prefetchPolicy.all=" + prefetch);
+    void shouldBrowseWithoutConsuming(int prefetch, InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab, "jms.prefetchPolicy.all=" + prefetch);
         Session session = connection.createSession();
         assertThat(browse(session.createBrowser(queue))).isEmpty();
         send(session, queue, numbers(1, 30));
@@ -64,9 +64,9 @@ class JmsBrowsersTest {
 
     @Test
     @Spec({"1.0 §3.5.7", "1.0 §3.5.8"})
-    void shouldBrowseWithSelector(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab);
+    void shouldBrowseWithSelector(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         Session session = connection.createSession();
         MessageProducer producer = session.createProducer(queue);
         for (int i = 1; i <= 100; i++) {
@@ -82,9 +82,9 @@ class JmsBrowsersTest {
 
     @Test
     @Spec("1.0 §3.5.7")
-    void shouldBrowseWhileOthersConsume(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab);
+    void shouldBrowseWhileOthersConsume(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         Session session = connection.createSession();
         MessageProducer producer = session.createProducer(queue);
         BlockingQueue<String> got = new LinkedBlockingQueue<>();
@@ -104,16 +104,16 @@ class JmsBrowsersTest {
             List<String> seen = browse(browsing.createBrowser(queue));
             assertThat(seen.stream().map(Integer::valueOf).toList()).isSorted().doesNotHaveDuplicates();
         }
-        Lab.until("all are consumed", () -> got.size() == 1_000);
+        InteropFixture.until("all are consumed", () -> got.size() == 1_000);
         assertThat(got).containsExactly(numbers(1, 1_000));
         assertThat(browse(browsing.createBrowser(queue))).isEmpty();
     }
 
     @Test
     @Spec("1.0 §3.5.7")
-    void shouldNotBrowseMessagesInTransaction(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab, "jms.prefetchPolicy.all=1");
+    void shouldNotBrowseMessagesInTransaction(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab, "jms.prefetchPolicy.all=1");
         Session session = connection.createSession(Session.SESSION_TRANSACTED);
         send(session, queue, "not committed");
         Session browsing = connection.createSession();

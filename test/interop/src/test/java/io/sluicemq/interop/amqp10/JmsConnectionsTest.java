@@ -1,20 +1,20 @@
 package io.sluicemq.interop.amqp10;
 
-import static io.sluicemq.interop.amqp10.JmsClient.SOON;
-import static io.sluicemq.interop.amqp10.JmsClient.receive;
-import static io.sluicemq.interop.amqp10.JmsClient.send;
-import static io.sluicemq.interop.amqp10.JmsClient.text;
-import static io.sluicemq.interop.amqp10.JmsClient.texts;
-import static io.sluicemq.interop.lab.Lab.numbers;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.TIMEOUT_MILLIS;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.receive;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.send;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.text;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.texts;
+import static io.sluicemq.interop.lab.InteropFixture.numbers;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.sluicemq.campaign.EmbeddedBroker;
-import io.sluicemq.interop.lab.BeyondRabbitMq;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
-import io.sluicemq.interop.lab.Reported;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.BugReport;
 import io.sluicemq.interop.lab.Spec;
 import jakarta.jms.Connection;
 import jakarta.jms.ConnectionFactory;
@@ -47,31 +47,31 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Qpid JMS connections: authentication, scale, shutdown and failover. */
-@ExtendWith(LabExtension.class)
-@BeyondRabbitMq("speaks AMQP 1.0 with a plugin only")
+@ExtendWith(InteropExtension.class)
+@DisabledOnRabbitMq("speaks AMQP 1.0 with a plugin only")
 class JmsConnectionsTest {
 
     private static final int TINY_MESSAGES = 70_000;
 
     @Test
     @Spec({"1.0 §2.7.1", "1.0 §2.4.1"})
-    void shouldRefuseAClientIdThatIsInUse(Lab lab) throws Exception {
+    void shouldRefuseAClientIdThatIsInUse(InteropFixture lab) throws Exception {
         String clientId = lab.name("client");
-        Connection first = JmsClient.open(lab, clientId);
+        Connection first = QpidJmsClient.open(lab, clientId);
         for (int i = 0; i < 3; i++) {
-            assertThatThrownBy(() -> JmsClient.open(lab, clientId)).isInstanceOf(InvalidClientIDException.class);
+            assertThatThrownBy(() -> QpidJmsClient.open(lab, clientId)).isInstanceOf(InvalidClientIDException.class);
         }
         first.createSession().close();
         first.close();
-        Connection second = JmsClient.open(lab, clientId);
+        Connection second = QpidJmsClient.open(lab, clientId);
         assertThat(second.getClientID()).isEqualTo(clientId);
         second.createSession().close();
     }
 
     @Test
     @Spec({"1.0 §5.3.3.6", "1.0 §2.7.1"})
-    void shouldRefuseAWrongPasswordAndAnUnknownHost(Lab lab) {
-        String uri = JmsClient.uri(lab.broker());
+    void shouldRefuseAWrongPasswordAndAnUnknownHost(InteropFixture lab) {
+        String uri = QpidJmsClient.uri(lab.broker());
         assertThatThrownBy(() -> new JmsConnectionFactory("guest", "wrong", uri).createConnection().start())
                 .isInstanceOf(JMSSecurityException.class);
         assertThatThrownBy(() -> new JmsConnectionFactory("nobody", "guest", uri).createContext().start())
@@ -82,21 +82,21 @@ class JmsConnectionsTest {
 
     @Test
     @Spec({"1.0 §2.6.3", "1.0 §2.8.15"})
-    void shouldReportMissingDestination(Lab lab) throws Exception {
-        Session session = JmsClient.connect(lab).createSession();
+    void shouldReportMissingDestination(InteropFixture lab) throws Exception {
+        Session session = QpidJmsClient.connect(lab).createSession();
         Queue nowhere = new JmsQueue("/queues/" + lab.name("nowhere"));
         assertThatThrownBy(() -> session.createConsumer(nowhere)).isInstanceOf(InvalidDestinationException.class);
         assertThatThrownBy(() -> session.createProducer(nowhere)).isInstanceOf(InvalidDestinationException.class);
-        Queue queue = JmsClient.queue(lab);
+        Queue queue = QpidJmsClient.queue(lab);
         send(session, queue, "the session goes on");
         assertThat(lab.depth(queue.getQueueName())).isEqualTo(1);
     }
 
     @Test
     @Spec({"1.0 §2.5.1", "1.0 §2.5.5"})
-    void shouldHaveManySessions(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab);
+    void shouldHaveManySessions(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         List<Session> sessions = new ArrayList<>();
         for (int i = 0; i < 250; i++) {
             Session session = connection.createSession();
@@ -114,15 +114,15 @@ class JmsConnectionsTest {
 
     @Test
     @Spec({"1.0 §2.6.2", "1.0 §2.6.7"})
-    void shouldHaveManyConsumersOnAConnection(Lab lab) throws Exception {
-        Connection connection = JmsClient.connect(lab);
+    void shouldHaveManyConsumersOnAConnection(InteropFixture lab) throws Exception {
+        Connection connection = QpidJmsClient.connect(lab);
         List<Queue> queues = new ArrayList<>();
         AtomicInteger got = new AtomicInteger();
         BlockingQueue<String> wrong = new LinkedBlockingQueue<>();
         for (int i = 0; i < 10; i++) {
             Session session = connection.createSession();
             for (int j = 0; j < 20; j++) {
-                Queue queue = JmsClient.queue(lab);
+                Queue queue = QpidJmsClient.queue(lab);
                 queues.add(queue);
                 session.createConsumer(queue).setMessageListener(message -> {
                     try {
@@ -143,18 +143,18 @@ class JmsConnectionsTest {
             Queue queue = queues.get(i % 200);
             producer.send(queue, session.createTextMessage(queue.getQueueName() + " " + i));
         }
-        Lab.until("all have arrived", () -> got.get() == 4_000);
+        InteropFixture.until("all have arrived", () -> got.get() == 4_000);
         assertThat(wrong).isEmpty();
     }
 
     @Test
     @Spec({"1.0 §2.6.2", "1.0 §2.6.6"})
-    @Reported("rabbitmq/rabbitmq-server#2589")
-    void shouldReopenLinksToAnAddressUsedBefore(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Topic topic = JmsClient.topic(lab);
-        Queue other = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab);
+    @BugReport("rabbitmq/rabbitmq-server#2589")
+    void shouldReopenLinksToAnAddressUsedBefore(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Topic topic = QpidJmsClient.topic(lab);
+        Queue other = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         Session session = connection.createSession();
         send(session, queue, numbers(1, 300));
         MessageConsumer going = session.createConsumer(other);
@@ -180,17 +180,17 @@ class JmsConnectionsTest {
 
     @Test
     @Spec({"1.0 §2.5.6", "1.0 §2.8.10"})
-    @Reported({"rabbitmq/rabbitmq-server#13574", "QPID-7739 (Broker-J)"})
-    void shouldDeliverMoreThan65536Messages(Lab lab) throws Exception {
+    @BugReport({"rabbitmq/rabbitmq-server#13574", "QPID-7739 (Broker-J)"})
+    void shouldDeliverMoreThan65536Messages(InteropFixture lab) throws Exception {
         Queue queue = new JmsQueue(lab.queue());
-        Connection connection = JmsClient.connect(lab, "jms.prefetchPolicy.all=32767",
+        Connection connection = QpidJmsClient.connect(lab, "jms.prefetchPolicy.all=32767",
                 "jms.presettlePolicy.presettleConsumers=true");
         Session session = connection.createSession();
         AtomicInteger got = new AtomicInteger();
         BlockingQueue<String> wrong = new LinkedBlockingQueue<>();
         session.createConsumer(queue).setMessageListener(message -> {
             try {
-                int number = message.getIntProperty(ManyMessages.NUMBER);
+                int number = message.getIntProperty(BulkQueueFiller.NUMBER);
                 if (number != got.getAndIncrement()) {
                     wrong.add(number + " out of order");
                 }
@@ -198,7 +198,7 @@ class JmsConnectionsTest {
                 wrong.add(e.toString());
             }
         });
-        ManyMessages.publish(lab, queue.getQueueName(), TINY_MESSAGES);
+        BulkQueueFiller.publish(lab, queue.getQueueName(), TINY_MESSAGES);
         await().atMost(Duration.ofSeconds(60)).until(() -> got.get() == TINY_MESSAGES || !wrong.isEmpty());
         assertThat(wrong).isEmpty();
     }
@@ -207,10 +207,10 @@ class JmsConnectionsTest {
 
     @Test
     @Spec({"1.0 §2.4.1", "1.0 §2.6.12"})
-    void shouldServeContexts(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Topic topic = JmsClient.topic(lab);
-        ConnectionFactory factory = JmsClient.factory(lab);
+    void shouldServeContexts(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Topic topic = QpidJmsClient.topic(lab);
+        ConnectionFactory factory = QpidJmsClient.factory(lab);
         try (JMSContext context = factory.createContext();
                 JMSContext transacted = context.createContext(JMSContext.SESSION_TRANSACTED)) {
             JMSConsumer subscriber = context.createConsumer(topic);
@@ -223,18 +223,18 @@ class JmsConnectionsTest {
             transacted.createProducer().send(queue, "kept");
             transacted.commit();
             JMSConsumer consumer = transacted.createConsumer(queue);
-            Message text = consumer.receive(SOON);
+            Message text = consumer.receive(TIMEOUT_MILLIS);
             assertThat(text.getBody(String.class)).isEqualTo("text");
             assertThat(text.getIntProperty("a")).isEqualTo(1);
             assertThat(text.getJMSPriority()).isEqualTo(6);
-            assertThat(consumer.receiveBody(byte[].class, SOON)).containsExactly(1, 2);
+            assertThat(consumer.receiveBody(byte[].class, TIMEOUT_MILLIS)).containsExactly(1, 2);
             transacted.rollback();
-            assertThat(consumer.receiveBody(String.class, SOON)).isEqualTo("text");
-            assertThat(consumer.receiveBody(byte[].class, SOON)).containsExactly(1, 2);
-            assertThat(consumer.receiveBody(String.class, SOON)).isEqualTo("kept");
+            assertThat(consumer.receiveBody(String.class, TIMEOUT_MILLIS)).isEqualTo("text");
+            assertThat(consumer.receiveBody(byte[].class, TIMEOUT_MILLIS)).containsExactly(1, 2);
+            assertThat(consumer.receiveBody(String.class, TIMEOUT_MILLIS)).isEqualTo("kept");
             transacted.commit();
             assertThat(consumer.receiveNoWait()).isNull();
-            assertThat(subscriber.receiveBody(Map.class, SOON).get("k")).isEqualTo(5);
+            assertThat(subscriber.receiveBody(Map.class, TIMEOUT_MILLIS).get("k")).isEqualTo(5);
             BlockingQueue<String> completed = new LinkedBlockingQueue<>();
             context.createProducer().setAsync(new jakarta.jms.CompletionListener() {
                 @Override
@@ -247,7 +247,7 @@ class JmsConnectionsTest {
                     completed.add(exception.toString());
                 }
             }).send(queue, "async");
-            assertThat(completed.poll(SOON, TimeUnit.MILLISECONDS)).isEqualTo("done");
+            assertThat(completed.poll(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)).isEqualTo("done");
         }
     }
 
@@ -259,11 +259,11 @@ class JmsConnectionsTest {
         Connection connection;
         BlockingQueue<JMSException> problems;
         try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")))) {
-            connection = JmsClient.connect(Lab.at(broker));
-            problems = JmsClient.problems(connection);
+            connection = QpidJmsClient.connect(InteropFixture.at(broker));
+            problems = QpidJmsClient.problems(connection);
             connection.createSession().createConsumer(new JmsQueue("orders"));
         }
-        JMSException problem = problems.poll(SOON, TimeUnit.MILLISECONDS);
+        JMSException problem = problems.poll(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
         assertThat(problem).isNotNull();
         assertThat(problem.getMessage()).contains("amqp:connection:forced");
         connection.close();
@@ -271,15 +271,15 @@ class JmsConnectionsTest {
 
     @Test
     @Spec({"1.0 §2.8.15", "1.0 §2.6.5"})
-    void shouldCloseConsumersOfAQueueThatIsDeleted(Lab lab) throws Exception {
+    void shouldCloseConsumersOfAQueueThatIsDeleted(InteropFixture lab) throws Exception {
         Queue queue = new JmsQueue(lab.queue());
-        Connection connection = JmsClient.connect(lab);
-        BlockingQueue<JMSException> problems = JmsClient.problems(connection);
+        Connection connection = QpidJmsClient.connect(lab);
+        BlockingQueue<JMSException> problems = QpidJmsClient.problems(connection);
         Session session = connection.createSession();
         MessageConsumer consumer = session.createConsumer(queue);
         lab.channel().queueDelete(queue.getQueueName());
         // Do not call receive: Qpid JMS hangs if a receive starts while it is closing the consumer.
-        Lab.until("it is closed", () -> {
+        InteropFixture.until("it is closed", () -> {
             try {
                 consumer.getMessageSelector();
                 return false;
@@ -287,7 +287,7 @@ class JmsConnectionsTest {
                 return true;
             }
         });
-        Queue other = JmsClient.queue(lab);
+        Queue other = QpidJmsClient.queue(lab);
         send(session, other, "the session goes on");
         assertThat(text(receive(session.createConsumer(other)))).isEqualTo("the session goes on");
         assertThat(problems).isEmpty();
@@ -322,10 +322,10 @@ class JmsConnectionsTest {
                 send(session, topic, "to a temporary topic that was made anew");
                 receive(subscriber).acknowledge();
             }
-            Lab lab = Lab.at(broker);
+            InteropFixture lab = InteropFixture.at(broker);
             assertThat(lab.depth("orders")).isZero();
-            lab.forget("orders");
-            lab.leave();
+            lab.deleteAfterTest("orders");
+            lab.cleanUp();
         } finally {
             broker.close();
         }
@@ -333,9 +333,9 @@ class JmsConnectionsTest {
 
     @Test
     @Spec({"1.0 §2.4.3", "1.0 §4.4.2"})
-    void shouldSupportFailoverDuringTransaction(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        try (CuttableProxy proxy = CuttableProxy.to(lab.broker());
+    void shouldSupportFailoverDuringTransaction(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        try (DisconnectingProxy proxy = DisconnectingProxy.to(lab.broker());
                 Connection connection = new JmsConnectionFactory("guest", "guest",
                         "failover:(amqp://127.0.0.1:" + proxy.port() + ")?failover.initialReconnectDelay=10"
                                 + "&failover.reconnectDelay=20&failover.useReconnectBackOff=false")
@@ -343,7 +343,7 @@ class JmsConnectionsTest {
             connection.start();
             Session session = connection.createSession(Session.SESSION_TRANSACTED);
             send(session, queue, "lost with the connection");
-            proxy.cut();
+            proxy.disconnect();
             assertThatThrownBy(() -> {
                 send(session, queue, "in doubt");
                 session.commit();

@@ -1,17 +1,17 @@
 package io.sluicemq.interop.amqp10;
 
-import static io.sluicemq.interop.amqp10.JmsClient.receive;
-import static io.sluicemq.interop.amqp10.JmsClient.send;
-import static io.sluicemq.interop.amqp10.JmsClient.text;
-import static io.sluicemq.interop.amqp10.JmsClient.texts;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.receive;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.send;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.text;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.texts;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.campaign.EmbeddedBroker;
-import io.sluicemq.interop.lab.Lab;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
-import io.sluicemq.server.AddressSetting;
-import io.sluicemq.server.config.Amqp10Section;
+import io.sluicemq.server.AddressOptions;
+import io.sluicemq.server.config.Amqp10ConfigKeys;
 import jakarta.jms.Connection;
 import jakarta.jms.InvalidDestinationException;
 import jakarta.jms.Message;
@@ -36,9 +36,9 @@ class JmsDeadLettersTest {
     @BeforeEach
     void start() throws Exception {
         broker = EmbeddedBroker.start(builder -> builder.addressSettings(
-                AddressSetting.match("#").maxDeliveryAttempts(ATTEMPTS).deadLetterAddress("DLQ"),
-                AddressSetting.match("orders").expiryAddress("stale")));
-        connection = JmsClient.connect(Lab.at(broker));
+                AddressOptions.match("#").maxDeliveryAttempts(ATTEMPTS).deadLetterAddress("DLQ"),
+                AddressOptions.match("orders").expiryAddress("stale")));
+        connection = QpidJmsClient.connect(InteropFixture.at(broker));
     }
 
     @AfterEach
@@ -48,13 +48,13 @@ class JmsDeadLettersTest {
     }
 
     /** Rolls back every delivery until redelivery stops. */
-    private void takesNothing(Session session, MessageConsumer consumer) throws Exception {
+    private void rollBackUntilExhausted(Session session, MessageConsumer consumer) throws Exception {
         for (int i = 1; i <= ATTEMPTS; i++) {
             Message message = receive(consumer);
             assertThat(message.getIntProperty("JMSXDeliveryCount")).isEqualTo(i);
             session.rollback();
         }
-        JmsClient.shouldBeEmpty(consumer);
+        QpidJmsClient.shouldBeEmpty(consumer);
     }
 
     private MessageConsumer consumer(String queue) throws Exception {
@@ -69,7 +69,7 @@ class JmsDeadLettersTest {
         send(session, new JmsQueue("orders"), "bad");
         session.commit();
 
-        takesNothing(session, consumer);
+        rollBackUntilExhausted(session, consumer);
 
         Message letter = receive(consumer("DLQ"));
         assertThat(text(letter)).isEqualTo("bad");
@@ -84,7 +84,7 @@ class JmsDeadLettersTest {
         send(session, topic, "bad");
         session.commit();
 
-        takesNothing(session, consumer);
+        rollBackUntilExhausted(session, consumer);
 
         assertThat(text(receive(consumer("DLQ")))).isEqualTo("bad");
     }
@@ -99,7 +99,7 @@ class JmsDeadLettersTest {
 
         Message letter = receive(consumer("stale"));
         assertThat(text(letter)).isEqualTo("late");
-        JmsClient.shouldBeEmpty(consumer("DLQ"));
+        QpidJmsClient.shouldBeEmpty(consumer("DLQ"));
     }
 
     @Test
@@ -116,8 +116,8 @@ class JmsDeadLettersTest {
     @Test
     void shouldNotAutoCreateWhenDisabled() throws Exception {
         try (EmbeddedBroker strict =
-                EmbeddedBroker.start(builder -> builder.amqp10(Amqp10Section.AUTO_CREATE_QUEUES, false));
-                Connection other = JmsClient.connect(Lab.at(strict))) {
+                EmbeddedBroker.start(builder -> builder.amqp10(Amqp10ConfigKeys.AUTO_CREATE_QUEUES, false));
+                Connection other = QpidJmsClient.connect(InteropFixture.at(strict))) {
             Session session = other.createSession();
             assertThatThrownBy(() -> session.createProducer(new JmsQueue("orders")))
                     .isInstanceOf(InvalidDestinationException.class)

@@ -1,22 +1,22 @@
 package io.sluicemq.interop.amqp10;
 
-import static io.sluicemq.interop.amqp10.JmsClient.receive;
-import static io.sluicemq.interop.amqp10.JmsClient.send;
-import static io.sluicemq.interop.amqp10.JmsClient.text;
-import static io.sluicemq.interop.lab.Lab.numbers;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.receive;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.send;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.text;
+import static io.sluicemq.interop.lab.InteropFixture.numbers;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.sluicemq.broker.flow.AddressState;
-import io.sluicemq.broker.flow.FullPolicy;
+import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.campaign.EmbeddedBroker;
-import io.sluicemq.interop.lab.BeyondRabbitMq;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
-import io.sluicemq.interop.lab.Reported;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.BugReport;
 import io.sluicemq.interop.lab.Spec;
-import io.sluicemq.server.AddressSetting;
+import io.sluicemq.server.AddressOptions;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.CompletionListener;
 import jakarta.jms.Connection;
@@ -48,8 +48,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A full queue blocks only its own Qpid JMS producers, never exceeds its limit, and parks few messages. */
-@ExtendWith(LabExtension.class)
-@BeyondRabbitMq("has no limit that producers wait for")
+@ExtendWith(InteropExtension.class)
+@DisabledOnRabbitMq("has no limit that producers wait for")
 class JmsFullAddressTest {
 
     private static final int LIMIT = 100;
@@ -59,13 +59,13 @@ class JmsFullAddressTest {
     private static final String NUMBER = "n";
 
     /** Sends numbered messages on a background thread. Any thread may read its progress. */
-    private static final class Sending {
+    private static final class BackgroundSender {
 
         private final AtomicInteger sent = new AtomicInteger();
         private final AtomicReference<Exception> failure = new AtomicReference<>();
         private final Thread thread;
 
-        private Sending(Session session, MessageProducer producer, int count, int bytes) {
+        private BackgroundSender(Session session, MessageProducer producer, int count, int bytes) {
             thread = Thread.ofPlatform().name("sending").start(() -> {
                 try {
                     byte[] body = new byte[bytes];
@@ -85,11 +85,11 @@ class JmsFullAddressTest {
             });
         }
 
-        static Sending start(Session session, Queue queue, int deliveryMode, int count, int bytes)
+        static BackgroundSender start(Session session, Queue queue, int deliveryMode, int count, int bytes)
                 throws JMSException {
             MessageProducer producer = session.createProducer(queue);
             producer.setDeliveryMode(deliveryMode);
-            return new Sending(session, producer, count, bytes);
+            return new BackgroundSender(session, producer, count, bytes);
         }
 
         int sent() {
@@ -97,21 +97,21 @@ class JmsFullAddressTest {
         }
 
         void shouldFinish() throws InterruptedException {
-            thread.join(JmsClient.SOON);
+            thread.join(QpidJmsClient.TIMEOUT_MILLIS);
             assertThat(failure.get()).isNull();
             assertThat(thread.isAlive()).as("still sending after %s", sent()).isFalse();
         }
     }
 
-    private static void shouldCome(MessageConsumer consumer, int count) throws JMSException {
+    private static void shouldReceive(MessageConsumer consumer, int count) throws JMSException {
         for (int i = 0; i < count; i++) {
             assertThat(receive(consumer).getIntProperty(NUMBER)).isEqualTo(i);
         }
     }
 
-    private static void awaitFull(Lab lab, Queue queue) throws JMSException {
+    private static void awaitFull(InteropFixture lab, Queue queue) throws JMSException {
         String name = queue.getQueueName();
-        Lab.until("it is full", () -> lab.depth(name) >= LIMIT);
+        InteropFixture.until("it is full", () -> lab.depth(name) >= LIMIT);
     }
 
     // ---- isolation
@@ -119,36 +119,36 @@ class JmsFullAddressTest {
     @ParameterizedTest
     @CsvSource({"1, false", "2, false", "1, true", "2, true"})
     @Spec({"1.0 §2.6.7", "1.0 §2.5.6", "1.0 §4.4.1"})
-    @Reported({"ActiveMQ PFC page", "spring-projects/spring-amqp#673"})
-    void shouldNotBlockOtherSessions(int deliveryMode, boolean transacted, Lab lab)
+    @BugReport({"ActiveMQ PFC page", "spring-projects/spring-amqp#673"})
+    void shouldNotBlockOtherSessions(int deliveryMode, boolean transacted, InteropFixture lab)
             throws Exception {
-        Queue full = JmsClient.queue(lab);
-        Queue free = JmsClient.queue(lab);
-        lab.limit(AddressSetting.match(full.getQueueName()).maxMessages(LIMIT).fullPolicy(FullPolicy.BLOCK));
-        Connection connection = JmsClient.connect(lab);
+        Queue full = QpidJmsClient.queue(lab);
+        Queue free = QpidJmsClient.queue(lab);
+        lab.limit(AddressOptions.match(full.getQueueName()).maxSizeMessages(LIMIT).fullPolicy(AddressFullPolicy.BLOCK));
+        Connection connection = QpidJmsClient.connect(lab);
         int mode = transacted ? Session.SESSION_TRANSACTED : Session.AUTO_ACKNOWLEDGE;
-        Sending held = Sending.start(connection.createSession(mode), full, deliveryMode, MESSAGES, BODY_BYTES);
+        BackgroundSender held = BackgroundSender.start(connection.createSession(mode), full, deliveryMode, MESSAGES, BODY_BYTES);
         awaitFull(lab, full);
 
-        Sending beside =
-                Sending.start(connection.createSession(mode), free, deliveryMode, MESSAGES_BESIDE, BODY_BYTES);
-        shouldCome(connection.createSession().createConsumer(free), MESSAGES_BESIDE);
+        BackgroundSender beside =
+                BackgroundSender.start(connection.createSession(mode), free, deliveryMode, MESSAGES_BESIDE, BODY_BYTES);
+        shouldReceive(connection.createSession().createConsumer(free), MESSAGES_BESIDE);
         beside.shouldFinish();
 
         assertThat(held.sent()).isBetween(LIMIT - 1, LIMIT + 20).isLessThan(MESSAGES);
         assertThat(lab.depth(full.getQueueName())).isEqualTo(LIMIT);
-        shouldCome(connection.createSession().createConsumer(full), MESSAGES);
+        shouldReceive(connection.createSession().createConsumer(full), MESSAGES);
         held.shouldFinish();
     }
 
     @ParameterizedTest
     @ValueSource(ints = {DeliveryMode.NON_PERSISTENT, DeliveryMode.PERSISTENT})
     @Spec({"1.0 §2.6.7", "1.0 §2.5.6"})
-    void shouldNotBlockOtherMessagesOfSession(int deliveryMode, Lab lab) throws Exception {
-        Queue full = JmsClient.queue(lab);
-        Queue free = JmsClient.queue(lab);
-        lab.limit(AddressSetting.match(full.getQueueName()).maxMessages(LIMIT).fullPolicy(FullPolicy.BLOCK));
-        Connection connection = JmsClient.connect(lab);
+    void shouldNotBlockOtherMessagesOfSession(int deliveryMode, InteropFixture lab) throws Exception {
+        Queue full = QpidJmsClient.queue(lab);
+        Queue free = QpidJmsClient.queue(lab);
+        lab.limit(AddressOptions.match(full.getQueueName()).maxSizeMessages(LIMIT).fullPolicy(AddressFullPolicy.BLOCK));
+        Connection connection = QpidJmsClient.connect(lab);
         Session session = connection.createSession();
         MessageProducer producer = session.createProducer(null);
         producer.setDeliveryMode(deliveryMode);
@@ -186,7 +186,7 @@ class JmsFullAddressTest {
         for (int i = 0; i < 150; i++) {
             assertThat(text(receive(draining))).isEqualTo("full " + i);
         }
-        Lab.until("all are complete", () -> {
+        InteropFixture.until("all are complete", () -> {
             synchronized (completed) {
                 return completed.size() == 300;
             }
@@ -196,13 +196,13 @@ class JmsFullAddressTest {
 
     @Test
     @Spec({"1.0 §2.6.7", "1.0 §4.4.1"})
-    void shouldCommitElsewhereWhileACommitWaits(Lab lab) throws Exception {
-        Queue full = JmsClient.queue(lab);
-        Queue free = JmsClient.queue(lab);
-        lab.limit(AddressSetting.match(full.getQueueName()).maxMessages(LIMIT).fullPolicy(FullPolicy.BLOCK));
-        Connection connection = JmsClient.connect(lab);
+    void shouldCommitElsewhereWhileACommitWaits(InteropFixture lab) throws Exception {
+        Queue full = QpidJmsClient.queue(lab);
+        Queue free = QpidJmsClient.queue(lab);
+        lab.limit(AddressOptions.match(full.getQueueName()).maxSizeMessages(LIMIT).fullPolicy(AddressFullPolicy.BLOCK));
+        Connection connection = QpidJmsClient.connect(lab);
         Session held = connection.createSession(Session.SESSION_TRANSACTED);
-        Sending sending = Sending.start(held, full, DeliveryMode.PERSISTENT, LIMIT + 20, BODY_BYTES);
+        BackgroundSender sending = BackgroundSender.start(held, full, DeliveryMode.PERSISTENT, LIMIT + 20, BODY_BYTES);
         awaitFull(lab, full);
         Session other = connection.createSession(Session.SESSION_TRANSACTED);
         for (int i = 0; i < 50; i++) {
@@ -214,7 +214,7 @@ class JmsFullAddressTest {
             }
         }
         assertThat(lab.depth(free.getQueueName())).isEqualTo(50);
-        shouldCome(connection.createSession().createConsumer(full), LIMIT + 20);
+        shouldReceive(connection.createSession().createConsumer(full), LIMIT + 20);
         sending.shouldFinish();
     }
 
@@ -229,19 +229,19 @@ class JmsFullAddressTest {
     @ParameterizedTest
     @CsvSource({"1, 200", "2, 200", "1, 10000", "2, 10000"})
     @Spec("1.0 §2.6.7")
-    void shouldEnforceLimitAndParkOneMessagePerLink(int deliveryMode, int bytes, Lab lab)
+    void shouldEnforceLimitAndParkOneMessagePerLink(int deliveryMode, int bytes, InteropFixture lab)
             throws Exception {
-        Queue queue = JmsClient.queue(lab);
+        Queue queue = QpidJmsClient.queue(lab);
         long limit = 200_000;
         int links = 8;
         int count = 80;
-        lab.limit(AddressSetting.match(queue.getQueueName()).maxSizeBytes(limit).fullPolicy(FullPolicy.BLOCK));
-        List<Sending> sendings = new ArrayList<>();
+        lab.limit(AddressOptions.match(queue.getQueueName()).maxSizeBytes(limit).fullPolicy(AddressFullPolicy.BLOCK));
+        List<BackgroundSender> sendings = new ArrayList<>();
         int each = Math.max(count, (int) (2 * limit / links / (bytes + 300)));
         for (int i = 0; i < 2; i++) {
-            Connection connection = JmsClient.connect(lab);
+            Connection connection = QpidJmsClient.connect(lab);
             for (int j = 0; j < links / 2; j++) {
-                sendings.add(Sending.start(connection.createSession(), queue, deliveryMode, each, bytes));
+                sendings.add(BackgroundSender.start(connection.createSession(), queue, deliveryMode, each, bytes));
             }
         }
         await().atMost(Duration.ofSeconds(20)).untilAsserted(() -> assertThat(lab.address(queue.getQueueName()))
@@ -249,7 +249,7 @@ class JmsFullAddressTest {
                 .satisfies(state -> assertThat(linksOf(state)).hasSize(links)));
         long parked = lab.counters().parkedMessages();
         assertThat(parked).isLessThanOrEqualTo(links);
-        Session session = JmsClient.connect(lab).createSession();
+        Session session = QpidJmsClient.connect(lab).createSession();
         MessageConsumer consumer = session.createConsumer(queue);
         int[] numbers = new int[each];
         for (int i = 0; i < links * each; i++) {
@@ -260,7 +260,7 @@ class JmsFullAddressTest {
             }
         }
         assertThat(numbers).containsOnly(links);
-        for (Sending sending : sendings) {
+        for (BackgroundSender sending : sendings) {
             sending.shouldFinish();
         }
         AddressState state = lab.address(queue.getQueueName());
@@ -272,14 +272,14 @@ class JmsFullAddressTest {
 
     @Test
     @Spec({"1.0 §3.4.3", "1.0 §2.6.14"})
-    @Reported("ARTEMIS-4982")
+    @BugReport("ARTEMIS-4982")
     void shouldNotLeakRejectedLargeMessages(@TempDir Path data) throws Exception {
         Queue queue = new JmsQueue("orders");
         long before;
         try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")))) {
-            Lab lab = Lab.at(broker);
-            lab.limit(AddressSetting.match("orders").maxSizeBytes(100_000).fullPolicy(FullPolicy.FAIL));
-            Connection connection = JmsClient.connect(lab);
+            InteropFixture lab = InteropFixture.at(broker);
+            lab.limit(AddressOptions.match("orders").maxSizeBytes(100_000).fullPolicy(AddressFullPolicy.FAIL));
+            Connection connection = QpidJmsClient.connect(lab);
             Session session = connection.createSession();
             MessageProducer producer = session.createProducer(queue);
             BytesMessage small = session.createBytesMessage();
@@ -295,22 +295,22 @@ class JmsFullAddressTest {
             assertThat(lab.address("orders").usedBytes()).isLessThan(100_000);
         }
         try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")))) {
-            Lab lab = Lab.at(broker);
+            InteropFixture lab = InteropFixture.at(broker);
             assertThat(lab.counters().messageBytes()).isLessThanOrEqualTo(before);
-            lab.forget("orders");
-            MessageConsumer consumer = JmsClient.connect(lab).createSession().createConsumer(queue);
+            lab.deleteAfterTest("orders");
+            MessageConsumer consumer = QpidJmsClient.connect(lab).createSession().createConsumer(queue);
             assertThat(((BytesMessage) receive(consumer)).getBodyLength()).isEqualTo(90_000);
-            JmsClient.shouldBeEmpty(consumer);
-            lab.leave();
+            QpidJmsClient.shouldBeEmpty(consumer);
+            lab.cleanUp();
         }
     }
 
     @Test
     @Spec("1.0 §2.6.7")
-    void shouldRejectMessageLargerThanLimit(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        lab.limit(AddressSetting.match(queue.getQueueName()).maxSizeBytes(20_000).fullPolicy(FullPolicy.BLOCK));
-        Session session = JmsClient.connect(lab).createSession();
+    void shouldRejectMessageLargerThanLimit(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        lab.limit(AddressOptions.match(queue.getQueueName()).maxSizeBytes(20_000).fullPolicy(AddressFullPolicy.BLOCK));
+        Session session = QpidJmsClient.connect(lab).createSession();
         MessageProducer producer = session.createProducer(queue);
         BytesMessage large = session.createBytesMessage();
         large.writeBytes(new byte[30_000]);
@@ -322,11 +322,11 @@ class JmsFullAddressTest {
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     @Spec({"1.0 §3.4.3", "1.0 §4.3"})
-    void shouldRejectAfterBlockTimeout(boolean transacted, Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        lab.limit(AddressSetting.match(queue.getQueueName()).maxMessages(5).fullPolicy(FullPolicy.BLOCK)
-                .holdLimit(Duration.ofSeconds(1)));
-        Connection connection = JmsClient.connect(lab);
+    void shouldRejectAfterBlockTimeout(boolean transacted, InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        lab.limit(AddressOptions.match(queue.getQueueName()).maxSizeMessages(5).fullPolicy(AddressFullPolicy.BLOCK)
+                .blockTimeout(Duration.ofSeconds(1)));
+        Connection connection = QpidJmsClient.connect(lab);
         send(connection.createSession(), queue, numbers(1, 5));
         Session session = connection.createSession(
                 transacted ? Session.SESSION_TRANSACTED : Session.AUTO_ACKNOWLEDGE);
@@ -349,10 +349,10 @@ class JmsFullAddressTest {
 
     @Test
     @Spec("1.0 §2.6.7")
-    void shouldTimeOutBlockedSendWithoutLosingMessages(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        lab.limit(AddressSetting.match(queue.getQueueName()).maxMessages(5).fullPolicy(FullPolicy.BLOCK));
-        Session session = JmsClient.connect(lab, "jms.sendTimeout=300").createSession();
+    void shouldTimeOutBlockedSendWithoutLosingMessages(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        lab.limit(AddressOptions.match(queue.getQueueName()).maxSizeMessages(5).fullPolicy(AddressFullPolicy.BLOCK));
+        Session session = QpidJmsClient.connect(lab, "jms.sendTimeout=300").createSession();
         MessageProducer producer = session.createProducer(queue);
         for (String text : numbers(1, 5)) {
             producer.send(session.createTextMessage(text));
@@ -366,39 +366,39 @@ class JmsFullAddressTest {
 
     @Test
     @Spec({"1.0 §2.6.7", "1.0 §2.4.3"})
-    void shouldCloseBlockedConnections(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        lab.limit(AddressSetting.match(queue.getQueueName()).maxMessages(LIMIT).fullPolicy(FullPolicy.BLOCK));
+    void shouldCloseBlockedConnections(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        lab.limit(AddressOptions.match(queue.getQueueName()).maxSizeMessages(LIMIT).fullPolicy(AddressFullPolicy.BLOCK));
         for (int deliveryMode : new int[] {DeliveryMode.NON_PERSISTENT, DeliveryMode.PERSISTENT}) {
-            Connection connection = JmsClient.connect(lab);
-            Sending sending = Sending.start(connection.createSession(), queue, deliveryMode, MESSAGES, BODY_BYTES);
+            Connection connection = QpidJmsClient.connect(lab);
+            BackgroundSender sending = BackgroundSender.start(connection.createSession(), queue, deliveryMode, MESSAGES, BODY_BYTES);
             awaitFull(lab, queue);
             connection.close();
-            sending.thread.join(JmsClient.SOON);
+            sending.thread.join(QpidJmsClient.TIMEOUT_MILLIS);
             assertThat(sending.failure.get()).isInstanceOf(JMSException.class);
             assertThat(lab.drain(queue.getQueueName())).hasSize(LIMIT);
         }
-        Lab.until("nothing is left in the address", () -> lab.address(queue.getQueueName()).usedMessages() == 0);
+        InteropFixture.until("nothing is left in the address", () -> lab.address(queue.getQueueName()).usedMessages() == 0);
     }
 
     @Test
     @Spec("1.0 §2.6.7")
-    void shouldShareCapacityAmongLinks(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        lab.limit(AddressSetting.match(queue.getQueueName()).maxMessages(4).fullPolicy(FullPolicy.BLOCK));
-        List<Sending> sendings = new ArrayList<>();
+    void shouldShareCapacityAmongLinks(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        lab.limit(AddressOptions.match(queue.getQueueName()).maxSizeMessages(4).fullPolicy(AddressFullPolicy.BLOCK));
+        List<BackgroundSender> sendings = new ArrayList<>();
         for (int i = 0; i < 3; i++) {
-            Connection connection = JmsClient.connect(lab);
+            Connection connection = QpidJmsClient.connect(lab);
             for (int j = 0; j < 4; j++) {
-                sendings.add(Sending.start(
+                sendings.add(BackgroundSender.start(
                         connection.createSession(), queue, DeliveryMode.NON_PERSISTENT, 50, BODY_BYTES));
             }
         }
-        MessageConsumer consumer = JmsClient.connect(lab).createSession().createConsumer(queue);
+        MessageConsumer consumer = QpidJmsClient.connect(lab).createSession().createConsumer(queue);
         for (int i = 0; i < 600; i++) {
             receive(consumer);
         }
-        for (Sending each : sendings) {
+        for (BackgroundSender each : sendings) {
             each.shouldFinish();
         }
     }

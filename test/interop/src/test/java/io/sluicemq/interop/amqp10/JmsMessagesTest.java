@@ -1,7 +1,7 @@
 package io.sluicemq.interop.amqp10;
 
-import static io.sluicemq.interop.amqp10.JmsClient.receive;
-import static io.sluicemq.interop.amqp10.JmsClient.text;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.receive;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.text;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.AMQP.BasicProperties;
@@ -9,11 +9,11 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.LongString;
 import io.sluicemq.campaign.EmbeddedBroker;
-import io.sluicemq.interop.lab.BeyondRabbitMq;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
-import io.sluicemq.interop.lab.Refusal;
-import io.sluicemq.interop.lab.Reported;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.AmqpCloseReason;
+import io.sluicemq.interop.lab.BugReport;
 import io.sluicemq.interop.lab.Spec;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.Connection;
@@ -46,8 +46,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** All JMS message types and sizes, between Qpid JMS clients and with AMQP 0-9-1 clients. */
-@ExtendWith(LabExtension.class)
-@BeyondRabbitMq("speaks AMQP 1.0 with a plugin only")
+@ExtendWith(InteropExtension.class)
+@DisabledOnRabbitMq("speaks AMQP 1.0 with a plugin only")
 class JmsMessagesTest {
 
     private static void setAll(Message message) throws JMSException {
@@ -114,9 +114,9 @@ class JmsMessagesTest {
         Queue queue = new JmsQueue("orders");
         List<Message> sent = new ArrayList<>();
         EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")));
-        Lab lab = Lab.at(broker);
+        InteropFixture lab = InteropFixture.at(broker);
         try {
-            Session session = JmsClient.connect(lab).createSession();
+            Session session = QpidJmsClient.connect(lab).createSession();
             TextMessage text = session.createTextMessage("a text \u00fc \ud83d\ude00\u0000");
             BytesMessage bytes = session.createBytesMessage();
             bytes.writeBytes(new byte[] {0, 1, -1, 127, -128});
@@ -149,10 +149,10 @@ class JmsMessagesTest {
             if (restarts) {
                 broker.close();
                 broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")));
-                lab = Lab.at(broker);
+                lab = InteropFixture.at(broker);
             }
-            lab.forget("orders");
-            MessageConsumer consumer = JmsClient.connect(lab).createSession().createConsumer(queue);
+            lab.deleteAfterTest("orders");
+            MessageConsumer consumer = QpidJmsClient.connect(lab).createSession().createConsumer(queue);
             List<Message> got = new ArrayList<>();
             for (Message each : sent) {
                 Message message = receive(consumer);
@@ -185,7 +185,7 @@ class JmsMessagesTest {
             assertThat(text(got.get(7))).isEmpty();
             assertThat(((BytesMessage) got.get(8)).getBodyLength()).isZero();
             assertThat(((ObjectMessage) got.get(9)).getObject()).isNull();
-            lab.leave();
+            lab.cleanUp();
         } finally {
             broker.close();
         }
@@ -194,9 +194,9 @@ class JmsMessagesTest {
     @ParameterizedTest
     @ValueSource(ints = {100_000, 1 << 20, 10 << 20})
     @Spec({"1.0 §2.6.14", "1.0 §2.7.5"})
-    void shouldCarryLargeMessages(int bytes, Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab, "jms.prefetchPolicy.all=2");
+    void shouldCarryLargeMessages(int bytes, InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab, "jms.prefetchPolicy.all=2");
         Session session = connection.createSession();
         byte[] body = new byte[bytes];
         new Random(bytes).nextBytes(body);
@@ -219,9 +219,9 @@ class JmsMessagesTest {
     @ParameterizedTest
     @ValueSource(ints = {512, 1_000, 65_536})
     @Spec({"1.0 §2.7.1", "1.0 §2.6.14"})
-    void shouldRespectSmallFrameSize(int maxFrame, Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab, "amqp.maxFrameSize=" + maxFrame);
+    void shouldRespectSmallFrameSize(int maxFrame, InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab, "amqp.maxFrameSize=" + maxFrame);
         Session session = connection.createSession();
         MessageProducer producer = session.createProducer(queue);
         MessageConsumer consumer = session.createConsumer(queue);
@@ -242,10 +242,10 @@ class JmsMessagesTest {
 
     @Test
     @Spec("1.0 §3.2.4")
-    void shouldDeliverUserId(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Session session = JmsClient.connect(lab, "jms.populateJMSXUserID=true").createSession();
-        JmsClient.send(session, queue, "m");
+    void shouldDeliverUserId(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Session session = QpidJmsClient.connect(lab, "jms.populateJMSXUserID=true").createSession();
+        QpidJmsClient.send(session, queue, "m");
         Message message = receive(session.createConsumer(queue));
         assertThat(message.getStringProperty("JMSXUserID")).isEqualTo(lab.broker().user());
     }
@@ -254,9 +254,9 @@ class JmsMessagesTest {
 
     @Test
     @Spec({"1.0 §3.2.4", "1.0 §3.2.5", "0-9-1 basic properties"})
-    void shouldDeliverToAmqp091Clients(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Session session = JmsClient.connect(lab).createSession();
+    void shouldDeliverToAmqp091Clients(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Session session = QpidJmsClient.connect(lab).createSession();
         TextMessage text = session.createTextMessage("gr\u00fc\u00dfe");
         text.setIntProperty("int", 5);
         text.setStringProperty("string", "s");
@@ -274,7 +274,7 @@ class JmsMessagesTest {
 
         List<GetResponse> got = lab.take(queue.getQueueName());
         assertThat(got).hasSize(2);
-        assertThat(Lab.text(got.get(0))).isEqualTo("gr\u00fc\u00dfe");
+        assertThat(InteropFixture.text(got.get(0))).isEqualTo("gr\u00fc\u00dfe");
         BasicProperties properties = got.get(0).getProps();
         Map<String, Object> headers = properties.getHeaders();
         assertThat(headers).containsEntry("int", 5).containsEntry("boolean", true).containsEntry("long", 6L)
@@ -294,18 +294,18 @@ class JmsMessagesTest {
 
     @Test
     @Spec({"1.0 §3.2.4", "1.0 §3.2.5", "0-9-1 basic properties"})
-    void shouldReceiveFromAmqp091Clients(Lab lab) throws Exception {
+    void shouldReceiveFromAmqp091Clients(InteropFixture lab) throws Exception {
         Queue queue = new JmsQueue(lab.queue());
         Date timestamp = new Date(1_700_000_000_000L);
         lab.send(queue.getQueueName(), new BasicProperties.Builder().contentType("text/plain").deliveryMode(2)
                 .priority(3).correlationId("corr").messageId("id-1").type("kind").timestamp(timestamp)
                 .replyTo("replies").expiration("60000")
-                .headers(Lab.table("int", 5, "string", "s", "boolean", true, "long", 6L, "double", 1.5)).build(),
+                .headers(InteropFixture.table("int", 5, "string", "s", "boolean", true, "long", 6L, "double", 1.5)).build(),
                 "gr\u00fc\u00dfe");
         lab.send(queue.getQueueName(), new BasicProperties.Builder().contentType("application/octet-stream").build(),
                 "bytes");
         lab.send(queue.getQueueName(), "nothing said");
-        MessageConsumer consumer = JmsClient.connect(lab).createSession().createConsumer(queue);
+        MessageConsumer consumer = QpidJmsClient.connect(lab).createSession().createConsumer(queue);
         Message text = receive(consumer);
         assertThat(text(text)).isEqualTo("gr\u00fc\u00dfe");
         assertThat(text.getIntProperty("int")).isEqualTo(5);
@@ -331,12 +331,12 @@ class JmsMessagesTest {
 
     @Test
     @Spec({"1.0 §3.5.4", "0-9-1 queue.declare"})
-    void shouldAllowDeclaringAutoCreatedQueue(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Session session = JmsClient.connect(lab).createSession();
-        JmsClient.send(session, queue, "m");
+    void shouldAllowDeclaringAutoCreatedQueue(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Session session = QpidJmsClient.connect(lab).createSession();
+        QpidJmsClient.send(session, queue, "m");
         lab.channel().queueDeclare(queue.getQueueName(), true, false, false, null);
-        Refusal refusal = Refusal.of(
+        AmqpCloseReason refusal = AmqpCloseReason.of(
                 () -> lab.channel().queueDeclare(queue.getQueueName(), true, false, false, Map.of("x-max-length", 5)));
         assertThat(refusal.code()).isEqualTo(406);
         assertThat(lab.drain(queue.getQueueName())).containsExactly("m");
@@ -344,7 +344,7 @@ class JmsMessagesTest {
 
     @Test
     @Spec({"1.0 §3.2", "0-9-1 basic properties"})
-    void shouldSupportRequestReplyAcrossProtocols(Lab lab) throws Exception {
+    void shouldSupportRequestReplyAcrossProtocols(InteropFixture lab) throws Exception {
         String requests = lab.queue();
         Channel server = lab.channel();
         server.basicConsume(requests, true, (tag, request) -> server.basicPublish("",
@@ -354,7 +354,7 @@ class JmsMessagesTest {
                 ("re: " + new String(request.getBody(), StandardCharsets.UTF_8)).getBytes(StandardCharsets.UTF_8)),
                 tag -> {
                 });
-        Session session = JmsClient.connect(lab).createSession();
+        Session session = QpidJmsClient.connect(lab).createSession();
         Queue replies = session.createTemporaryQueue();
         MessageConsumer consumer = session.createConsumer(replies);
         MessageProducer producer = session.createProducer(new JmsQueue(requests));
@@ -370,13 +370,13 @@ class JmsMessagesTest {
 
     @Test
     @Spec("1.0 §3.2")
-    @Reported("QPID-6404 (Broker-J)")
+    @BugReport("QPID-6404 (Broker-J)")
     void shouldReadMessagesWithoutABody(@TempDir Path data) throws Exception {
         Queue queue = new JmsQueue("orders");
         List<Message> sent = new ArrayList<>();
         try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")))) {
-            Lab lab = Lab.at(broker);
-            Session session = JmsClient.connect(lab).createSession();
+            InteropFixture lab = InteropFixture.at(broker);
+            Session session = QpidJmsClient.connect(lab).createSession();
             MessageProducer producer = session.createProducer(queue);
             for (Message each : List.of(session.createMessage(), session.createBytesMessage(),
                     session.createTextMessage(), session.createTextMessage(""), session.createStreamMessage(),
@@ -387,9 +387,9 @@ class JmsMessagesTest {
             lab.send("orders", new BasicProperties.Builder().deliveryMode(2).build(), "");
         }
         try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")))) {
-            Lab lab = Lab.at(broker);
-            lab.forget("orders");
-            MessageConsumer consumer = JmsClient.connect(lab).createSession().createConsumer(queue);
+            InteropFixture lab = InteropFixture.at(broker);
+            lab.deleteAfterTest("orders");
+            MessageConsumer consumer = QpidJmsClient.connect(lab).createSession().createConsumer(queue);
             for (Message each : sent) {
                 Message message = receive(consumer);
                 assertThat(message).hasSameClassAs(each);
@@ -399,7 +399,7 @@ class JmsMessagesTest {
                 }
             }
             assertThat(((BytesMessage) receive(consumer)).getBodyLength()).isZero();
-            lab.leave();
+            lab.cleanUp();
         }
     }
 }

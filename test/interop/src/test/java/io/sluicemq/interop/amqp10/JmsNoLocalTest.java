@@ -1,7 +1,7 @@
 package io.sluicemq.interop.amqp10;
 
-import static io.sluicemq.interop.amqp10.JmsClient.shouldBeEmpty;
-import static io.sluicemq.interop.amqp10.JmsClient.texts;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.shouldBeEmpty;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.texts;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.interop.lab.Spec;

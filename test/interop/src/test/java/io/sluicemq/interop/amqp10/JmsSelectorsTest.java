@@ -1,16 +1,16 @@
 package io.sluicemq.interop.amqp10;
 
-import static io.sluicemq.interop.amqp10.JmsClient.receive;
-import static io.sluicemq.interop.amqp10.JmsClient.shouldBeEmpty;
-import static io.sluicemq.interop.amqp10.JmsClient.text;
-import static io.sluicemq.interop.amqp10.JmsClient.texts;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.receive;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.shouldBeEmpty;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.text;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.texts;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.interop.lab.BeyondRabbitMq;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
-import io.sluicemq.interop.lab.Reported;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.BugReport;
 import io.sluicemq.interop.lab.Spec;
 import jakarta.jms.Connection;
 import jakarta.jms.DeliveryMode;
@@ -31,8 +31,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Selectors as Qpid JMS sends them, over properties and headers of every type. */
-@ExtendWith(LabExtension.class)
-@BeyondRabbitMq("has no selectors")
+@ExtendWith(InteropExtension.class)
+@DisabledOnRabbitMq("has no selectors")
 class JmsSelectorsTest {
 
     /** Browses the queue with a selector. */
@@ -59,9 +59,9 @@ class JmsSelectorsTest {
                 "JMSMessageID LIKE 'ID:%'", "JMSXGroupID = 'g'", "JMSXGroupSeq = 3", "i = 70000.0", "i > 6.9e4"
             })
     @Spec("1.0 §3.5.8")
-    void shouldSelectByPropertiesOfAllTypes(String selector, Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab);
+    void shouldSelectByPropertiesOfAllTypes(String selector, InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         Session session = connection.createSession();
         MessageProducer producer = session.createProducer(queue);
         producer.send(session.createTextMessage("plain"));
@@ -89,10 +89,10 @@ class JmsSelectorsTest {
 
     @Test
     @Spec("1.0 §3.5.8")
-    @Reported("QPID-8656 (Broker-J)")
-    void shouldNegateLikeWithThreeValuedLogic(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab);
+    @BugReport("QPID-8656 (Broker-J)")
+    void shouldNegateLikeWithThreeValuedLogic(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         Session session = connection.createSession();
         MessageProducer producer = session.createProducer(queue);
         for (String n : new String[] {"ab", "b", null}) {
@@ -116,10 +116,10 @@ class JmsSelectorsTest {
 
     @Test
     @Spec("1.0 §3.5.8")
-    @Reported({"QPID-5805 (cpp)", "QPID-5874 (cpp)"})
-    void shouldReadEscapesInPatterns(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab);
+    @BugReport({"QPID-5805 (cpp)", "QPID-5874 (cpp)"})
+    void shouldReadEscapesInPatterns(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         Session session = connection.createSession();
         MessageProducer producer = session.createProducer(queue);
         for (String n : List.of("a_b", "axb", "a%b", "a\\b")) {
@@ -142,20 +142,20 @@ class JmsSelectorsTest {
     @ParameterizedTest
     @ValueSource(strings = {"n =", "= 1", "n LIKE 5", "(n = 1", "n BETWEEN 1", "n IN ()", "5", "n ! 1", "a b"})
     @Spec({"1.0 §3.5.8", "1.0 §2.6.3"})
-    void shouldRefuseInvalidSelector(String selector, Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Session session = JmsClient.connect(lab).createSession();
+    void shouldRefuseInvalidSelector(String selector, InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Session session = QpidJmsClient.connect(lab).createSession();
         assertThatThrownBy(() -> session.createConsumer(queue, selector)).isInstanceOf(JMSException.class);
         // The session remains usable.
-        JmsClient.send(session, queue, "m");
+        QpidJmsClient.send(session, queue, "m");
         assertThat(text(receive(session.createConsumer(queue)))).isEqualTo("m");
     }
 
     @Test
     @Spec("1.0 §3.5.8")
-    void shouldNotBlockOthersWhenSelectorMatchesNothing(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab);
+    void shouldNotBlockOthersWhenSelectorMatchesNothing(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         Session session = connection.createSession();
         MessageConsumer nothing = connection.createSession().createConsumer(queue, "a = -1");
         MessageConsumer evens = connection.createSession().createConsumer(queue, "even = TRUE");
@@ -177,9 +177,9 @@ class JmsSelectorsTest {
 
     @Test
     @Spec("1.0 §3.5.8")
-    void shouldConsumeFromMiddleOfQueue(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab);
+    void shouldConsumeFromMiddleOfQueue(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         Session session = connection.createSession();
         MessageProducer producer = session.createProducer(queue);
         for (int i = 0; i < 100; i++) {

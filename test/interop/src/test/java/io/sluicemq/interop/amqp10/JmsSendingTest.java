@@ -1,23 +1,23 @@
 package io.sluicemq.interop.amqp10;
 
-import static io.sluicemq.interop.amqp10.JmsClient.receive;
-import static io.sluicemq.interop.amqp10.JmsClient.send;
-import static io.sluicemq.interop.amqp10.JmsClient.shouldBeEmpty;
-import static io.sluicemq.interop.amqp10.JmsClient.text;
-import static io.sluicemq.interop.amqp10.JmsClient.texts;
-import static io.sluicemq.interop.lab.Lab.numbers;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.receive;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.send;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.shouldBeEmpty;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.text;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.texts;
+import static io.sluicemq.interop.lab.InteropFixture.numbers;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
-import io.sluicemq.broker.flow.FullPolicy;
+import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.campaign.EmbeddedBroker;
-import io.sluicemq.interop.lab.BeyondRabbitMq;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
-import io.sluicemq.interop.lab.Reported;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.BugReport;
 import io.sluicemq.interop.lab.Spec;
-import io.sluicemq.server.AddressSetting;
+import io.sluicemq.server.AddressOptions;
 import jakarta.jms.CompletionListener;
 import jakarta.jms.Connection;
 import jakarta.jms.DeliveryMode;
@@ -50,8 +50,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Qpid JMS send features: completion listeners, delays, priorities, time to live, groups and anonymous producers. */
-@ExtendWith(LabExtension.class)
-@BeyondRabbitMq("speaks AMQP 1.0 with a plugin only")
+@ExtendWith(InteropExtension.class)
+@DisabledOnRabbitMq("speaks AMQP 1.0 with a plugin only")
 class JmsSendingTest {
 
     /** Records the result of each send, in order. */
@@ -78,9 +78,9 @@ class JmsSendingTest {
     @ParameterizedTest
     @ValueSource(ints = {DeliveryMode.PERSISTENT, DeliveryMode.NON_PERSISTENT})
     @Spec({"1.0 §2.6.12", "1.0 §3.4.2"})
-    void shouldCompleteInOrder(int deliveryMode, Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab);
+    void shouldCompleteInOrder(int deliveryMode, InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         Session session = connection.createSession();
         MessageProducer producer = session.createProducer(queue);
         producer.setDeliveryMode(deliveryMode);
@@ -88,7 +88,7 @@ class JmsSendingTest {
         for (String text : numbers(1, 3_000)) {
             producer.send(session.createTextMessage(text), completions);
         }
-        Lab.until("all are complete", () -> completions.completed.size() == 3_000);
+        InteropFixture.until("all are complete", () -> completions.completed.size() == 3_000);
         assertThat(completions.completed).containsExactly(numbers(1, 3_000));
         assertThat(completions.failures).isEmpty();
         assertThat(lab.depth(queue.getQueueName())).isEqualTo(3_000);
@@ -96,18 +96,18 @@ class JmsSendingTest {
 
     @Test
     @Spec({"1.0 §3.4.3", "1.0 §2.8.15"})
-    void shouldReportEachFailureOnFullAddress(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        lab.limit(AddressSetting.match(queue.getQueueName()).maxMessages(10).fullPolicy(FullPolicy.FAIL));
-        Connection connection = JmsClient.connect(lab);
-        BlockingQueue<JMSException> problems = JmsClient.problems(connection);
+    void shouldReportEachFailureOnFullAddress(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        lab.limit(AddressOptions.match(queue.getQueueName()).maxSizeMessages(10).fullPolicy(AddressFullPolicy.FAIL));
+        Connection connection = QpidJmsClient.connect(lab);
+        BlockingQueue<JMSException> problems = QpidJmsClient.problems(connection);
         Session session = connection.createSession();
         MessageProducer producer = session.createProducer(queue);
         Completions completions = new Completions();
         for (String text : numbers(1, 30)) {
             producer.send(session.createTextMessage(text), completions);
         }
-        Lab.until("all completions are reported", () -> completions.completed.size() + completions.failures.size() == 30);
+        InteropFixture.until("all completions are reported", () -> completions.completed.size() + completions.failures.size() == 30);
         assertThat(completions.completed).containsExactly(numbers(1, 10));
         assertThat(completions.failures).hasSize(20).allSatisfy(failure -> assertThat(failure)
                 .isInstanceOf(ResourceAllocationException.class).hasMessageContaining(queue.getQueueName()));
@@ -115,7 +115,7 @@ class JmsSendingTest {
                 .isInstanceOf(ResourceAllocationException.class);
         producer.setDeliveryMode(DeliveryMode.NON_PERSISTENT);
         producer.send(session.createTextMessage("m"));
-        Lab.until("reported to the listener", () -> !problems.isEmpty());
+        InteropFixture.until("reported to the listener", () -> !problems.isEmpty());
         assertThat(problems).hasSize(1).allSatisfy(
                 problem -> assertThat(problem).isInstanceOf(ResourceAllocationException.class));
         // Sends succeed again once there is capacity.
@@ -127,10 +127,10 @@ class JmsSendingTest {
 
     @Test
     @Spec("1.0 §3.2.3")
-    void shouldDelayDelivery(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Topic topic = JmsClient.topic(lab);
-        Connection connection = JmsClient.connect(lab);
+    void shouldDelayDelivery(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Topic topic = QpidJmsClient.topic(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         Session session = connection.createSession();
         MessageConsumer consumer = session.createConsumer(queue);
         MessageConsumer subscriber = session.createConsumer(topic);
@@ -159,9 +159,9 @@ class JmsSendingTest {
 
     @Test
     @Spec({"1.0 §3.2.3", "1.0 §4.4.1"})
-    void shouldDelayCommittedMessages(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab);
+    void shouldDelayCommittedMessages(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         Session session = connection.createSession(Session.SESSION_TRANSACTED);
         MessageProducer producer = session.createProducer(queue);
         producer.setDeliveryDelay(300);
@@ -189,7 +189,7 @@ class JmsSendingTest {
         }
     }
 
-    private static void shouldComeByPriority(MessageConsumer consumer) throws JMSException {
+    private static void shouldReceiveByPriority(MessageConsumer consumer) throws JMSException {
         int priority = 9;
         int last = -1;
         for (int i = 0; i < 100; i++) {
@@ -208,37 +208,37 @@ class JmsSendingTest {
 
     @Test
     @Spec("1.0 §3.2.1")
-    void shouldDeliverByPriority(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab);
+    void shouldDeliverByPriority(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         Session session = connection.createSession();
         sendPriorities(session, queue);
-        shouldComeByPriority(session.createConsumer(queue));
+        shouldReceiveByPriority(session.createConsumer(queue));
     }
 
     @Test
     @Spec("1.0 §3.2.1")
-    @Reported("ARTEMIS-5032")
+    @BugReport("ARTEMIS-5032")
     void shouldRememberPrioritiesOverARestart(@TempDir Path data) throws Exception {
         Queue queue = new JmsQueue("orders");
         try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")))) {
-            Lab lab = Lab.at(broker);
-            sendPriorities(JmsClient.connect(lab).createSession(), queue);
+            InteropFixture lab = InteropFixture.at(broker);
+            sendPriorities(QpidJmsClient.connect(lab).createSession(), queue);
         }
         try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")))) {
-            Lab lab = Lab.at(broker);
-            lab.forget("orders");
-            shouldComeByPriority(JmsClient.connect(lab).createSession().createConsumer(queue));
-            lab.leave();
+            InteropFixture lab = InteropFixture.at(broker);
+            lab.deleteAfterTest("orders");
+            shouldReceiveByPriority(QpidJmsClient.connect(lab).createSession().createConsumer(queue));
+            lab.cleanUp();
         }
     }
 
     @Test
     @Spec("1.0 §3.2.1")
-    @Reported("ARTEMIS-4820")
-    void shouldKeepAMessageThatLivesForThirtyDays(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab);
+    @BugReport("ARTEMIS-4820")
+    void shouldKeepAMessageThatLivesForThirtyDays(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         Session session = connection.createSession();
         MessageProducer producer = session.createProducer(queue);
         long live = Duration.ofDays(30).toMillis();
@@ -246,7 +246,7 @@ class JmsSendingTest {
         producer.send(sent, DeliveryMode.PERSISTENT, 4, live);
         // A second message that expires before the first is checked.
         producer.send(session.createTextMessage("short"), DeliveryMode.PERSISTENT, 4, 20);
-        Lab.until("the short one is gone", () -> lab.depth(queue.getQueueName()) == 1);
+        InteropFixture.until("the short one is gone", () -> lab.depth(queue.getQueueName()) == 1);
         MessageConsumer consumer = session.createConsumer(queue);
         Message message = receive(consumer);
         assertThat(text(message)).isEqualTo("m");
@@ -257,11 +257,11 @@ class JmsSendingTest {
 
     @Test
     @Spec("1.0 §3.2.1")
-    void shouldDropExpiredMessages(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Topic topic = JmsClient.topic(lab);
+    void shouldDropExpiredMessages(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Topic topic = QpidJmsClient.topic(lab);
         String clientId = lab.name("client");
-        Connection connection = JmsClient.open(lab, clientId);
+        Connection connection = QpidJmsClient.open(lab, clientId);
         Session session = connection.createSession();
         MessageConsumer durable = session.createDurableConsumer(topic, "news");
         MessageProducer producer = session.createProducer(null);
@@ -270,8 +270,8 @@ class JmsSendingTest {
             producer.send(topic, session.createTextMessage("short"), DeliveryMode.PERSISTENT, 4, 30);
             producer.send(queue, session.createTextMessage("for ever " + i));
         }
-        Lab.until("they are gone", () -> lab.depth(queue.getQueueName()) == 20);
-        Lab.until("they are gone from the subscription, too",
+        InteropFixture.until("they are gone", () -> lab.depth(queue.getQueueName()) == 20);
+        InteropFixture.until("they are gone from the subscription, too",
                 () -> lab.depth("subscription:" + clientId + ":news") == 0);
         durable.close();
         connection.start();
@@ -289,15 +289,15 @@ class JmsSendingTest {
 
     @Test
     @Spec({"1.0 §3.2.4", "1.0 §3.5.4"})
-    void shouldSendWithoutAFixedDestination(Lab lab) throws Exception {
-        Connection connection = JmsClient.connect(lab);
+    void shouldSendWithoutAFixedDestination(InteropFixture lab) throws Exception {
+        Connection connection = QpidJmsClient.connect(lab);
         Session session = connection.createSession();
         MessageProducer producer = session.createProducer(null);
         List<Queue> queues = new ArrayList<>();
         for (int i = 0; i < 10; i++) {
-            queues.add(JmsClient.queue(lab));
+            queues.add(QpidJmsClient.queue(lab));
         }
-        Topic topic = JmsClient.topic(lab);
+        Topic topic = QpidJmsClient.topic(lab);
         MessageConsumer subscriber = session.createConsumer(topic);
         for (int i = 0; i < 200; i++) {
             producer.send(queues.get(i % 10), session.createTextMessage(Integer.toString(i)));
@@ -322,9 +322,9 @@ class JmsSendingTest {
 
     @Test
     @Spec("1.0 §3.2.4")
-    void shouldGiveEachGroupToOneConsumer(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab, "jms.prefetchPolicy.all=10");
+    void shouldGiveEachGroupToOneConsumer(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab, "jms.prefetchPolicy.all=10");
         Map<String, Set<Integer>> consumers = new HashMap<>();
         Map<String, List<Integer>> orders = new HashMap<>();
         for (int i = 0; i < 3; i++) {
@@ -350,7 +350,7 @@ class JmsSendingTest {
             message.setIntProperty("JMSXGroupSeq", i / 10);
             producer.send(message);
         }
-        Lab.until("all have arrived", () -> {
+        InteropFixture.until("all have arrived", () -> {
             synchronized (orders) {
                 return orders.values().stream().mapToInt(List::size).sum() == 300;
             }
@@ -361,11 +361,11 @@ class JmsSendingTest {
 
     @Test
     @Spec("1.0 §2.6.12")
-    void shouldSendAsynchronously(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
+    void shouldSendAsynchronously(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
         for (String option : List.of("jms.forceAsyncSend=true", "jms.forceSyncSend=true",
                 "jms.presettlePolicy.presettleProducers=true", "jms.presettlePolicy.presettleAll=true")) {
-            Connection connection = JmsClient.connect(lab, option);
+            Connection connection = QpidJmsClient.connect(lab, option);
             Session session = connection.createSession();
             send(session, queue, numbers(1, 200));
             MessageConsumer consumer = session.createConsumer(queue);

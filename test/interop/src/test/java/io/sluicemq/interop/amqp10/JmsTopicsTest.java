@@ -1,19 +1,19 @@
 package io.sluicemq.interop.amqp10;
 
-import static io.sluicemq.interop.amqp10.JmsClient.receive;
-import static io.sluicemq.interop.amqp10.JmsClient.send;
-import static io.sluicemq.interop.amqp10.JmsClient.shouldBeEmpty;
-import static io.sluicemq.interop.amqp10.JmsClient.text;
-import static io.sluicemq.interop.amqp10.JmsClient.texts;
-import static io.sluicemq.interop.lab.Lab.numbers;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.receive;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.send;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.shouldBeEmpty;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.text;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.texts;
+import static io.sluicemq.interop.lab.InteropFixture.numbers;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.campaign.EmbeddedBroker;
-import io.sluicemq.interop.lab.BeyondRabbitMq;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
-import io.sluicemq.interop.lab.Reported;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.BugReport;
 import io.sluicemq.interop.lab.Spec;
 import jakarta.jms.Connection;
 import jakarta.jms.InvalidDestinationException;
@@ -32,8 +32,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** All kinds of topic subscriptions with Qpid JMS. */
-@ExtendWith(LabExtension.class)
-@BeyondRabbitMq("speaks AMQP 1.0 with a plugin only")
+@ExtendWith(InteropExtension.class)
+@DisabledOnRabbitMq("speaks AMQP 1.0 with a plugin only")
 class JmsTopicsTest {
 
     private static final String SUBSCRIPTION = "news";
@@ -51,16 +51,16 @@ class JmsTopicsTest {
 
     @Test
     @Spec("1.0 §3.5.3")
-    void shouldDeliverToEverySubscriber(Lab lab) throws Exception {
-        Topic topic = JmsClient.topic(lab);
-        Connection connection = JmsClient.connect(lab);
+    void shouldDeliverToEverySubscriber(InteropFixture lab) throws Exception {
+        Topic topic = QpidJmsClient.topic(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         Session session = connection.createSession();
         send(session, topic, "before");
         List<MessageConsumer> subscribers = new ArrayList<>();
         for (int i = 0; i < 5; i++) {
             subscribers.add(connection.createSession().createConsumer(topic));
         }
-        MessageConsumer elsewhere = JmsClient.connect(lab).createSession().createConsumer(topic);
+        MessageConsumer elsewhere = QpidJmsClient.connect(lab).createSession().createConsumer(topic);
         subscribers.add(elsewhere);
         send(session, topic, numbers(1, 50));
         for (MessageConsumer each : subscribers) {
@@ -74,10 +74,10 @@ class JmsTopicsTest {
 
     @Test
     @Spec("1.0 §3.5.3")
-    void shouldHaveSelectorsAndNoLocalOnSubscriptions(Lab lab) throws Exception {
-        Topic topic = JmsClient.topic(lab);
-        Connection connection = JmsClient.connect(lab);
-        Connection other = JmsClient.connect(lab);
+    void shouldHaveSelectorsAndNoLocalOnSubscriptions(InteropFixture lab) throws Exception {
+        Topic topic = QpidJmsClient.topic(lab);
+        Connection connection = QpidJmsClient.connect(lab);
+        Connection other = QpidJmsClient.connect(lab);
         Session session = connection.createSession();
         MessageConsumer ones = session.createConsumer(topic, "a = 1");
         MessageConsumer foreign = session.createConsumer(topic, null, true);
@@ -96,9 +96,9 @@ class JmsTopicsTest {
 
     @Test
     @Spec("1.0 §3.5.3")
-    void shouldSubscribeToManyTopicsByAPattern(Lab lab) throws Exception {
+    void shouldSubscribeToManyTopicsByAPattern(InteropFixture lab) throws Exception {
         String root = lab.name("root");
-        Connection connection = JmsClient.connect(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         Session session = connection.createSession();
         MessageConsumer word = session.createConsumer(new JmsTopic(root + ".*"));
         MessageConsumer words = session.createConsumer(new JmsTopic(root + ".#"));
@@ -115,12 +115,12 @@ class JmsTopicsTest {
 
     @Test
     @Spec({"1.0 §3.5.3", "1.0 §3.5.5", "1.0 §2.6.4"})
-    void shouldKeepADurableSubscription(Lab lab) throws Exception {
-        Topic topic = JmsClient.topic(lab);
-        Connection publishing = JmsClient.connect(lab);
+    void shouldKeepADurableSubscription(InteropFixture lab) throws Exception {
+        Topic topic = QpidJmsClient.topic(lab);
+        Connection publishing = QpidJmsClient.connect(lab);
         Session publisher = publishing.createSession();
         String clientId = lab.name("client");
-        Connection connection = JmsClient.open(lab, clientId);
+        Connection connection = QpidJmsClient.open(lab, clientId);
         connection.start();
         Session session = connection.createSession();
         MessageConsumer consumer = session.createDurableConsumer(topic, SUBSCRIPTION);
@@ -133,7 +133,7 @@ class JmsTopicsTest {
         connection.close();
         send(publisher, topic, "3", "4");
 
-        connection = JmsClient.open(lab, clientId);
+        connection = QpidJmsClient.open(lab, clientId);
         connection.start();
         session = connection.createSession(Session.CLIENT_ACKNOWLEDGE);
         consumer = session.createDurableSubscriber(topic, SUBSCRIPTION);
@@ -144,7 +144,7 @@ class JmsTopicsTest {
         assertThat(texts(consumer, 2)).containsExactly("3", "4");
         Session still = session;
         assertThatThrownBy(() -> still.unsubscribe(SUBSCRIPTION)).isInstanceOf(JMSException.class);
-        Connection second = JmsClient.open(lab, lab.name("other"));
+        Connection second = QpidJmsClient.open(lab, lab.name("other"));
         Session foreign = second.createSession();
         assertThatThrownBy(() -> foreign.unsubscribe(SUBSCRIPTION)).isInstanceOf(InvalidDestinationException.class);
         consumer.close();
@@ -160,9 +160,9 @@ class JmsTopicsTest {
 
     @Test
     @Spec({"1.0 §3.5.3", "1.0 §2.6.3"})
-    void shouldHaveOneConsumerOfADurableSubscription(Lab lab) throws Exception {
-        Topic topic = JmsClient.topic(lab);
-        Connection connection = JmsClient.open(lab, lab.name("client"));
+    void shouldHaveOneConsumerOfADurableSubscription(InteropFixture lab) throws Exception {
+        Topic topic = QpidJmsClient.topic(lab);
+        Connection connection = QpidJmsClient.open(lab, lab.name("client"));
         connection.start();
         Session session = connection.createSession();
         MessageConsumer consumer = session.createDurableConsumer(topic, SUBSCRIPTION);
@@ -176,12 +176,12 @@ class JmsTopicsTest {
 
     @Test
     @Spec("1.0 §3.5.3")
-    @Reported("ARTEMIS-799")
-    void shouldReplaceDurableSubscriptionWhenDefinitionChanges(Lab lab) throws Exception {
-        Topic topic = JmsClient.topic(lab);
-        Topic another = JmsClient.topic(lab);
-        Session publisher = JmsClient.connect(lab).createSession();
-        Connection connection = JmsClient.open(lab, lab.name("client"));
+    @BugReport("ARTEMIS-799")
+    void shouldReplaceDurableSubscriptionWhenDefinitionChanges(InteropFixture lab) throws Exception {
+        Topic topic = QpidJmsClient.topic(lab);
+        Topic another = QpidJmsClient.topic(lab);
+        Session publisher = QpidJmsClient.connect(lab).createSession();
+        Connection connection = QpidJmsClient.open(lab, lab.name("client"));
         connection.start();
         Session session = connection.createSession();
         session.createDurableConsumer(topic, SUBSCRIPTION, "a = 1", false).close();
@@ -223,10 +223,10 @@ class JmsTopicsTest {
 
     @Test
     @Spec("1.0 §3.5.3")
-    @Reported("ARTEMIS-3423")
-    void shouldReplaceSharedDurableSubscriptionWhenSelectorChanges(Lab lab) throws Exception {
-        Topic topic = JmsClient.topic(lab);
-        Connection connection = JmsClient.open(lab, lab.name("client"));
+    @BugReport("ARTEMIS-3423")
+    void shouldReplaceSharedDurableSubscriptionWhenSelectorChanges(InteropFixture lab) throws Exception {
+        Topic topic = QpidJmsClient.topic(lab);
+        Connection connection = QpidJmsClient.open(lab, lab.name("client"));
         connection.start();
         Session session = connection.createSession();
         session.createSharedDurableConsumer(topic, SUBSCRIPTION, "a = 1").close();
@@ -250,7 +250,7 @@ class JmsTopicsTest {
     /** Receives {@code count} messages in total from the consumers. */
     private static List<String> shared(int count, MessageConsumer... consumers) throws JMSException {
         List<String> got = new ArrayList<>();
-        Lab.until("all have arrived", () -> {
+        InteropFixture.until("all have arrived", () -> {
             for (MessageConsumer each : consumers) {
                 for (Message m = each.receiveNoWait(); m != null; m = each.receiveNoWait()) {
                     got.add(text(m));
@@ -263,9 +263,9 @@ class JmsTopicsTest {
 
     @Test
     @Spec("1.0 §3.5.3")
-    void shouldShareASubscriptionAsLongAsItIsUsed(Lab lab) throws Exception {
-        Topic topic = JmsClient.topic(lab);
-        Connection connection = JmsClient.open(lab, lab.name("client"), "jms.prefetchPolicy.all=5");
+    void shouldShareASubscriptionAsLongAsItIsUsed(InteropFixture lab) throws Exception {
+        Topic topic = QpidJmsClient.topic(lab);
+        Connection connection = QpidJmsClient.open(lab, lab.name("client"), "jms.prefetchPolicy.all=5");
         connection.start();
         Session session = connection.createSession();
         MessageConsumer one = session.createSharedConsumer(topic, SUBSCRIPTION);
@@ -284,21 +284,21 @@ class JmsTopicsTest {
 
     @Test
     @Spec("1.0 §3.5.3")
-    void shouldShareADurableSubscription(Lab lab) throws Exception {
-        Topic topic = JmsClient.topic(lab);
+    void shouldShareADurableSubscription(InteropFixture lab) throws Exception {
+        Topic topic = QpidJmsClient.topic(lab);
         String clientId = lab.name("client");
-        Connection connection = JmsClient.open(lab, clientId, "jms.prefetchPolicy.all=5");
+        Connection connection = QpidJmsClient.open(lab, clientId, "jms.prefetchPolicy.all=5");
         connection.start();
         Session session = connection.createSession();
         MessageConsumer one = session.createSharedDurableConsumer(topic, SUBSCRIPTION);
         MessageConsumer two = connection.createSession().createSharedDurableConsumer(topic, SUBSCRIPTION);
-        Session publisher = JmsClient.connect(lab).createSession();
+        Session publisher = QpidJmsClient.connect(lab).createSession();
         send(publisher, topic, numbers(1, 100));
         assertThat(shared(100, one, two)).containsExactlyInAnyOrder(numbers(1, 100));
         connection.close();
         send(publisher, topic, numbers(101, 110));
 
-        connection = JmsClient.open(lab, clientId);
+        connection = QpidJmsClient.open(lab, clientId);
         connection.start();
         session = connection.createSession();
         one = session.createSharedDurableConsumer(topic, SUBSCRIPTION);
@@ -311,12 +311,12 @@ class JmsTopicsTest {
 
     @Test
     @Spec("1.0 §3.5.3")
-    void shouldShareSubscriptionsAmongConnectionsWithoutAClientId(Lab lab) throws Exception {
-        Topic topic = JmsClient.topic(lab);
+    void shouldShareSubscriptionsAmongConnectionsWithoutAClientId(InteropFixture lab) throws Exception {
+        Topic topic = QpidJmsClient.topic(lab);
         String name = lab.name("global");
-        Connection a = JmsClient.connect(lab, "jms.prefetchPolicy.all=5");
-        Connection b = JmsClient.connect(lab, "jms.prefetchPolicy.all=5");
-        Session publisher = JmsClient.connect(lab).createSession();
+        Connection a = QpidJmsClient.connect(lab, "jms.prefetchPolicy.all=5");
+        Connection b = QpidJmsClient.connect(lab, "jms.prefetchPolicy.all=5");
+        Session publisher = QpidJmsClient.connect(lab).createSession();
         MessageConsumer one = a.createSession().createSharedConsumer(topic, name);
         MessageConsumer two = b.createSession().createSharedConsumer(topic, name);
         MessageConsumer three = a.createSession().createSharedDurableConsumer(topic, name);
@@ -337,9 +337,9 @@ class JmsTopicsTest {
 
     @Test
     @Spec("1.0 §3.5.3")
-    void shouldKeepUnacknowledgedSubscriptionMessages(Lab lab) throws Exception {
-        Topic topic = JmsClient.topic(lab);
-        Connection connection = JmsClient.open(lab, lab.name("client"));
+    void shouldKeepUnacknowledgedSubscriptionMessages(InteropFixture lab) throws Exception {
+        Topic topic = QpidJmsClient.topic(lab);
+        Connection connection = QpidJmsClient.open(lab, lab.name("client"));
         connection.start();
         Session session = connection.createSession(Session.SESSION_TRANSACTED);
         MessageConsumer consumer = session.createDurableConsumer(topic, SUBSCRIPTION);
@@ -358,8 +358,8 @@ class JmsTopicsTest {
     void shouldKeepDurableSubscriptionsOverARestart(@TempDir Path data) throws Exception {
         Topic topic = new JmsTopic("prices");
         try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")))) {
-            Lab lab = Lab.at(broker);
-            Connection connection = JmsClient.open(lab, "client");
+            InteropFixture lab = InteropFixture.at(broker);
+            Connection connection = QpidJmsClient.open(lab, "client");
             Session session = connection.createSession();
             session.createDurableConsumer(topic, "one", "a = 1", false).close();
             session.createSharedDurableConsumer(topic, "two").close();
@@ -367,8 +367,8 @@ class JmsTopicsTest {
             sendWith(session, topic, 2, "2");
         }
         try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")))) {
-            Lab lab = Lab.at(broker);
-            Connection connection = JmsClient.open(lab, "client");
+            InteropFixture lab = InteropFixture.at(broker);
+            Connection connection = QpidJmsClient.open(lab, "client");
             connection.start();
             Session session = connection.createSession();
             sendWith(session, topic, 1, "3");
@@ -383,7 +383,7 @@ class JmsTopicsTest {
             session.unsubscribe("two");
             connection.close();
             assertThat(lab.counters().queues()).isZero();
-            lab.leave();
+            lab.cleanUp();
         }
     }
 }

@@ -1,21 +1,21 @@
 package io.sluicemq.interop.amqp10;
 
-import static io.sluicemq.interop.amqp10.JmsClient.receive;
-import static io.sluicemq.interop.amqp10.JmsClient.send;
-import static io.sluicemq.interop.amqp10.JmsClient.shouldBeEmpty;
-import static io.sluicemq.interop.amqp10.JmsClient.text;
-import static io.sluicemq.interop.amqp10.JmsClient.texts;
-import static io.sluicemq.interop.lab.Lab.numbers;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.receive;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.send;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.shouldBeEmpty;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.text;
+import static io.sluicemq.interop.amqp10.QpidJmsClient.texts;
+import static io.sluicemq.interop.lab.InteropFixture.numbers;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.broker.flow.FullPolicy;
-import io.sluicemq.interop.lab.BeyondRabbitMq;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
-import io.sluicemq.interop.lab.Reported;
+import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.BugReport;
 import io.sluicemq.interop.lab.Spec;
-import io.sluicemq.server.AddressSetting;
+import io.sluicemq.server.AddressOptions;
 import jakarta.jms.Connection;
 import jakarta.jms.DeliveryMode;
 import jakarta.jms.JMSException;
@@ -35,8 +35,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Transacted sessions with Qpid JMS. */
-@ExtendWith(LabExtension.class)
-@BeyondRabbitMq("has no transactions in AMQP 1.0")
+@ExtendWith(InteropExtension.class)
+@DisabledOnRabbitMq("has no transactions in AMQP 1.0")
 class JmsTransactionsTest {
 
     private static final int ROUNDS = 5_000;
@@ -48,9 +48,9 @@ class JmsTransactionsTest {
     @ParameterizedTest
     @ValueSource(ints = {DeliveryMode.PERSISTENT, DeliveryMode.NON_PERSISTENT})
     @Spec({"1.0 §4.4.1", "1.0 §4.4.4.1"})
-    void shouldDeliverOnlyAfterCommit(int deliveryMode, Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab);
+    void shouldDeliverOnlyAfterCommit(int deliveryMode, InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         MessageConsumer watching = connection.createSession().createConsumer(queue);
         Session session = transacted(connection);
         MessageProducer producer = session.createProducer(queue);
@@ -72,11 +72,11 @@ class JmsTransactionsTest {
     /** The anonymous producer closes before its addresses are resolved. */
     @Test
     @Spec("1.0 §4.4.1")
-    void shouldCommitToAutoCreatedQueues(Lab lab) throws Exception {
-        Connection connection = JmsClient.connect(lab);
+    void shouldCommitToAutoCreatedQueues(InteropFixture lab) throws Exception {
+        Connection connection = QpidJmsClient.connect(lab);
         Session session = connection.createSession(true, Session.SESSION_TRANSACTED);
         for (int i = 0; i < 50; i++) {
-            Queue queue = JmsClient.queue(lab);
+            Queue queue = QpidJmsClient.queue(lab);
             MessageProducer producer = session.createProducer(null);
             producer.send(queue, session.createTextMessage("here"));
             producer.close();
@@ -89,9 +89,9 @@ class JmsTransactionsTest {
 
     @Test
     @Spec({"1.0 §4.4.2", "1.0 §4.4.4.2"})
-    void shouldRedeliverAfterRollback(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab);
+    void shouldRedeliverAfterRollback(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         send(connection.createSession(), queue, numbers(1, 10));
         Session session = transacted(connection);
         MessageConsumer consumer = session.createConsumer(queue);
@@ -115,13 +115,13 @@ class JmsTransactionsTest {
     @ParameterizedTest
     @CsvSource({"false", "true"})
     @Spec({"1.0 §4.4.1", "1.0 §4.4.2", "1.0 §4.4.4"})
-    @Reported("QPID-4710 (cpp)")
-    void shouldRollBackOverSeveralLinks(boolean commits, Lab lab) throws Exception {
-        Queue a = JmsClient.queue(lab);
-        Queue b = JmsClient.queue(lab);
-        Queue c = JmsClient.queue(lab);
-        Queue d = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab);
+    @BugReport("QPID-4710 (cpp)")
+    void shouldRollBackOverSeveralLinks(boolean commits, InteropFixture lab) throws Exception {
+        Queue a = QpidJmsClient.queue(lab);
+        Queue b = QpidJmsClient.queue(lab);
+        Queue c = QpidJmsClient.queue(lab);
+        Queue d = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         Session plain = connection.createSession();
         send(plain, c, numbers(1, 10));
         send(plain, d, numbers(11, 20));
@@ -144,7 +144,7 @@ class JmsTransactionsTest {
         session.close();
         assertThat(lab.depth(a.getQueueName())).isEqualTo(commits ? 10 : 0);
         assertThat(lab.depth(b.getQueueName())).isEqualTo(commits ? 10 : 0);
-        Connection other = JmsClient.connect(lab);
+        Connection other = QpidJmsClient.connect(lab);
         MessageConsumer elsewhereC = other.createSession().createConsumer(c);
         MessageConsumer elsewhereD = other.createSession().createConsumer(d);
         if (!commits) {
@@ -163,9 +163,9 @@ class JmsTransactionsTest {
 
     @Test
     @Spec({"1.0 §4.3", "1.0 §4.4.4"})
-    void shouldCommitAndRollBackEmptyTransactions(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab);
+    void shouldCommitAndRollBackEmptyTransactions(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         Session session = transacted(connection);
         for (int i = 0; i < 50; i++) {
             session.commit();
@@ -182,11 +182,11 @@ class JmsTransactionsTest {
     @ParameterizedTest
     @ValueSource(strings = {"session", "connection"})
     @Spec({"1.0 §4.2", "1.0 §4.4.2"})
-    void shouldRollBackOnClose(String ends, Lab lab) throws Exception {
-        Queue from = JmsClient.queue(lab);
-        Queue to = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab);
-        Connection other = JmsClient.connect(lab);
+    void shouldRollBackOnClose(String ends, InteropFixture lab) throws Exception {
+        Queue from = QpidJmsClient.queue(lab);
+        Queue to = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab);
+        Connection other = QpidJmsClient.connect(lab);
         send(other.createSession(), from, numbers(1, 10));
         Session session = transacted(connection);
         assertThat(texts(session.createConsumer(from), 5)).containsExactly(numbers(1, 5));
@@ -203,19 +203,19 @@ class JmsTransactionsTest {
 
     @Test
     @Spec({"1.0 §4.2", "1.0 §4.4.2"})
-    void shouldRollBackOnConnectionLoss(Lab lab) throws Exception {
-        Queue from = JmsClient.queue(lab);
-        Queue to = JmsClient.queue(lab);
-        Connection other = JmsClient.connect(lab);
+    void shouldRollBackOnConnectionLoss(InteropFixture lab) throws Exception {
+        Queue from = QpidJmsClient.queue(lab);
+        Queue to = QpidJmsClient.queue(lab);
+        Connection other = QpidJmsClient.connect(lab);
         send(other.createSession(), from, numbers(1, 10));
-        try (CuttableProxy proxy = CuttableProxy.to(lab.broker())) {
-            Connection connection = JmsClient.through(lab, proxy.port());
+        try (DisconnectingProxy proxy = DisconnectingProxy.to(lab.broker())) {
+            Connection connection = QpidJmsClient.through(lab, proxy.port());
             lab.closing(connection::close);
             connection.start();
             Session session = transacted(connection);
             assertThat(texts(session.createConsumer(from), 5)).containsExactly(numbers(1, 5));
             send(session, to, numbers(1, 5));
-            proxy.cut();
+            proxy.disconnect();
             assertThat(texts(other.createSession().createConsumer(from), 10)).containsExactly(numbers(1, 10));
             assertThat(lab.depth(to.getQueueName())).isZero();
             assertThatThrownBy(session::commit).isInstanceOf(JMSException.class);
@@ -224,11 +224,11 @@ class JmsTransactionsTest {
 
     @Test
     @Spec({"1.0 §4.2", "1.0 §2.6.7"})
-    @Reported("ARTEMIS-1039")
-    void shouldRunManySmallTransactions(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
+    @BugReport("ARTEMIS-1039")
+    void shouldRunManySmallTransactions(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
         // On each rollback, Qpid JMS releases all prefetched messages.
-        Connection connection = JmsClient.connect(lab, "jms.prefetchPolicy.all=5");
+        Connection connection = QpidJmsClient.connect(lab, "jms.prefetchPolicy.all=5");
         Session session = transacted(connection);
         MessageProducer producer = session.createProducer(queue);
         producer.setDeliveryMode(DeliveryMode.NON_PERSISTENT);
@@ -251,14 +251,14 @@ class JmsTransactionsTest {
         }
         session.close();
         // Messages in flight to the consumer are requeued.
-        Lab.until("the others are left", () -> lab.depth(queue.getQueueName()) == ROUNDS - ROUNDS / 2);
+        InteropFixture.until("the others are left", () -> lab.depth(queue.getQueueName()) == ROUNDS - ROUNDS / 2);
     }
 
     @Test
     @Spec({"1.0 §4.4.1", "1.0 §4.4.3"})
-    void shouldRunConcurrentTransactions(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab);
+    void shouldRunConcurrentTransactions(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         Session[] sessions = new Session[20];
         for (int i = 0; i < sessions.length; i++) {
             sessions[i] = transacted(connection);
@@ -280,9 +280,9 @@ class JmsTransactionsTest {
 
     @Test
     @Spec("1.0 §4.4.1")
-    void shouldPublishToTopicsWithTheCommit(Lab lab) throws Exception {
-        Topic topic = JmsClient.topic(lab);
-        Connection connection = JmsClient.connect(lab);
+    void shouldPublishToTopicsWithTheCommit(InteropFixture lab) throws Exception {
+        Topic topic = QpidJmsClient.topic(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         MessageConsumer one = connection.createSession().createConsumer(topic);
         MessageConsumer two = connection.createSession().createConsumer(topic);
         Session session = transacted(connection);
@@ -299,10 +299,10 @@ class JmsTransactionsTest {
 
     @Test
     @Spec("1.0 §4.4.4.1")
-    void shouldCommitAfterItsProducersAndConsumersWereClosed(Lab lab) throws Exception {
-        Queue from = JmsClient.queue(lab);
-        Queue to = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab);
+    void shouldCommitAfterItsProducersAndConsumersWereClosed(InteropFixture lab) throws Exception {
+        Queue from = QpidJmsClient.queue(lab);
+        Queue to = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         send(connection.createSession(), from, numbers(1, 4));
         Session session = transacted(connection);
         MessageConsumer consumer = session.createConsumer(from);
@@ -318,12 +318,12 @@ class JmsTransactionsTest {
 
     @Test
     @Spec({"1.0 §4.4.4.1", "1.0 §4.3"})
-    void shouldFailCommitAfterRejection(Lab lab) throws Exception {
-        Queue full = JmsClient.queue(lab);
-        Queue free = JmsClient.queue(lab);
-        Queue from = JmsClient.queue(lab);
-        lab.limit(AddressSetting.match(full.getQueueName()).maxMessages(10).fullPolicy(FullPolicy.FAIL));
-        Connection connection = JmsClient.connect(lab);
+    void shouldFailCommitAfterRejection(InteropFixture lab) throws Exception {
+        Queue full = QpidJmsClient.queue(lab);
+        Queue free = QpidJmsClient.queue(lab);
+        Queue from = QpidJmsClient.queue(lab);
+        lab.limit(AddressOptions.match(full.getQueueName()).maxSizeMessages(10).fullPolicy(AddressFullPolicy.FAIL));
+        Connection connection = QpidJmsClient.connect(lab);
         send(connection.createSession(), from, "m");
         Session session = transacted(connection);
         MessageConsumer consumer = session.createConsumer(from);
@@ -344,9 +344,9 @@ class JmsTransactionsTest {
 
     @Test
     @Spec({"1.0 §4.4.1", "1.0 §4.3"})
-    void shouldFailCommitForUnknownAddress(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        Connection connection = JmsClient.connect(lab);
+    void shouldFailCommitForUnknownAddress(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         Session session = transacted(connection);
         MessageProducer anonymous = session.createProducer(null);
         anonymous.send(queue, session.createTextMessage("never seen"));
@@ -361,10 +361,10 @@ class JmsTransactionsTest {
 
     @Test
     @Spec({"1.0 §4.4.4.1", "1.0 §4.3"})
-    void shouldFailCommitLargerThanLimit(Lab lab) throws Exception {
-        Queue queue = JmsClient.queue(lab);
-        lab.limit(AddressSetting.match(queue.getQueueName()).maxMessages(10).fullPolicy(FullPolicy.BLOCK));
-        Connection connection = JmsClient.connect(lab);
+    void shouldFailCommitLargerThanLimit(InteropFixture lab) throws Exception {
+        Queue queue = QpidJmsClient.queue(lab);
+        lab.limit(AddressOptions.match(queue.getQueueName()).maxSizeMessages(10).fullPolicy(AddressFullPolicy.BLOCK));
+        Connection connection = QpidJmsClient.connect(lab);
         Session session = transacted(connection);
         send(session, queue, numbers(1, 10));
         session.commit();
@@ -383,14 +383,14 @@ class JmsTransactionsTest {
 
     @Test
     @Spec({"1.0 §4.4.4.1", "1.0 §2.4.3"})
-    void shouldDiscardBlockedCommitOnConnectionLoss(Lab lab) throws Exception {
-        Queue full = JmsClient.queue(lab);
-        Queue free = JmsClient.queue(lab);
-        lab.limit(AddressSetting.match(full.getQueueName()).maxMessages(10).fullPolicy(FullPolicy.BLOCK));
-        Connection other = JmsClient.connect(lab);
+    void shouldDiscardBlockedCommitOnConnectionLoss(InteropFixture lab) throws Exception {
+        Queue full = QpidJmsClient.queue(lab);
+        Queue free = QpidJmsClient.queue(lab);
+        lab.limit(AddressOptions.match(full.getQueueName()).maxSizeMessages(10).fullPolicy(AddressFullPolicy.BLOCK));
+        Connection other = QpidJmsClient.connect(lab);
         send(other.createSession(), full, numbers(1, 8));
-        try (CuttableProxy proxy = CuttableProxy.to(lab.broker())) {
-            Connection connection = JmsClient.through(lab, proxy.port());
+        try (DisconnectingProxy proxy = DisconnectingProxy.to(lab.broker())) {
+            Connection connection = QpidJmsClient.through(lab, proxy.port());
             lab.closing(connection::close);
             connection.start();
             Session session = transacted(connection);
@@ -407,8 +407,8 @@ class JmsTransactionsTest {
                 }
             });
             lab.awaitParked(1);
-            proxy.cut();
-            committing.join(JmsClient.SOON);
+            proxy.disconnect();
+            committing.join(QpidJmsClient.TIMEOUT_MILLIS);
             assertThat(committing.isAlive()).isFalse();
             lab.awaitParked(0);
         }
@@ -419,11 +419,11 @@ class JmsTransactionsTest {
 
     @Test
     @Spec({"1.0 §4.4.2", "1.0 §3.2.1"})
-    void shouldEnforceDeliveryLimitOnRollbacks(Lab lab) throws Exception {
+    void shouldEnforceDeliveryLimitOnRollbacks(InteropFixture lab) throws Exception {
         String dead = lab.queue();
         Queue queue = new JmsQueue(lab.queue(Map.of("x-delivery-limit", 2, "x-dead-letter-exchange", "",
                 "x-dead-letter-routing-key", dead)));
-        Connection connection = JmsClient.connect(lab);
+        Connection connection = QpidJmsClient.connect(lab);
         send(connection.createSession(), queue, "poison", "good");
         Session session = transacted(connection);
         MessageConsumer consumer = session.createConsumer(queue);

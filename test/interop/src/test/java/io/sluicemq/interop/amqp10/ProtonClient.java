@@ -2,7 +2,7 @@ package io.sluicemq.interop.amqp10;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.interop.lab.Lab;
+import io.sluicemq.interop.lab.InteropFixture;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -21,35 +21,35 @@ import org.apache.qpid.protonj2.client.exceptions.ClientException;
 final class ProtonClient {
 
     /** The timeout for an expected event, in milliseconds. */
-    static final long SOON = 10_000;
+    static final long TIMEOUT_MILLIS = 10_000;
 
     /** How long to wait before concluding that no message arrives, in milliseconds. */
-    static final long NEVER = 150;
+    static final long QUIET_MILLIS = 150;
 
     private ProtonClient() {}
 
-    /** Returns options with the test user's credentials and a timeout of {@link #SOON}. */
-    static ConnectionOptions options(Lab lab) {
-        return new ConnectionOptions().user(lab.broker().user()).password(lab.broker().password()).openTimeout(SOON)
-                .requestTimeout(SOON).sendTimeout(SOON).drainTimeout(SOON).closeTimeout(SOON);
+    /** Returns options with the test user's credentials and a timeout of {@link #TIMEOUT_MILLIS}. */
+    static ConnectionOptions options(InteropFixture lab) {
+        return new ConnectionOptions().user(lab.broker().user()).password(lab.broker().password()).openTimeout(TIMEOUT_MILLIS)
+                .requestTimeout(TIMEOUT_MILLIS).sendTimeout(TIMEOUT_MILLIS).drainTimeout(TIMEOUT_MILLIS).closeTimeout(TIMEOUT_MILLIS);
     }
 
     /** Returns a client that is closed after the test. A null container ID is generated. */
-    static Client client(Lab lab, String id) {
+    static Client client(InteropFixture lab, String id) {
         Client client = id == null ? Client.create() : Client.create(new ClientOptions().id(id));
         lab.closing(client::close);
         return client;
     }
 
-    static Connection connect(Lab lab) throws Exception {
+    static Connection connect(InteropFixture lab) throws Exception {
         return connect(lab, settings -> {});
     }
 
-    static Connection connect(Lab lab, Consumer<ConnectionOptions> settings) throws Exception {
+    static Connection connect(InteropFixture lab, Consumer<ConnectionOptions> settings) throws Exception {
         return connect(client(lab, null), lab, settings);
     }
 
-    static Connection connect(Client client, Lab lab, Consumer<ConnectionOptions> settings) throws Exception {
+    static Connection connect(Client client, InteropFixture lab, Consumer<ConnectionOptions> settings) throws Exception {
         ConnectionOptions options = options(lab);
         settings.accept(options);
         Connection connection = client.connect(lab.broker().host(), lab.broker().port(), options);
@@ -58,14 +58,14 @@ final class ProtonClient {
     }
 
     /** Returns a queue that is auto-created on use and deleted after the test. */
-    static String queue(Lab lab) {
-        return lab.forget(lab.name("queue"));
+    static String queue(InteropFixture lab) {
+        return lab.deleteAfterTest(lab.name("queue"));
     }
 
     /** Sends durable text messages, waiting for each to be accepted. */
     static void send(Sender sender, String... texts) throws ClientException {
         for (String text : texts) {
-            sender.send(Message.create(text).durable(true)).awaitAccepted(SOON, TimeUnit.MILLISECONDS);
+            sender.send(Message.create(text).durable(true)).awaitAccepted(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
         }
     }
 
@@ -78,8 +78,8 @@ final class ProtonClient {
 
     /** The next delivery, which must come soon. */
     static Delivery receive(Receiver receiver) throws ClientException {
-        Delivery delivery = receiver.receive(SOON, TimeUnit.MILLISECONDS);
-        assertThat(delivery).as("a delivery within %s ms", SOON).isNotNull();
+        Delivery delivery = receiver.receive(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        assertThat(delivery).as("a delivery within %s ms", TIMEOUT_MILLIS).isNotNull();
         return delivery;
     }
 
@@ -98,6 +98,6 @@ final class ProtonClient {
 
     /** The receiver must get nothing more. */
     static void shouldBeEmpty(Receiver receiver) throws ClientException {
-        assertThat(receiver.receive(NEVER, TimeUnit.MILLISECONDS)).isNull();
+        assertThat(receiver.receive(QUIET_MILLIS, TimeUnit.MILLISECONDS)).isNull();
     }
 }

@@ -1,20 +1,20 @@
 package io.sluicemq.interop.amqp10;
 
-import static io.sluicemq.interop.amqp10.ProtonClient.SOON;
+import static io.sluicemq.interop.amqp10.ProtonClient.TIMEOUT_MILLIS;
 import static io.sluicemq.interop.amqp10.ProtonClient.receive;
 import static io.sluicemq.interop.amqp10.ProtonClient.send;
 import static io.sluicemq.interop.amqp10.ProtonClient.text;
 import static io.sluicemq.interop.amqp10.ProtonClient.texts;
-import static io.sluicemq.interop.lab.Lab.numbers;
+import static io.sluicemq.interop.lab.InteropFixture.numbers;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.sluicemq.campaign.EmbeddedBroker;
-import io.sluicemq.interop.lab.BeyondRabbitMq;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
-import io.sluicemq.interop.lab.Reported;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.BugReport;
 import io.sluicemq.interop.lab.Spec;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -37,8 +37,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** protonj2-client connections: authentication, idle timeouts and reconnection. */
-@ExtendWith(LabExtension.class)
-@BeyondRabbitMq("speaks AMQP 1.0 with a plugin only")
+@ExtendWith(InteropExtension.class)
+@DisabledOnRabbitMq("speaks AMQP 1.0 with a plugin only")
 class ProtonConnectionsTest {
 
     private static void carry(Connection connection, String queue) throws Exception {
@@ -53,7 +53,7 @@ class ProtonConnectionsTest {
     @ParameterizedTest
     @ValueSource(strings = {"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "ANONYMOUS"})
     @Spec({"1.0 §5.3.2", "1.0 §5.3.3"})
-    void shouldLogIn(String mechanism, Lab lab) throws Exception {
+    void shouldLogIn(String mechanism, InteropFixture lab) throws Exception {
         Connection connection = ProtonClient.connect(lab, settings -> {
             settings.saslOptions().addAllowedMechanism(mechanism);
             if (mechanism.equals("ANONYMOUS")) {
@@ -67,7 +67,7 @@ class ProtonConnectionsTest {
     @ParameterizedTest
     @ValueSource(strings = {"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"})
     @Spec("1.0 §5.3.3")
-    void shouldRefuseAWrongPasswordAndAnUnknownUser(String mechanism, Lab lab) {
+    void shouldRefuseAWrongPasswordAndAnUnknownUser(String mechanism, InteropFixture lab) {
         assertThatThrownBy(() -> ProtonClient.connect(lab, settings -> settings.password("wrong").saslOptions()
                 .addAllowedMechanism(mechanism))).hasCauseInstanceOf(ClientConnectionSecuritySaslException.class);
         assertThatThrownBy(() -> ProtonClient.connect(lab, settings -> settings.user("nobody").saslOptions()
@@ -77,15 +77,15 @@ class ProtonConnectionsTest {
     @ParameterizedTest
     @ValueSource(strings = {"CRAM-MD5", "SCRAM-SHA-1", "XOAUTH2"})
     @Spec("1.0 §5.3.2")
-    void shouldNotOfferWeakOrUnsupportedMechanisms(String mechanism, Lab lab) {
+    void shouldNotOfferWeakOrUnsupportedMechanisms(String mechanism, InteropFixture lab) {
         assertThatThrownBy(() -> ProtonClient.connect(lab, settings -> settings.saslOptions()
                 .addAllowedMechanism(mechanism))).hasCauseInstanceOf(ClientConnectionSecuritySaslException.class);
     }
 
     @Test
     @Spec({"1.0 §5.3.3"})
-    @Reported("QPID-8648 (Broker-J)")
-    void shouldReportAuthenticationFailureForLongPassword(Lab lab) {
+    @BugReport("QPID-8648 (Broker-J)")
+    void shouldReportAuthenticationFailureForLongPassword(InteropFixture lab) {
         assertThatThrownBy(() -> ProtonClient.connect(lab, settings -> settings.password("x".repeat(6_000))
                 .saslOptions().addAllowedMechanism("PLAIN")))
                 .hasCauseInstanceOf(ClientConnectionSecuritySaslException.class);
@@ -95,7 +95,7 @@ class ProtonConnectionsTest {
 
     @Test
     @Spec("1.0 §2.4.5")
-    void shouldSendHeartbeatsForClientsIdleTimeout(Lab lab) throws Exception {
+    void shouldSendHeartbeatsForClientsIdleTimeout(InteropFixture lab) throws Exception {
         BlockingQueue<String> ends = new LinkedBlockingQueue<>();
         Connection connection = ProtonClient.connect(lab, settings -> settings.idleTimeout(2_000)
                 .disconnectedHandler((it, event) -> ends.add(event.failureCause().toString())));
@@ -110,14 +110,14 @@ class ProtonConnectionsTest {
     /** The client checks for idleness once per second, so the timeout must be at least two seconds. */
     @Test
     @Spec("1.0 §2.4.5")
-    void shouldKeepIdleClientThatSendsHeartbeats(@TempDir Path folder) throws Exception {
-        Path config = Files.writeString(folder.resolve("broker.yaml"), """
+    void shouldKeepIdleClientThatSendsHeartbeats(@TempDir Path directory) throws Exception {
+        Path config = Files.writeString(directory.resolve("broker.yaml"), """
                 limits:
                   heartbeat: 4s
                 """);
         try (EmbeddedBroker broker = EmbeddedBroker.start(
-                builder -> builder.config(config).data(folder.resolve("data")))) {
-            Lab lab = Lab.at(broker);
+                builder -> builder.config(config).data(directory.resolve("data")))) {
+            InteropFixture lab = InteropFixture.at(broker);
             BlockingQueue<String> ends = new LinkedBlockingQueue<>();
             Connection connection = ProtonClient.connect(lab, settings -> settings.idleTimeout(0)
                     .disconnectedHandler((it, event) -> ends.add(event.failureCause().toString())));
@@ -127,8 +127,8 @@ class ProtonConnectionsTest {
             send(connection, "orders", "still here");
             assertThat(text(receive(receiver))).isEqualTo("still here");
             receiver.close();
-            lab.forget("orders");
-            lab.leave();
+            lab.deleteAfterTest("orders");
+            lab.cleanUp();
         }
     }
 
@@ -146,7 +146,7 @@ class ProtonConnectionsTest {
         try (Client client = Client.create()) {
             try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")))) {
                 port = broker.port();
-                ConnectionOptions options = ProtonClient.options(Lab.at(broker)).reconnectEnabled(true)
+                ConnectionOptions options = ProtonClient.options(InteropFixture.at(broker)).reconnectEnabled(true)
                         .reconnectedHandler((it, event) -> reconnections.add(event.host()));
                 options.reconnectOptions().reconnectDelay(20).useReconnectBackOff(false);
                 connection = client.connect("127.0.0.1", port, options);
@@ -158,21 +158,21 @@ class ProtonConnectionsTest {
                 send(sender, "before");
                 assertThat(text(receive(receiver))).isEqualTo("before");
                 // The client accepts asynchronously, so a message not yet accepted at shutdown is redelivered.
-                Lab.until("it is accepted", () -> broker.counters().unsettledMessages() == 3);
+                InteropFixture.until("it is accepted", () -> broker.counters().unsettledMessages() == 3);
             }
             int same = port;
             try (EmbeddedBroker broker =
                     EmbeddedBroker.start(builder -> builder.data(data.resolve("data")).port(same))) {
-                assertThat(reconnections.poll(SOON, TimeUnit.MILLISECONDS)).isEqualTo("127.0.0.1");
+                assertThat(reconnections.poll(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)).isEqualTo("127.0.0.1");
                 send(sender, "after");
                 assertThat(text(receive(receiver))).isEqualTo("after");
                 assertThat(text(first)).isEqualTo("1");
                 connection.close();
-                Lab lab = Lab.at(broker);
+                InteropFixture lab = InteropFixture.at(broker);
                 assertThat(lab.drain("undecided")).containsExactly(numbers(1, 3));
-                lab.forget("orders");
-                lab.forget("undecided");
-                lab.leave();
+                lab.deleteAfterTest("orders");
+                lab.deleteAfterTest("undecided");
+                lab.cleanUp();
             }
         }
     }
@@ -186,10 +186,10 @@ class ProtonConnectionsTest {
                 try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")))) {
                     assertThat(broker.counters().readyMessages()).as("redelivered messages, round " + round).isZero();
                     Connection connection =
-                            client.connect("127.0.0.1", broker.port(), ProtonClient.options(Lab.at(broker)));
+                            client.connect("127.0.0.1", broker.port(), ProtonClient.options(InteropFixture.at(broker)));
                     send(connection, "orders", numbers(1, 20));
                     assertThat(texts(connection.openReceiver("orders"), 20)).containsExactly(numbers(1, 20));
-                    Lab.until("all are accepted", () -> broker.counters().unsettledMessages() == 0);
+                    InteropFixture.until("all are accepted", () -> broker.counters().unsettledMessages() == 0);
                 }
             }
         }
@@ -202,11 +202,11 @@ class ProtonConnectionsTest {
         try (Client client = Client.create()) {
             try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")))) {
                 Connection connection = client.connect("127.0.0.1", broker.port(),
-                        ProtonClient.options(Lab.at(broker))
+                        ProtonClient.options(InteropFixture.at(broker))
                                 .disconnectedHandler((it, event) -> ends.add(event.failureCause().toString())));
-                connection.openFuture().get(SOON, TimeUnit.MILLISECONDS);
+                connection.openFuture().get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
             }
-            assertThat(ends.poll(SOON, TimeUnit.MILLISECONDS)).contains("amqp:connection:forced");
+            assertThat(ends.poll(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)).contains("amqp:connection:forced");
         }
     }
 }

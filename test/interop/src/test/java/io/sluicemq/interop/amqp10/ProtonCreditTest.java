@@ -1,24 +1,24 @@
 package io.sluicemq.interop.amqp10;
 
-import static io.sluicemq.interop.amqp10.ProtonClient.NEVER;
-import static io.sluicemq.interop.amqp10.ProtonClient.SOON;
+import static io.sluicemq.interop.amqp10.ProtonClient.QUIET_MILLIS;
+import static io.sluicemq.interop.amqp10.ProtonClient.TIMEOUT_MILLIS;
 import static io.sluicemq.interop.amqp10.ProtonClient.receive;
 import static io.sluicemq.interop.amqp10.ProtonClient.send;
 import static io.sluicemq.interop.amqp10.ProtonClient.shouldBeEmpty;
 import static io.sluicemq.interop.amqp10.ProtonClient.text;
 import static io.sluicemq.interop.amqp10.ProtonClient.texts;
-import static io.sluicemq.interop.lab.Lab.numbers;
+import static io.sluicemq.interop.lab.InteropFixture.numbers;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import io.sluicemq.broker.flow.FullPolicy;
-import io.sluicemq.interop.lab.BeyondRabbitMq;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
-import io.sluicemq.interop.lab.Reported;
+import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.BugReport;
 import io.sluicemq.interop.lab.Spec;
-import io.sluicemq.server.AddressSetting;
+import io.sluicemq.server.AddressOptions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -40,20 +40,20 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Link credit with protonj2-client: automatic, manual, drained and withheld. */
-@ExtendWith(LabExtension.class)
-@BeyondRabbitMq("speaks AMQP 1.0 with a plugin only")
+@ExtendWith(InteropExtension.class)
+@DisabledOnRabbitMq("speaks AMQP 1.0 with a plugin only")
 class ProtonCreditTest {
 
     private static final int TINY_MESSAGES = 150_000;
 
-    private static ReceiverOptions byHand() {
+    private static ReceiverOptions manualCredit() {
         return new ReceiverOptions().creditWindow(0);
     }
 
     @ParameterizedTest
     @ValueSource(ints = {1, 7, 1_000})
     @Spec("1.0 §2.6.7")
-    void shouldKeepAWindowFilled(int window, Lab lab) throws Exception {
+    void shouldKeepAWindowFilled(int window, InteropFixture lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
         Receiver receiver =
@@ -79,11 +79,11 @@ class ProtonCreditTest {
 
     @Test
     @Spec("1.0 §2.6.7")
-    void shouldDeliverUpToCredit(Lab lab) throws Exception {
+    void shouldDeliverUpToCredit(InteropFixture lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
         send(connection, queue, numbers(1, 20));
-        Receiver receiver = connection.openReceiver(queue, byHand());
+        Receiver receiver = connection.openReceiver(queue, manualCredit());
         shouldBeEmpty(receiver);
         assertThat(receiver.queuedDeliveries()).isZero();
         receiver.addCredit(3);
@@ -101,17 +101,17 @@ class ProtonCreditTest {
 
     @Test
     @Spec("1.0 §2.6.7")
-    void shouldDrain(Lab lab) throws Exception {
+    void shouldDrain(InteropFixture lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
-        Receiver receiver = connection.openReceiver(queue, byHand());
+        Receiver receiver = connection.openReceiver(queue, manualCredit());
         for (int round = 0; round < 20; round++) {
             receiver.addCredit(10);
-            receiver.drain().get(SOON, TimeUnit.MILLISECONDS);
+            receiver.drain().get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
             send(connection, queue, numbers(1, 4));
             assertThat(receiver.queuedDeliveries()).isZero();
             receiver.addCredit(10);
-            receiver.drain().get(SOON, TimeUnit.MILLISECONDS);
+            receiver.drain().get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
             assertThat(receiver.queuedDeliveries()).isEqualTo(4);
             assertThat(texts(receiver, 4)).containsExactly(numbers(1, 4));
         }
@@ -123,28 +123,28 @@ class ProtonCreditTest {
 
     @Test
     @Spec({"1.0 §2.6.7", "1.0 §3.5.8"})
-    @Reported("QPID-7962 (Broker-J)")
-    void shouldDrainWhenNoMessageIsEligible(Lab lab) throws Exception {
+    @BugReport("QPID-7962 (Broker-J)")
+    void shouldDrainWhenNoMessageIsEligible(InteropFixture lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
         Sender sender = connection.openSender(queue);
         for (int i = 0; i < 5; i++) {
-            sender.send(Message.create("other").property("k", 1)).awaitAccepted(SOON, TimeUnit.MILLISECONDS);
+            sender.send(Message.create("other").property("k", 1)).awaitAccepted(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
         }
-        ReceiverOptions selective = byHand();
+        ReceiverOptions selective = manualCredit();
         selective.sourceOptions().addFilter("selector", UnsignedLong.valueOf(0x0000468C00000004L), "k = 2");
         Receiver receiver = connection.openReceiver(queue, selective);
         receiver.addCredit(10);
-        receiver.drain().get(SOON, TimeUnit.MILLISECONDS);
-        Receiver holding = connection.openReceiver(queue, byHand().autoAccept(false));
+        receiver.drain().get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        Receiver holding = connection.openReceiver(queue, manualCredit().autoAccept(false));
         holding.addCredit(5);
         for (int i = 0; i < 5; i++) {
             receive(holding);
         }
-        Receiver empty = connection.openReceiver(queue, byHand());
+        Receiver empty = connection.openReceiver(queue, manualCredit());
         empty.addCredit(10);
-        empty.drain().get(SOON, TimeUnit.MILLISECONDS);
-        sender.send(Message.create("mine").property("k", 2)).awaitAccepted(SOON, TimeUnit.MILLISECONDS);
+        empty.drain().get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        sender.send(Message.create("mine").property("k", 2)).awaitAccepted(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
         shouldBeEmpty(receiver);
         receiver.addCredit(1);
         assertThat(text(receive(receiver))).isEqualTo("mine");
@@ -152,40 +152,40 @@ class ProtonCreditTest {
 
     @Test
     @Spec({"1.0 §2.5.6", "1.0 §2.6.7"})
-    @Reported({"rabbitmq/rabbitmq-server#13574", "QPID-7739 (Broker-J)"})
-    void shouldDeliverManyMessagesOnSingleCreditGrant(Lab lab) throws Exception {
+    @BugReport({"rabbitmq/rabbitmq-server#13574", "QPID-7739 (Broker-J)"})
+    void shouldDeliverManyMessagesOnSingleCreditGrant(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         Connection connection = ProtonClient.connect(lab);
-        Receiver receiver = connection.openReceiver(queue, byHand().deliveryMode(DeliveryMode.AT_MOST_ONCE));
+        Receiver receiver = connection.openReceiver(queue, manualCredit().deliveryMode(DeliveryMode.AT_MOST_ONCE));
         receiver.addCredit(200_000);
-        ManyMessages.publish(lab, queue, TINY_MESSAGES);
+        BulkQueueFiller.publish(lab, queue, TINY_MESSAGES);
         for (int i = 0; i < TINY_MESSAGES; i++) {
-            assertThat(receive(receiver).<Object>message().property(ManyMessages.NUMBER)).isEqualTo(i);
+            assertThat(receive(receiver).<Object>message().property(BulkQueueFiller.NUMBER)).isEqualTo(i);
         }
         shouldBeEmpty(receiver);
     }
 
     @Test
     @Spec("1.0 §2.6.7")
-    void shouldGiveASenderNoCreditWhileItsAddressIsFull(Lab lab) throws Exception {
+    void shouldGiveASenderNoCreditWhileItsAddressIsFull(InteropFixture lab) throws Exception {
         String full = ProtonClient.queue(lab);
         String free = ProtonClient.queue(lab);
-        lab.limit(AddressSetting.match(full).maxMessages(10).fullPolicy(FullPolicy.BLOCK));
+        lab.limit(AddressOptions.match(full).maxSizeMessages(10).fullPolicy(AddressFullPolicy.BLOCK));
         Connection connection = ProtonClient.connect(lab);
-        Sender sender = connection.openSender(full, new SenderOptions().sendTimeout(NEVER));
+        Sender sender = connection.openSender(full, new SenderOptions().sendTimeout(QUIET_MILLIS));
         send(sender, numbers(1, 10));
         assertThatThrownBy(() -> sender.send(Message.create("too early")))
                 .isInstanceOf(ClientSendTimedOutException.class);
         assertThat(sender.trySend(Message.create("too early"))).isNull();
         Sender other = connection.openSender(free);
         send(other, numbers(1, 200));
-        Receiver receiver = connection.openReceiver(full, byHand());
+        Receiver receiver = connection.openReceiver(full, manualCredit());
         receiver.addCredit(10);
         assertThat(texts(receiver, 10)).containsExactly(numbers(1, 10));
         Tracker tracker =
-                await().atMost(Duration.ofMillis(SOON)).until(() -> sender.trySend(Message.create("there is room")),
+                await().atMost(Duration.ofMillis(TIMEOUT_MILLIS)).until(() -> sender.trySend(Message.create("there is room")),
                         each -> each != null);
-        tracker.awaitAccepted(SOON, TimeUnit.MILLISECONDS);
+        tracker.awaitAccepted(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
         receiver.addCredit(1);
         assertThat(text(receive(receiver))).isEqualTo("there is room");
     }

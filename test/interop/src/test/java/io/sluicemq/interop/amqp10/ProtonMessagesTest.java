@@ -1,15 +1,15 @@
 package io.sluicemq.interop.amqp10;
 
-import static io.sluicemq.interop.amqp10.ProtonClient.SOON;
+import static io.sluicemq.interop.amqp10.ProtonClient.TIMEOUT_MILLIS;
 import static io.sluicemq.interop.amqp10.ProtonClient.receive;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.interop.lab.BeyondRabbitMq;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
-import io.sluicemq.interop.lab.Reported;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.BugReport;
 import io.sluicemq.interop.lab.Spec;
-import io.sluicemq.protocol.amqp10.codec.Frames;
+import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import java.math.BigDecimal;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -47,8 +47,8 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Messages sent by protonj2-client are delivered unchanged. */
-@ExtendWith(LabExtension.class)
-@BeyondRabbitMq("keeps not every type of AMQP 1.0")
+@ExtendWith(InteropExtension.class)
+@DisabledOnRabbitMq("keeps not every type of AMQP 1.0")
 class ProtonMessagesTest {
 
     static Stream<List<Section<?>>> bodies() {
@@ -75,7 +75,7 @@ class ProtonMessagesTest {
     @ParameterizedTest
     @MethodSource("bodies")
     @Spec({"1.0 §3.2.6", "1.0 §3.2.7", "1.0 §3.2.8"})
-    void shouldKeepBodies(List<Section<?>> sections, Lab lab) throws Exception {
+    void shouldKeepBodies(List<Section<?>> sections, InteropFixture lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
         AdvancedMessage<Object> message = AdvancedMessage.create();
@@ -84,11 +84,11 @@ class ProtonMessagesTest {
             message.addBodySection(each);
         }
         Sender sender = connection.openSender(queue);
-        sender.send(message).awaitAccepted(SOON, TimeUnit.MILLISECONDS);
-        sender.send(message).awaitAccepted(SOON, TimeUnit.MILLISECONDS);
+        sender.send(message).awaitAccepted(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        sender.send(message).awaitAccepted(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
         Receiver receiver = connection.openReceiver(queue);
-        byte[][] encoded = sections.stream().map(Frames::encode).toArray(byte[][]::new);
-        assertThat(receive(receiver).rawInputStream().readAllBytes()).endsWith(Frames.join(encoded));
+        byte[][] encoded = sections.stream().map(Amqp10TestFrames::encode).toArray(byte[][]::new);
+        assertThat(receive(receiver).rawInputStream().readAllBytes()).endsWith(Amqp10TestFrames.join(encoded));
         Message<Object> received = receive(receiver).message();
         assertThat(received.messageId()).isEqualTo("with a body");
         assertThat(received.toAdvancedMessage().bodySections()).hasSameSizeAs(sections);
@@ -101,7 +101,7 @@ class ProtonMessagesTest {
 
     @Test
     @Spec({"1.0 §3.2.1", "1.0 §3.2.3", "1.0 §3.2.4", "1.0 §3.2.5", "1.0 §3.2.9"})
-    void shouldPreserveAllSectionsExceptDeliveryAnnotations(Lab lab) throws Exception {
+    void shouldPreserveAllSectionsExceptDeliveryAnnotations(InteropFixture lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
         Instant now = Instant.now();
@@ -116,7 +116,7 @@ class ProtonMessagesTest {
                 .property("double", 0.5).footer("x-sum", new Binary(new byte[] {9}));
         message.contentEncoding("identity");
         connection.openSender(queue).send(message, Map.of("x-opt-for-the-broker", "alone"))
-                .awaitAccepted(SOON, TimeUnit.MILLISECONDS);
+                .awaitAccepted(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
         Delivery delivery = receive(connection.openReceiver(queue));
         // §3.2.2: delivery-annotations apply only to the next hop.
         assertThat(delivery.annotations()).isNullOrEmpty();
@@ -142,11 +142,11 @@ class ProtonMessagesTest {
     @ParameterizedTest
     @MethodSource("ids")
     @Spec("1.0 §3.2.4")
-    void shouldKeepIds(Object id, Lab lab) throws Exception {
+    void shouldKeepIds(Object id, InteropFixture lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
         connection.openSender(queue).send(Message.create("m").messageId(id).correlationId(id))
-                .awaitAccepted(SOON, TimeUnit.MILLISECONDS);
+                .awaitAccepted(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
         Message<Object> message = receive(connection.openReceiver(queue)).message();
         assertThat(message.messageId()).isEqualTo(id);
         assertThat(message.correlationId()).isEqualTo(id);
@@ -156,14 +156,14 @@ class ProtonMessagesTest {
     @ParameterizedTest
     @ValueSource(longs = {0x7FFF_FFFFL, 0x8000_0000L, 0xFFFF_FFFFL})
     @Spec("1.0 §3.2.1")
-    @Reported("ARTEMIS-4820")
-    void shouldSupportLargeTtl(long millis, Lab lab) throws Exception {
+    @BugReport("ARTEMIS-4820")
+    void shouldSupportLargeTtl(long millis, InteropFixture lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
         Sender sender = connection.openSender(queue);
-        sender.send(Message.create("long").timeToLive(millis)).awaitAccepted(SOON, TimeUnit.MILLISECONDS);
-        sender.send(Message.create("short").timeToLive(20)).awaitAccepted(SOON, TimeUnit.MILLISECONDS);
-        Lab.until("the short one is gone", () -> lab.depth(queue) == 1);
+        sender.send(Message.create("long").timeToLive(millis)).awaitAccepted(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        sender.send(Message.create("short").timeToLive(20)).awaitAccepted(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        InteropFixture.until("the short one is gone", () -> lab.depth(queue) == 1);
         Message<String> message = receive(connection.openReceiver(queue)).message();
         assertThat(message.body()).isEqualTo("long");
         assertThat(message.timeToLive()).isBetween(millis - 60_000, millis);

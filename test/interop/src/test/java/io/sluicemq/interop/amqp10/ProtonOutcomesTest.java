@@ -1,22 +1,22 @@
 package io.sluicemq.interop.amqp10;
 
-import static io.sluicemq.interop.amqp10.ProtonClient.SOON;
+import static io.sluicemq.interop.amqp10.ProtonClient.TIMEOUT_MILLIS;
 import static io.sluicemq.interop.amqp10.ProtonClient.receive;
 import static io.sluicemq.interop.amqp10.ProtonClient.send;
 import static io.sluicemq.interop.amqp10.ProtonClient.shouldBeEmpty;
 import static io.sluicemq.interop.amqp10.ProtonClient.text;
 import static io.sluicemq.interop.amqp10.ProtonClient.texts;
-import static io.sluicemq.interop.lab.Lab.numbers;
+import static io.sluicemq.interop.lab.InteropFixture.numbers;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.broker.flow.FullPolicy;
-import io.sluicemq.interop.lab.BeyondRabbitMq;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
-import io.sluicemq.interop.lab.Reported;
+import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.BugReport;
 import io.sluicemq.interop.lab.Spec;
-import io.sluicemq.server.AddressSetting;
+import io.sluicemq.server.AddressOptions;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.apache.qpid.protonj2.client.Connection;
@@ -35,8 +35,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Outcomes sent and received by protonj2-client. */
-@ExtendWith(LabExtension.class)
-@BeyondRabbitMq("counts releases as deliveries")
+@ExtendWith(InteropExtension.class)
+@DisabledOnRabbitMq("counts releases as deliveries")
 class ProtonOutcomesTest {
 
     private static ReceiverOptions undecided() {
@@ -58,7 +58,7 @@ class ProtonOutcomesTest {
 
     @Test
     @Spec({"1.0 §3.4.4", "1.0 §3.4.5", "1.0 §3.4.2"})
-    void shouldRedeliverReleasedOrModified(Lab lab) throws Exception {
+    void shouldRedeliverReleasedOrModified(InteropFixture lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
         send(connection, queue, numbers(1, 3));
@@ -77,8 +77,8 @@ class ProtonOutcomesTest {
 
     @Test
     @Spec("1.0 §3.4.5")
-    @Reported("QPID-7960 (Broker-J)")
-    void shouldDeliverToAnotherLinkIfUndeliverableHere(Lab lab) throws Exception {
+    @BugReport("QPID-7960 (Broker-J)")
+    void shouldDeliverToAnotherLinkIfUndeliverableHere(InteropFixture lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
         send(connection, queue, "1", "2");
@@ -94,7 +94,7 @@ class ProtonOutcomesTest {
 
     @Test
     @Spec("1.0 §3.4.3")
-    void shouldDeadLetterRejectedMessage(Lab lab) throws Exception {
+    void shouldDeadLetterRejectedMessage(InteropFixture lab) throws Exception {
         String dead = lab.queue();
         String queue = lab.queue(Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", dead));
         Connection connection = ProtonClient.connect(lab);
@@ -110,7 +110,7 @@ class ProtonOutcomesTest {
 
     @Test
     @Spec({"1.0 §2.6.12", "1.0 §3.5.3"})
-    void shouldApplyDefaultOutcome(Lab lab) throws Exception {
+    void shouldApplyDefaultOutcome(InteropFixture lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
         send(connection, queue, "m");
@@ -128,7 +128,7 @@ class ProtonOutcomesTest {
 
     @Test
     @Spec({"1.0 §2.6.12", "1.0 §2.6.5"})
-    void shouldRedeliverWhenLinkEnds(Lab lab) throws Exception {
+    void shouldRedeliverWhenLinkEnds(InteropFixture lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
         send(connection, queue, numbers(1, 10));
@@ -146,7 +146,7 @@ class ProtonOutcomesTest {
 
     @Test
     @Spec({"1.0 §2.6.12", "1.0 §2.7.5"})
-    void shouldRemovePresettledMessageOnSend(Lab lab) throws Exception {
+    void shouldRemovePresettledMessageOnSend(InteropFixture lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
         Sender sender = connection.openSender(queue, new SenderOptions().deliveryMode(DeliveryMode.AT_MOST_ONCE));
@@ -168,25 +168,25 @@ class ProtonOutcomesTest {
 
     @Test
     @Spec({"1.0 §3.4.3", "1.0 §2.6.12"})
-    void shouldReportOutcomeToSender(Lab lab) throws Exception {
+    void shouldReportOutcomeToSender(InteropFixture lab) throws Exception {
         String full = ProtonClient.queue(lab);
-        lab.limit(AddressSetting.match(full).maxMessages(1).fullPolicy(FullPolicy.FAIL));
+        lab.limit(AddressOptions.match(full).maxSizeMessages(1).fullPolicy(AddressFullPolicy.FAIL));
         Connection connection = ProtonClient.connect(lab);
         Sender sender = connection.openSender(full);
-        assertThat(sender.send(Message.create("fits")).awaitSettlement(SOON, TimeUnit.MILLISECONDS).remoteState()
+        assertThat(sender.send(Message.create("fits")).awaitSettlement(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS).remoteState()
                 .isAccepted()).isTrue();
-        Tracker tracker = sender.send(Message.create("does not")).awaitSettlement(SOON, TimeUnit.MILLISECONDS);
+        Tracker tracker = sender.send(Message.create("does not")).awaitSettlement(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
         assertThat(tracker.remoteState()).isInstanceOfSatisfying(Rejected.class, rejected -> {
             assertThat(rejected.getCondition()).isEqualTo("amqp:resource-limit-exceeded");
             assertThat(rejected.getDescription()).contains(full);
         });
         assertThatThrownBy(
-                () -> sender.send(Message.create("nor does this")).awaitAccepted(SOON, TimeUnit.MILLISECONDS))
+                () -> sender.send(Message.create("nor does this")).awaitAccepted(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS))
                 .isInstanceOf(ClientDeliveryStateException.class);
         assertThat(lab.drain(full)).containsExactly("fits");
         // No queue is bound to this key, which RabbitMQ-style addresses report as released.
         Sender nowhere = connection.openSender("/exchanges/amq.direct/" + lab.name("key"));
-        assertThat(nowhere.send(Message.create("m")).awaitSettlement(SOON, TimeUnit.MILLISECONDS).remoteState()
+        assertThat(nowhere.send(Message.create("m")).awaitSettlement(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS).remoteState()
                 .isReleased()).isTrue();
     }
 }

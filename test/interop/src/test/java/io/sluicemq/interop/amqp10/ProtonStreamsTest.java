@@ -6,9 +6,9 @@ import static io.sluicemq.interop.amqp10.ProtonClient.shouldBeEmpty;
 import static io.sluicemq.interop.amqp10.ProtonClient.text;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.interop.lab.BeyondRabbitMq;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.Spec;
 import java.io.IOException;
 import java.io.InputStream;
@@ -33,8 +33,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Streaming large messages with protonj2-client. */
-@ExtendWith(LabExtension.class)
-@BeyondRabbitMq("has other limits")
+@ExtendWith(InteropExtension.class)
+@DisabledOnRabbitMq("has other limits")
 class ProtonStreamsTest {
 
     private static final long WAIT_SECONDS = 60;
@@ -89,7 +89,7 @@ class ProtonStreamsTest {
     @ParameterizedTest
     @CsvSource({"52428800, 65536, 65536", "52428800, 1000000, 4096", "3000000, 700, 512", "1, 1, 512"})
     @Spec({"1.0 §2.6.14", "1.0 §2.7.5", "1.0 §2.3.1"})
-    void shouldStream(int bytes, int pieceBytes, int maxFrameBytes, Lab lab) throws Exception {
+    void shouldStream(int bytes, int pieceBytes, int maxFrameBytes, InteropFixture lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Connection sending = ProtonClient.connect(lab, settings -> settings.maxFrameSize(maxFrameBytes));
         Connection receiving = ProtonClient.connect(lab, settings -> settings.maxFrameSize(maxFrameBytes));
@@ -100,13 +100,13 @@ class ProtonStreamsTest {
         assertThat(delivery.message().subject()).isEqualTo("large");
         assertThat(read(delivery, bytes)).isEqualTo(content.digest.digest());
         delivery.accept();
-        Lab.until("nothing is left", () -> lab.depth(queue) == 0 && lab.counters().messageBytes() == 0);
+        InteropFixture.until("nothing is left", () -> lab.depth(queue) == 0 && lab.counters().messageBytes() == 0);
     }
 
     /** The first stream pauses until the other messages are delivered. */
     @Test
     @Spec({"1.0 §2.6.14", "1.0 §2.6.7"})
-    void shouldInterleaveOtherMessagesWithStream(Lab lab) throws Exception {
+    void shouldInterleaveOtherMessagesWithStream(InteropFixture lab) throws Exception {
         String large = ProtonClient.queue(lab);
         String small = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
@@ -140,7 +140,7 @@ class ProtonStreamsTest {
 
     @Test
     @Spec({"1.0 §3.4.4", "1.0 §3.4.5", "1.0 §2.6.14"})
-    void shouldRedeliverReleasedStream(Lab lab) throws Exception {
+    void shouldRedeliverReleasedStream(InteropFixture lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
         int bytes = 5 << 20;
@@ -160,12 +160,12 @@ class ProtonStreamsTest {
         assertThat(third.message().deliveryCount()).isEqualTo(1);
         assertThat(read(third, bytes)).isEqualTo(digest);
         third.accept();
-        Lab.until("nothing is left", () -> lab.depth(queue) == 0 && lab.counters().messageBytes() == 0);
+        InteropFixture.until("nothing is left", () -> lab.depth(queue) == 0 && lab.counters().messageBytes() == 0);
     }
 
     @Test
     @Spec({"1.0 §2.6.14", "1.0 §2.7.5"})
-    void shouldDiscardAbortedStream(Lab lab) throws Exception {
+    void shouldDiscardAbortedStream(InteropFixture lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
         StreamSender streaming = connection.openStreamSender(queue);
@@ -183,6 +183,6 @@ class ProtonStreamsTest {
         assertThat(read(delivery, 3 << 20)).isEqualTo(content.digest.digest());
         delivery.accept();
         shouldBeEmpty(connection.openReceiver(queue));
-        Lab.until("nothing is left", () -> lab.counters().messageBytes() == 0);
+        InteropFixture.until("nothing is left", () -> lab.counters().messageBytes() == 0);
     }
 }

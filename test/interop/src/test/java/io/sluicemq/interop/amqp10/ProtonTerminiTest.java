@@ -1,18 +1,18 @@
 package io.sluicemq.interop.amqp10;
 
-import static io.sluicemq.interop.amqp10.ProtonClient.SOON;
+import static io.sluicemq.interop.amqp10.ProtonClient.TIMEOUT_MILLIS;
 import static io.sluicemq.interop.amqp10.ProtonClient.receive;
 import static io.sluicemq.interop.amqp10.ProtonClient.send;
 import static io.sluicemq.interop.amqp10.ProtonClient.shouldBeEmpty;
 import static io.sluicemq.interop.amqp10.ProtonClient.text;
 import static io.sluicemq.interop.amqp10.ProtonClient.texts;
-import static io.sluicemq.interop.lab.Lab.numbers;
+import static io.sluicemq.interop.lab.InteropFixture.numbers;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.interop.lab.BeyondRabbitMq;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.Spec;
 import java.util.ArrayList;
 import java.util.List;
@@ -38,8 +38,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Sources and targets with protonj2-client: queues, dynamic nodes, topics, subscriptions and the anonymous relay. */
-@ExtendWith(LabExtension.class)
-@BeyondRabbitMq("has other addresses")
+@ExtendWith(InteropExtension.class)
+@DisabledOnRabbitMq("has other addresses")
 class ProtonTerminiTest {
 
     private static SenderOptions toTopic() {
@@ -56,7 +56,7 @@ class ProtonTerminiTest {
 
     /** Asserts that the link is refused with the given condition. */
     private static void shouldBeRefused(org.apache.qpid.protonj2.client.Link<?> link, String condition) {
-        assertThatThrownBy(() -> link.openFuture().get(SOON, TimeUnit.MILLISECONDS))
+        assertThatThrownBy(() -> link.openFuture().get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS))
                 .isInstanceOf(ExecutionException.class).cause()
                 .isInstanceOfSatisfying(ClientLinkRemotelyClosedException.class,
                         refusal -> assertThat(refusal.getErrorCondition().condition()).isEqualTo(condition));
@@ -64,7 +64,7 @@ class ProtonTerminiTest {
 
     @Test
     @Spec({"1.0 §3.5.3", "1.0 §3.5.10"})
-    void shouldCreateDynamicNodeForReceiver(Lab lab) throws Exception {
+    void shouldCreateDynamicNodeForReceiver(InteropFixture lab) throws Exception {
         Connection server = ProtonClient.connect(lab);
         String requests = ProtonClient.queue(lab);
         Receiver asked = server.openReceiver(requests);
@@ -78,7 +78,7 @@ class ProtonTerminiTest {
             sender.send(Message.create("q" + i).replyTo(address).messageId("id" + i));
             Message<String> request = receive(asked).message();
             answers.send(Message.create("re: " + request.body()).to(request.replyTo())
-                    .correlationId(request.messageId())).awaitAccepted(SOON, TimeUnit.MILLISECONDS);
+                    .correlationId(request.messageId())).awaitAccepted(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
             Message<String> reply = receive(replies).message();
             assertThat(reply.body()).isEqualTo("re: q" + i);
             assertThat(reply.correlationId()).isEqualTo("id" + i);
@@ -86,7 +86,7 @@ class ProtonTerminiTest {
         shouldBeRefused(server.openReceiver(address), "amqp:resource-locked");
         replies.close();
         shouldBeRefused(connection.openSender(address, queueThatMustBeThere()), "amqp:not-found");
-        Tracker tooLate = answers.send(Message.create("m").to(address)).awaitSettlement(SOON, TimeUnit.MILLISECONDS);
+        Tracker tooLate = answers.send(Message.create("m").to(address)).awaitSettlement(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
         assertThat(((Rejected) tooLate.remoteState()).getCondition()).isEqualTo("amqp:not-found");
         // An explicit lifetime policy, then an unsupported one.
         Receiver named = connection.openDynamicReceiver(
@@ -105,7 +105,7 @@ class ProtonTerminiTest {
 
     @Test
     @Spec({"1.0 §3.5.4", "1.0 §3.4.3"})
-    void shouldRelayToTheAddressOfEachMessage(Lab lab) throws Exception {
+    void shouldRelayToTheAddressOfEachMessage(InteropFixture lab) throws Exception {
         String one = ProtonClient.queue(lab);
         String two = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
@@ -115,30 +115,30 @@ class ProtonTerminiTest {
             trackers.add(connection.send(Message.create(Integer.toString(i)).to(i % 2 == 0 ? two : one)));
         }
         for (Tracker each : trackers) {
-            each.awaitAccepted(SOON, TimeUnit.MILLISECONDS);
+            each.awaitAccepted(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
         }
         assertThat(lab.drain(one)).hasSize(25).startsWith("1", "3");
         assertThat(lab.drain(two)).hasSize(25).startsWith("2", "4");
         Sender relay = connection.openAnonymousSender();
-        Tracker lost = relay.send(Message.create("m")).awaitSettlement(SOON, TimeUnit.MILLISECONDS);
+        Tracker lost = relay.send(Message.create("m")).awaitSettlement(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
         assertThat(((Rejected) lost.remoteState()).getCondition()).isEqualTo("amqp:precondition-failed");
         Tracker nowhere = relay.send(Message.create("m").to("/queues/" + lab.name("nowhere")))
-                .awaitSettlement(SOON, TimeUnit.MILLISECONDS);
+                .awaitSettlement(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
         assertThat(((Rejected) nowhere.remoteState()).getCondition()).isEqualTo("amqp:not-found");
-        relay.send(Message.create("the link goes on").to(one)).awaitAccepted(SOON, TimeUnit.MILLISECONDS);
+        relay.send(Message.create("the link goes on").to(one)).awaitAccepted(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
         assertThat(lab.drain(one)).containsExactly("the link goes on");
     }
 
     @Test
     @Spec({"1.0 §3.5.3", "1.0 §3.5.5", "1.0 §2.6.5"})
-    void shouldKeepADurableSubscription(Lab lab) throws Exception {
+    void shouldKeepADurableSubscription(InteropFixture lab) throws Exception {
         String topic = lab.name("topic");
         Connection publishing = ProtonClient.connect(lab);
         Sender publisher = publishing.openSender(topic, toTopic());
         Client client = ProtonClient.client(lab, lab.name("container"));
         try (Connection connection = ProtonClient.connect(client, lab, settings -> {})) {
             Receiver receiver = connection.openDurableReceiver(topic, "prices", of("topic"));
-            receiver.openFuture().get(SOON, TimeUnit.MILLISECONDS);
+            receiver.openFuture().get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
             send(publisher, "1", "2");
             assertThat(texts(receiver, 2)).containsExactly("1", "2");
             receiver.detach();
@@ -153,7 +153,7 @@ class ProtonTerminiTest {
         receiver.close();
         send(publisher, "nobody is subscribed any more");
         Receiver anew = connection.openDurableReceiver(topic, "prices", of("topic"));
-        anew.openFuture().get(SOON, TimeUnit.MILLISECONDS);
+        anew.openFuture().get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
         send(publisher, "6");
         assertThat(text(receive(anew))).isEqualTo("6");
         anew.close();
@@ -161,21 +161,21 @@ class ProtonTerminiTest {
 
     @Test
     @Spec("1.0 §3.5.3")
-    void shouldShareASubscription(Lab lab) throws Exception {
+    void shouldShareASubscription(InteropFixture lab) throws Exception {
         String topic = lab.name("topic");
         List<Receiver> receivers = new ArrayList<>();
         for (int i = 0; i < 3; i++) {
             Receiver receiver = ProtonClient.connect(lab).openReceiver(
                     topic, of("topic", "shared", "global").linkName("prices|" + i).creditWindow(1));
-            receiver.openFuture().get(SOON, TimeUnit.MILLISECONDS);
+            receiver.openFuture().get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
             receivers.add(receiver);
         }
         Receiver own = ProtonClient.connect(lab).openReceiver(topic, of("topic"));
-        own.openFuture().get(SOON, TimeUnit.MILLISECONDS);
+        own.openFuture().get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
         send(ProtonClient.connect(lab).openSender(topic, toTopic()), numbers(1, 30));
         assertThat(texts(own, 30)).containsExactly(numbers(1, 30));
         List<String> shared = new ArrayList<>();
-        Lab.until("each has come once", () -> {
+        InteropFixture.until("each has come once", () -> {
             for (Receiver each : receivers) {
                 Delivery delivery = each.tryReceive();
                 if (delivery != null) {
@@ -189,13 +189,13 @@ class ProtonTerminiTest {
 
     @Test
     @Spec({"1.0 §3.5.3", "1.0 §3.5.7", "1.0 §3.5.8"})
-    void shouldBrowseAndSelect(Lab lab) throws Exception {
+    void shouldBrowseAndSelect(InteropFixture lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
         Sender sender = connection.openSender(queue);
         for (int i = 1; i <= 30; i++) {
             sender.send(Message.create(Integer.toString(i)).property("third", i % 3 == 0))
-                    .awaitAccepted(SOON, TimeUnit.MILLISECONDS);
+                    .awaitAccepted(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
         }
         ReceiverOptions browsing = new ReceiverOptions();
         browsing.sourceOptions().distributionMode(DistributionMode.COPY);

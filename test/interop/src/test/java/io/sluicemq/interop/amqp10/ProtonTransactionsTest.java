@@ -5,17 +5,17 @@ import static io.sluicemq.interop.amqp10.ProtonClient.send;
 import static io.sluicemq.interop.amqp10.ProtonClient.shouldBeEmpty;
 import static io.sluicemq.interop.amqp10.ProtonClient.text;
 import static io.sluicemq.interop.amqp10.ProtonClient.texts;
-import static io.sluicemq.interop.lab.Lab.numbers;
+import static io.sluicemq.interop.lab.InteropFixture.numbers;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.broker.flow.FullPolicy;
-import io.sluicemq.interop.lab.BeyondRabbitMq;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
-import io.sluicemq.interop.lab.Reported;
+import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.BugReport;
 import io.sluicemq.interop.lab.Spec;
-import io.sluicemq.server.AddressSetting;
+import io.sluicemq.server.AddressOptions;
 import java.util.concurrent.TimeUnit;
 import org.apache.qpid.protonj2.client.Connection;
 import org.apache.qpid.protonj2.client.Delivery;
@@ -33,14 +33,14 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Explicit session transactions with protonj2-client. */
-@ExtendWith(LabExtension.class)
-@BeyondRabbitMq("has no transactions in AMQP 1.0")
+@ExtendWith(InteropExtension.class)
+@DisabledOnRabbitMq("has no transactions in AMQP 1.0")
 class ProtonTransactionsTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     @Spec({"1.0 §4.2", "1.0 §4.3", "1.0 §4.4.1", "1.0 §4.4.4"})
-    void shouldBeAtomic(boolean commits, Lab lab) throws Exception {
+    void shouldBeAtomic(boolean commits, InteropFixture lab) throws Exception {
         String a = ProtonClient.queue(lab);
         String b = ProtonClient.queue(lab);
         String from = ProtonClient.queue(lab);
@@ -79,8 +79,8 @@ class ProtonTransactionsTest {
 
     @Test
     @Spec({"1.0 §4.2", "1.0 §4.3", "1.0 §2.6.7"})
-    @Reported("ARTEMIS-1039")
-    void shouldRunSequentially(Lab lab) throws Exception {
+    @BugReport("ARTEMIS-1039")
+    void shouldRunSequentially(InteropFixture lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Session session = ProtonClient.connect(lab).openSession();
         Sender sender = session.openSender(queue);
@@ -107,7 +107,7 @@ class ProtonTransactionsTest {
 
     @Test
     @Spec({"1.0 §4.2", "1.0 §4.4.2"})
-    void shouldBeRolledBackWithTheirSession(Lab lab) throws Exception {
+    void shouldBeRolledBackWithTheirSession(InteropFixture lab) throws Exception {
         String from = ProtonClient.queue(lab);
         String to = ProtonClient.queue(lab);
         Connection connection = ProtonClient.connect(lab);
@@ -125,10 +125,10 @@ class ProtonTransactionsTest {
 
     @Test
     @Spec({"1.0 §4.3", "1.0 §4.4.1"})
-    void shouldFailAfterRejectedMessage(Lab lab) throws Exception {
+    void shouldFailAfterRejectedMessage(InteropFixture lab) throws Exception {
         String full = ProtonClient.queue(lab);
         String free = ProtonClient.queue(lab);
-        lab.limit(AddressSetting.match(full).maxMessages(3).fullPolicy(FullPolicy.FAIL));
+        lab.limit(AddressOptions.match(full).maxSizeMessages(3).fullPolicy(AddressFullPolicy.FAIL));
         Session session = ProtonClient.connect(lab).openSession();
         Sender toFull = session.openSender(full);
         Sender toFree = session.openSender(free);
@@ -150,14 +150,14 @@ class ProtonTransactionsTest {
     /** The rejection is reported in a transactional state. */
     @Test
     @Spec({"1.0 §4.3", "1.0 §4.4.1"})
-    void shouldFailAfterMessageForUnknownAddress(Lab lab) throws Exception {
+    void shouldFailAfterMessageForUnknownAddress(InteropFixture lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Session session = ProtonClient.connect(lab).openSession();
         Sender relay = session.openAnonymousSender();
         session.beginTransaction();
         relay.send(Message.create("never seen").to(queue));
         Tracker refused = relay.send(Message.create("refused").to("/queues/" + lab.name("nowhere")));
-        refused.awaitSettlement(ProtonClient.SOON, TimeUnit.MILLISECONDS);
+        refused.awaitSettlement(ProtonClient.TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
         assertThat(refused.remoteState().getType()).isEqualTo(DeliveryState.Type.TRANSACTIONAL);
         assertThat(refused.remoteState().isRejected()).isTrue();
         assertThatThrownBy(session::commitTransaction).isInstanceOf(ClientTransactionRolledBackException.class)

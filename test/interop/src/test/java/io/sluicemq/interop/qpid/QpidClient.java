@@ -1,7 +1,7 @@
 package io.sluicemq.interop.qpid;
 
 import io.sluicemq.campaign.BrokerUnderTest;
-import io.sluicemq.interop.lab.Lab;
+import io.sluicemq.interop.lab.InteropFixture;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
@@ -16,14 +16,14 @@ public final class QpidClient {
     private QpidClient() {}
 
     /** A started connection with options as in a connection URL, such as {@code maxprefetch='1'}. */
-    public static Connection connect(Lab lab, String... options) throws Exception {
+    public static Connection connect(InteropFixture lab, String... options) throws Exception {
         Connection connection = open(lab, null, options);
         connection.start();
         return connection;
     }
 
     /** A connection with a client id, not started. */
-    public static Connection open(Lab lab, String clientId, String... options) throws Exception {
+    public static Connection open(InteropFixture lab, String clientId, String... options) throws Exception {
         BrokerUnderTest broker = lab.broker();
         List<String> all = new ArrayList<>(List.of(options));
         all.add("brokerlist='tcp://" + broker.host() + ":" + broker.port() + "'");

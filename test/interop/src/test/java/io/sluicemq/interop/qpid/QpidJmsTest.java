@@ -6,9 +6,9 @@ import static org.awaitility.Awaitility.await;
 
 import com.rabbitmq.client.AMQP.BasicProperties;
 import com.rabbitmq.client.GetResponse;
-import io.sluicemq.interop.lab.BeyondRabbitMq;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.Spec;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -40,7 +40,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** JMS features over AMQP 0-9-1. */
-@ExtendWith(LabExtension.class)
+@ExtendWith(InteropExtension.class)
 class QpidJmsTest {
 
     private static final long WAIT = 5_000;
@@ -61,7 +61,7 @@ class QpidJmsTest {
     }
 
     /** A durable queue bound as this client expects its queues to be: to amq.direct by their name. */
-    private static String boundQueue(Lab lab) throws Exception {
+    private static String boundQueue(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         lab.bind(queue, "amq.direct", queue);
         return queue;
@@ -74,8 +74,8 @@ class QpidJmsTest {
 
     @Test
     @Spec("0-9-1 §4.2.2")
-    @BeyondRabbitMq("resets the connection, so that its answer may not be read")
-    void shouldFallBackToAmqp091(Lab lab) throws Exception {
+    @DisabledOnRabbitMq("resets the connection, so that its answer may not be read")
+    void shouldFallBackToAmqp091(InteropFixture lab) throws Exception {
         System.clearProperty("qpid.amqp.version");
         Connection connection = QpidClient.connect(lab);
         assertThat(((AMQConnection) connection).getProtocolVersion().toString()).isEqualTo("0-91");
@@ -84,8 +84,8 @@ class QpidJmsTest {
 
     @Test
     @Spec({"0-9-1 exchange.bound", "0-9-1 exchange.bound-ok", "0-9-1 channel.flow"})
-    @BeyondRabbitMq("does not know channel.flow from a client")
-    void shouldSendAndReceiveAllKindsOfMessages(Lab lab) throws Exception {
+    @DisabledOnRabbitMq("does not know channel.flow from a client")
+    void shouldSendAndReceiveAllKindsOfMessages(InteropFixture lab) throws Exception {
         String name = boundQueue(lab);
         Connection connection = QpidClient.connect(lab);
         Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
@@ -134,9 +134,9 @@ class QpidJmsTest {
 
     @Test
     @Spec("0-9-1 queue.declare")
-    @BeyondRabbitMq("does not know channel.flow from a client")
-    void shouldDeclareAndBindItsQueues(Lab lab) throws Exception {
-        String name = lab.forget(lab.name("jms"));
+    @DisabledOnRabbitMq("does not know channel.flow from a client")
+    void shouldDeclareAndBindItsQueues(InteropFixture lab) throws Exception {
+        String name = lab.deleteAfterTest(lab.name("jms"));
         Connection connection = QpidClient.connect(lab);
         Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
         Queue queue = queue(session, name);
@@ -148,8 +148,8 @@ class QpidJmsTest {
 
     @Test
     @Spec("0-9-1 tx.commit")
-    @BeyondRabbitMq("does not know channel.flow from a client")
-    void shouldCommitAndRollBack(Lab lab) throws Exception {
+    @DisabledOnRabbitMq("does not know channel.flow from a client")
+    void shouldCommitAndRollBack(InteropFixture lab) throws Exception {
         String name = boundQueue(lab);
         Connection connection = QpidClient.connect(lab);
         Session session = connection.createSession(true, Session.SESSION_TRANSACTED);
@@ -175,8 +175,8 @@ class QpidJmsTest {
 
     @Test
     @Spec("0-9-1 basic.recover-sync")
-    @BeyondRabbitMq("does not know channel.flow from a client")
-    void shouldRecoverUnacknowledgedMessages(Lab lab) throws Exception {
+    @DisabledOnRabbitMq("does not know channel.flow from a client")
+    void shouldRecoverUnacknowledgedMessages(InteropFixture lab) throws Exception {
         String name = boundQueue(lab);
         lab.send(name, new BasicProperties.Builder().contentType("text/plain").build(), "1");
         lab.send(name, new BasicProperties.Builder().contentType("text/plain").build(), "2");
@@ -196,8 +196,8 @@ class QpidJmsTest {
 
     @Test
     @Spec("0-9-1 basic.deliver")
-    @BeyondRabbitMq("does not know channel.flow from a client")
-    void shouldServeAMessageListener(Lab lab) throws Exception {
+    @DisabledOnRabbitMq("does not know channel.flow from a client")
+    void shouldServeAMessageListener(InteropFixture lab) throws Exception {
         String name = boundQueue(lab);
         Connection connection = QpidClient.connect(lab, "maxprefetch='10'");
         Session consuming = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
@@ -217,8 +217,8 @@ class QpidJmsTest {
 
     @Test
     @Spec("0-9-1 basic.qos")
-    @BeyondRabbitMq("does not know channel.flow from a client")
-    void shouldReceiveWithoutPrefetch(Lab lab) throws Exception {
+    @DisabledOnRabbitMq("does not know channel.flow from a client")
+    void shouldReceiveWithoutPrefetch(InteropFixture lab) throws Exception {
         String name = boundQueue(lab);
         Connection connection = QpidClient.connect(lab, "maxprefetch='0'");
         Session session = connection.createSession(false, Session.CLIENT_ACKNOWLEDGE);
@@ -231,8 +231,8 @@ class QpidJmsTest {
 
     @Test
     @Spec("0-9-1 queue.bind amq.topic")
-    @BeyondRabbitMq("does not know channel.flow from a client")
-    void shouldPublishToTopics(Lab lab) throws Exception {
+    @DisabledOnRabbitMq("does not know channel.flow from a client")
+    void shouldPublishToTopics(InteropFixture lab) throws Exception {
         Connection connection = QpidClient.connect(lab);
         Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
         String prefix = lab.name("topic");
@@ -251,12 +251,12 @@ class QpidJmsTest {
 
     @Test
     @Spec("0-9-1 queue.declare")
-    @BeyondRabbitMq("does not know channel.flow from a client")
-    void shouldKeepADurableSubscription(Lab lab) throws Exception {
+    @DisabledOnRabbitMq("does not know channel.flow from a client")
+    void shouldKeepADurableSubscription(InteropFixture lab) throws Exception {
         String id = lab.name("client");
         String subscription = lab.name("subscription");
         String topicName = lab.name("topic");
-        lab.forget(id + ":" + subscription);
+        lab.deleteAfterTest(id + ":" + subscription);
         Connection first = QpidClient.open(lab, id);
         first.start();
         Session session = first.createSession(false, Session.AUTO_ACKNOWLEDGE);
@@ -278,8 +278,8 @@ class QpidJmsTest {
 
     @Test
     @Spec("0-9-1 queue.declare exclusive")
-    @BeyondRabbitMq("does not know channel.flow from a client")
-    void shouldReplyToATemporaryQueue(Lab lab) throws Exception {
+    @DisabledOnRabbitMq("does not know channel.flow from a client")
+    void shouldReplyToATemporaryQueue(InteropFixture lab) throws Exception {
         String name = boundQueue(lab);
         Connection asking = QpidClient.connect(lab);
         Session session = asking.createSession(false, Session.AUTO_ACKNOWLEDGE);
@@ -302,8 +302,8 @@ class QpidJmsTest {
 
     @Test
     @Spec("RabbitMQ expiration absolute")
-    @BeyondRabbitMq("takes the client's moment of expiry for a time to live of fifty years")
-    void shouldTreatExpirationAsAnAbsoluteTime(Lab lab) throws Exception {
+    @DisabledOnRabbitMq("takes the client's moment of expiry for a time to live of fifty years")
+    void shouldTreatExpirationAsAnAbsoluteTime(InteropFixture lab) throws Exception {
         String name = boundQueue(lab);
         Connection connection = QpidClient.connect(lab);
         Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
@@ -314,15 +314,15 @@ class QpidJmsTest {
         producer.send(session.createTextMessage("long"));
         await().atMost(Duration.ofSeconds(5)).until(() -> lab.depth(name) == 1);
         GetResponse left = lab.take(name).getFirst();
-        assertThat(Lab.text(left)).isEqualTo("long");
+        assertThat(InteropFixture.text(left)).isEqualTo("long");
         assertThat(Long.parseLong(left.getProps().getExpiration())).as("as the sender wrote it")
                 .isGreaterThan(System.currentTimeMillis());
     }
 
     @Test
     @Spec("0-9-1 basic.consume arguments")
-    @BeyondRabbitMq("does not know channel.flow from a client")
-    void shouldBrowseOrFailClearly(Lab lab) throws Exception {
+    @DisabledOnRabbitMq("does not know channel.flow from a client")
+    void shouldBrowseOrFailClearly(InteropFixture lab) throws Exception {
         String name = boundQueue(lab);
         lab.send(name, "1", "2");
         Connection connection = QpidClient.connect(lab);
@@ -352,8 +352,8 @@ class QpidJmsTest {
 
     @Test
     @Spec("0-9-1 basic.consume arguments")
-    @BeyondRabbitMq("ignores the selector")
-    void shouldApplyASelectorOrFailClearly(Lab lab) throws Exception {
+    @DisabledOnRabbitMq("ignores the selector")
+    void shouldApplyASelectorOrFailClearly(InteropFixture lab) throws Exception {
         String name = boundQueue(lab);
         Connection connection = QpidClient.connect(lab);
         BlockingQueue<JMSException> problems = QpidClient.problems(connection);
@@ -393,8 +393,8 @@ class QpidJmsTest {
 
     @Test
     @Spec("0-9-1 basic.return")
-    @BeyondRabbitMq("does not know channel.flow from a client")
-    void shouldReportUnroutableMessages(Lab lab) throws Exception {
+    @DisabledOnRabbitMq("does not know channel.flow from a client")
+    void shouldReportUnroutableMessages(InteropFixture lab) throws Exception {
         Connection connection = QpidClient.connect(lab);
         BlockingQueue<JMSException> problems = QpidClient.problems(connection);
         Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
@@ -410,9 +410,9 @@ class QpidJmsTest {
 
     @Test
     @Spec("0-9-1 connection.start-ok")
-    @BeyondRabbitMq("ends the stream without a word, for which the client waits half a minute")
+    @DisabledOnRabbitMq("ends the stream without a word, for which the client waits half a minute")
     @Timeout(10)
-    void shouldRefuseAWrongPassword(Lab lab) {
+    void shouldRefuseAWrongPassword(InteropFixture lab) {
         String url =
                 "amqp://guest:wrong@" + lab.broker().virtualHost() + "?brokerlist='tcp://" + lab.broker().host() + ":"
                         + lab.broker().port() + "?retries='0''";
@@ -421,9 +421,9 @@ class QpidJmsTest {
 
     /** RFC 7677. The client prefers SCRAM-SHA-256; this test allows no other mechanism. */
     @Test
-    @BeyondRabbitMq("does not offer SCRAM")
+    @DisabledOnRabbitMq("does not offer SCRAM")
     @Timeout(20)
-    void shouldLogInByScram(Lab lab) throws Exception {
+    void shouldLogInByScram(InteropFixture lab) throws Exception {
         Connection connection = new AMQConnection(scramUrl(lab, lab.broker().password()));
         lab.closing(connection::close);
         connection.start();
@@ -439,7 +439,7 @@ class QpidJmsTest {
                                 "SenderException: java.net.SocketException: Socket closed"));
     }
 
-    private static String scramUrl(Lab lab, String password) {
+    private static String scramUrl(InteropFixture lab, String password) {
         return "amqp://" + lab.broker().user() + ":" + password + "@" + lab.broker().virtualHost()
                 + "?brokerlist='tcp://"
                 + lab.broker().host() + ":" + lab.broker().port() + "?sasl_mechs='SCRAM-SHA-256'&retries='0''";

@@ -1,6 +1,6 @@
 package io.sluicemq.interop.rabbitmq;
 
-import static io.sluicemq.interop.lab.Lab.bytes;
+import static io.sluicemq.interop.lab.InteropFixture.bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -10,11 +10,11 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.PossibleAuthenticationFailureException;
 import com.rabbitmq.client.impl.Frame;
-import io.sluicemq.campaign.RawAmqp;
-import io.sluicemq.interop.lab.BeyondRabbitMq;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
-import io.sluicemq.interop.lab.Refusal;
+import io.sluicemq.campaign.RawAmqp091Client;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.AmqpCloseReason;
 import io.sluicemq.interop.lab.Spec;
 import java.util.ArrayList;
 import java.util.List;
@@ -25,7 +25,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Opening, tuning and closing connections and channels. */
-@ExtendWith(LabExtension.class)
+@ExtendWith(InteropExtension.class)
 class ConnectionsTest {
 
     /** A failed login gets {@code connection.close} if the client supports it; otherwise the socket is closed. */
@@ -34,7 +34,7 @@ class ConnectionsTest {
 
     @Test
     @Spec({"0-9-1 connection.start", "0-9-1 connection.start-ok"})
-    void shouldAdvertiseProductAndCapabilities(Lab lab) throws Exception {
+    void shouldAdvertiseProductAndCapabilities(InteropFixture lab) throws Exception {
         Map<String, Object> server = lab.connect().getServerProperties();
         assertThat(server).containsKeys("product", "version", "platform", "capabilities");
         @SuppressWarnings("unchecked") Map<String, Object> capabilities =
@@ -44,8 +44,8 @@ class ConnectionsTest {
                 .containsEntry("consumer_cancel_notify", true).containsEntry("connection.blocked", true)
                 .containsEntry("consumer_priorities", true).containsEntry("authentication_failure_close", true)
                 .containsEntry("per_consumer_qos", true).containsEntry("direct_reply_to", true);
-        try (RawAmqp raw = lab.dial()) {
-            raw.send(RawAmqp.HEADER);
+        try (RawAmqp091Client raw = lab.dial()) {
+            raw.send(RawAmqp091Client.HEADER);
             AMQP.Connection.Start start = raw.expect(0, AMQP.Connection.Start.class);
             assertThat(start.getVersionMajor()).isZero();
             assertThat(start.getVersionMinor()).isEqualTo(9);
@@ -56,7 +56,7 @@ class ConnectionsTest {
 
     @Test
     @Spec({"0-9-1 connection.tune", "0-9-1 connection.tune-ok", "0-9-1 connection.open", "0-9-1 connection.open-ok"})
-    void shouldAgreeOnTheLowerLimits(Lab lab) throws Exception {
+    void shouldAgreeOnTheLowerLimits(InteropFixture lab) throws Exception {
         Connection connection = lab.connect(factory -> {
             factory.setRequestedChannelMax(10);
             factory.setRequestedFrameMax(8192);
@@ -72,11 +72,11 @@ class ConnectionsTest {
 
     @Test
     @Spec("0-9-1 connection.tune-ok frame-max")
-    void shouldSplitBodiesByTheAgreedFrameSize(Lab lab) throws Exception {
+    void shouldSplitBodiesByTheAgreedFrameSize(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         byte[] body = new byte[50_000];
         lab.channel().basicPublish("", queue, null, body);
-        try (RawAmqp raw = lab.raw(1, 4096)) {
+        try (RawAmqp091Client raw = lab.raw(1, 4096)) {
             raw.openChannel(1);
             raw.send(1, new AMQP.Basic.Consume.Builder().queue(queue).noAck(true).build());
             raw.skipTo(1, AMQP.Basic.Deliver.class);
@@ -95,12 +95,12 @@ class ConnectionsTest {
 
     @Test
     @Spec("0-9-1 connection.tune-ok frame-max")
-    void shouldRefuseFramesAboveTheAgreedSize(Lab lab) throws Exception {
-        try (RawAmqp raw = lab.raw(1, 4096)) {
+    void shouldRefuseFramesAboveTheAgreedSize(InteropFixture lab) throws Exception {
+        try (RawAmqp091Client raw = lab.raw(1, 4096)) {
             raw.openChannel(1);
             raw.send(1, new AMQP.Basic.Publish.Builder().exchange("").routingKey("nowhere").build());
             raw.send(new AMQP.BasicProperties.Builder().build().toFrame(1, 5000));
-            raw.send(RawAmqp.frame(AMQP.FRAME_BODY, 1, new byte[5000]));
+            raw.send(RawAmqp091Client.frame(AMQP.FRAME_BODY, 1, new byte[5000]));
             AMQP.Connection.Close close = raw.skipTo(0, AMQP.Connection.Close.class);
             assertThat(close.getReplyCode()).isEqualTo(AMQP.FRAME_ERROR);
             assertThat(close.getReplyText()).startsWith("FRAME_ERROR - ");
@@ -109,8 +109,8 @@ class ConnectionsTest {
 
     @Test
     @Spec({"0-9-1 connection.tune-ok frame-max", "0-9-1 connection.tune-ok channel-max"})
-    @BeyondRabbitMq("writes this text to its log and ends the stream")
-    void shouldRefuseLimitsAboveTheOffer(Lab lab) throws Exception {
+    @DisabledOnRabbitMq("writes this text to its log and ends the stream")
+    void shouldRefuseLimitsAboveTheOffer(InteropFixture lab) throws Exception {
         shouldRefuse(lab,
                 new AMQP.Connection.TuneOk.Builder().channelMax(2047).frameMax(1_000_000).heartbeat(0).build(),
                 "negotiated frame_max = 1000000 is higher than the maximum allowed value (131072)");
@@ -120,8 +120,8 @@ class ConnectionsTest {
                 "negotiated channel_max = 3000 is higher than the maximum allowed value (2047)");
     }
 
-    private static void shouldRefuse(Lab lab, AMQP.Connection.TuneOk tuneOk, String text) throws Exception {
-        try (RawAmqp raw = lab.dial()) {
+    private static void shouldRefuse(InteropFixture lab, AMQP.Connection.TuneOk tuneOk, String text) throws Exception {
+        try (RawAmqp091Client raw = lab.dial()) {
             raw.authenticate(lab.broker());
             raw.send(0, tuneOk);
             AMQP.Connection.Close close = raw.expect(0, AMQP.Connection.Close.class);
@@ -132,7 +132,7 @@ class ConnectionsTest {
 
     @Test
     @Spec({"0-9-1 channel.open", "0-9-1 channel.open-ok", "0-9-1 channel.close", "0-9-1 channel.close-ok"})
-    void shouldOpenAndCloseManyChannels(Lab lab) throws Exception {
+    void shouldOpenAndCloseManyChannels(InteropFixture lab) throws Exception {
         Connection connection = lab.connect();
         String queue = lab.queue();
         List<Channel> channels = new ArrayList<>();
@@ -152,35 +152,35 @@ class ConnectionsTest {
 
     @Test
     @Spec("0-9-1 channel.close")
-    void shouldKeepOtherChannelsWhenOneFails(Lab lab) throws Exception {
+    void shouldKeepOtherChannelsWhenOneFails(InteropFixture lab) throws Exception {
         Connection connection = lab.connect();
         Channel good = connection.createChannel();
         String queue = good.queueDeclare().getQueue();
         for (int i = 0; i < 20; i++) {
             Channel bad = connection.createChannel();
-            Refusal.of(() -> bad.queueDeclarePassive("nothing"));
+            AmqpCloseReason.of(() -> bad.queueDeclarePassive("nothing"));
             assertThat(bad.isOpen()).isFalse();
         }
         good.basicPublish("", queue, null, bytes("m"));
-        assertThat(Lab.text(good.basicGet(queue, true))).isEqualTo("m");
+        assertThat(InteropFixture.text(good.basicGet(queue, true))).isEqualTo("m");
     }
 
     @Test
     @Spec("0-9-1 connection.close")
-    void shouldSendCloseOk(Lab lab) throws Exception {
-        try (RawAmqp raw = lab.raw()) {
+    void shouldSendCloseOk(InteropFixture lab) throws Exception {
+        try (RawAmqp091Client raw = lab.raw()) {
             raw.openChannel(1);
             raw.send(0, new AMQP.Connection.Close.Builder().replyCode(200).replyText("bye").build());
             raw.expect(0, AMQP.Connection.CloseOk.class);
             // RabbitMQ leaves it to the client to end the stream
-            assertThat(lab.atRabbitMq() ? null : raw.read()).as("the end of the stream").isNull();
+            assertThat(lab.isRabbitMq() ? null : raw.read()).as("the end of the stream").isNull();
         }
     }
 
     @Test
     @Spec("0-9-1 connection.close-ok")
-    void shouldEndTheStreamAfterCloseOk(Lab lab) throws Exception {
-        try (RawAmqp raw = lab.raw()) {
+    void shouldEndTheStreamAfterCloseOk(InteropFixture lab) throws Exception {
+        try (RawAmqp091Client raw = lab.raw()) {
             raw.send(5, new AMQP.Basic.Qos.Builder().build());
             AMQP.Connection.Close close = raw.expect(0, AMQP.Connection.Close.class);
             assertThat(close.getReplyCode()).isEqualTo(AMQP.CHANNEL_ERROR);
@@ -191,8 +191,8 @@ class ConnectionsTest {
 
     @Test
     @Spec("0-9-1 connection.open unknown virtual host")
-    void shouldRefuseAnUnknownVirtualHost(Lab lab) {
-        Refusal refusal = lab.refusedConnection(factory -> factory.setVirtualHost("nowhere"));
+    void shouldRefuseAnUnknownVirtualHost(InteropFixture lab) {
+        AmqpCloseReason refusal = lab.refusedConnection(factory -> factory.setVirtualHost("nowhere"));
         assertThat(refusal.code()).isEqualTo(AMQP.NOT_ALLOWED);
         assertThat(refusal.text()).startsWith("NOT_ALLOWED - ").contains("vhost", "nowhere", "not found");
         assertThat(refusal.method()).isEqualTo("10.40");
@@ -200,7 +200,7 @@ class ConnectionsTest {
 
     @Test
     @Spec("RabbitMQ authentication_failure_close")
-    void shouldExplainARefusedLogin(Lab lab) {
+    void shouldExplainARefusedLogin(InteropFixture lab) {
         assertThatThrownBy(() -> lab.connect(factory -> factory.setPassword("wrong")))
                 .isInstanceOf(AuthenticationFailureException.class)
                 .hasMessageContaining("ACCESS_REFUSED - Login was refused using authentication mechanism PLAIN.");
@@ -210,7 +210,7 @@ class ConnectionsTest {
 
     @Test
     @Spec("RabbitMQ authentication_failure_close")
-    void shouldCloseTheSocketOnLoginFailureWithoutTheCapability(Lab lab) {
+    void shouldCloseTheSocketOnLoginFailureWithoutTheCapability(InteropFixture lab) {
         assertThatThrownBy(() -> lab.connect(factory -> {
             factory.setPassword("wrong");
             factory.setClientProperties(Map.of());
@@ -220,12 +220,12 @@ class ConnectionsTest {
 
     @Test
     @Spec("0-9-1 connection.start-ok mechanism")
-    @BeyondRabbitMq("ends the stream without a word")
-    void shouldRefuseAnUnknownMechanism(Lab lab) throws Exception {
-        try (RawAmqp raw = lab.dial()) {
-            raw.send(RawAmqp.HEADER);
+    @DisabledOnRabbitMq("ends the stream without a word")
+    void shouldRefuseAnUnknownMechanism(InteropFixture lab) throws Exception {
+        try (RawAmqp091Client raw = lab.dial()) {
+            raw.send(RawAmqp091Client.HEADER);
             raw.expect(0, AMQP.Connection.Start.class);
-            raw.send(0, RawAmqp.startOk(KNOWS_AUTHENTICATION_FAILURE, "SECRET-HANDSHAKE", "x"));
+            raw.send(0, RawAmqp091Client.startOk(KNOWS_AUTHENTICATION_FAILURE, "SECRET-HANDSHAKE", "x"));
             AMQP.Connection.Close close = raw.expect(0, AMQP.Connection.Close.class);
             assertThat(close.getReplyCode()).isIn(AMQP.ACCESS_REFUSED, AMQP.COMMAND_INVALID);
             assertThat(close.getReplyText()).contains("SECRET-HANDSHAKE");
@@ -234,16 +234,16 @@ class ConnectionsTest {
 
     @Test
     @Spec("0-9-1 connection.start-ok AMQPLAIN")
-    void shouldAcceptAmqplain(Lab lab) throws Exception {
-        try (RawAmqp raw = lab.dial()) {
-            raw.send(RawAmqp.HEADER);
+    void shouldAcceptAmqplain(InteropFixture lab) throws Exception {
+        try (RawAmqp091Client raw = lab.dial()) {
+            raw.send(RawAmqp091Client.HEADER);
             raw.expect(0, AMQP.Connection.Start.class);
             raw.send(0, new AMQP.Connection.StartOk.Builder().clientProperties(Map.of()).mechanism("AMQPLAIN")
                     .response(amqplain(lab.broker().user(), lab.broker().password())).locale("en_US").build());
             raw.expect(0, AMQP.Connection.Tune.class);
         }
-        try (RawAmqp raw = lab.dial()) {
-            raw.send(RawAmqp.HEADER);
+        try (RawAmqp091Client raw = lab.dial()) {
+            raw.send(RawAmqp091Client.HEADER);
             raw.expect(0, AMQP.Connection.Start.class);
             raw.send(0, new AMQP.Connection.StartOk.Builder().clientProperties(KNOWS_AUTHENTICATION_FAILURE)
                     .mechanism("AMQPLAIN").response(amqplain(lab.broker().user(), "wrong")).locale("en_US").build());
@@ -266,13 +266,13 @@ class ConnectionsTest {
 
     @Test
     @Spec("0-9-1 connection.start-ok ANONYMOUS")
-    @BeyondRabbitMq("offers ANONYMOUS from 4.0 on")
-    void shouldAcceptAnonymousFromLoopback(Lab lab) throws Exception {
-        try (RawAmqp raw = lab.dial()) {
-            raw.send(RawAmqp.HEADER);
+    @DisabledOnRabbitMq("offers ANONYMOUS from 4.0 on")
+    void shouldAcceptAnonymousFromLoopback(InteropFixture lab) throws Exception {
+        try (RawAmqp091Client raw = lab.dial()) {
+            raw.send(RawAmqp091Client.HEADER);
             AMQP.Connection.Start start = raw.expect(0, AMQP.Connection.Start.class);
             assertThat(start.getMechanisms().toString().split(" ")).contains("ANONYMOUS");
-            raw.send(0, RawAmqp.startOk(Map.of(), "ANONYMOUS", "somebody"));
+            raw.send(0, RawAmqp091Client.startOk(Map.of(), "ANONYMOUS", "somebody"));
             raw.expect(0, AMQP.Connection.Tune.class);
             raw.tuneAndOpen(lab.broker(), 10, 4096, 0);
             raw.openChannel(1);
@@ -281,8 +281,8 @@ class ConnectionsTest {
 
     @Test
     @Spec("RabbitMQ connection.update-secret")
-    void shouldUpdateTheSecret(Lab lab) throws Exception {
-        try (RawAmqp raw = lab.raw()) {
+    void shouldUpdateTheSecret(InteropFixture lab) throws Exception {
+        try (RawAmqp091Client raw = lab.raw()) {
             raw.openChannel(1);
             raw.send(0, new AMQP.Connection.UpdateSecret.Builder()
                     .newSecret(com.rabbitmq.client.impl.LongStringHelper.asLongString(lab.broker().password()))
@@ -295,7 +295,7 @@ class ConnectionsTest {
 
     @Test
     @Spec("RabbitMQ connection.blocked")
-    void shouldNotBlockAHealthyConnection(Lab lab) throws Exception {
+    void shouldNotBlockAHealthyConnection(InteropFixture lab) throws Exception {
         Connection connection = lab.connect();
         connection.addBlockedListener(reason -> {
             throw new AssertionError("blocked: " + reason);
@@ -305,15 +305,15 @@ class ConnectionsTest {
         Channel channel = connection.createChannel();
         String queue = channel.queueDeclare().getQueue();
         channel.basicPublish("", queue, null, bytes("m"));
-        assertThat(Lab.text(channel.basicGet(queue, true))).isEqualTo("m");
+        assertThat(InteropFixture.text(channel.basicGet(queue, true))).isEqualTo("m");
         assertThat(connection.isOpen()).isTrue();
     }
 
     @Test
     @Spec("RabbitMQ consumer cancel notification")
-    void shouldNotSendCancelWithoutTheCapability(Lab lab) throws Exception {
+    void shouldNotSendCancelWithoutTheCapability(InteropFixture lab) throws Exception {
         String queue = lab.queue();
-        try (RawAmqp raw = lab.raw()) {
+        try (RawAmqp091Client raw = lab.raw()) {
             raw.openChannel(1);
             raw.send(1, new AMQP.Basic.Consume.Builder().queue(queue).build());
             raw.expect(1, AMQP.Basic.ConsumeOk.class);
@@ -327,11 +327,11 @@ class ConnectionsTest {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     @Spec("0-9-1 channel.flow")
-    @BeyondRabbitMq("does not implement it")
-    void shouldStopAndStartDeliveriesByFlow(boolean autoAck, Lab lab) throws Exception {
+    @DisabledOnRabbitMq("does not implement it")
+    void shouldStopAndStartDeliveriesByFlow(boolean autoAck, InteropFixture lab) throws Exception {
         String queue = lab.queue();
         Channel channel = lab.channel();
-        var mailbox = Lab.consume(channel, queue, autoAck);
+        var mailbox = InteropFixture.consume(channel, queue, autoAck);
         lab.send(queue, "1");
         assertThat(mailbox.nextBody()).isEqualTo("1");
         AMQP.Channel.FlowOk stopped =
@@ -346,7 +346,7 @@ class ConnectionsTest {
 
     @Test
     @Spec({"0-9-1 channel.flow", "0-9-1 channel.flow-ok"})
-    void shouldRespondToARedundantFlow(Lab lab) throws Exception {
+    void shouldRespondToARedundantFlow(InteropFixture lab) throws Exception {
         Channel channel = lab.channel();
         AMQP.Channel.FlowOk flowing =
                 (AMQP.Channel.FlowOk) channel.rpc(new AMQP.Channel.Flow.Builder().active(true).build())

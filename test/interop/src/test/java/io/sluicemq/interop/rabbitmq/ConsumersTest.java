@@ -1,6 +1,6 @@
 package io.sluicemq.interop.rabbitmq;
 
-import static io.sluicemq.interop.lab.Lab.table;
+import static io.sluicemq.interop.lab.InteropFixture.table;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.awaitility.Awaitility.await;
@@ -11,10 +11,10 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.Envelope;
 import com.rabbitmq.client.GetResponse;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
-import io.sluicemq.interop.lab.Mailbox;
-import io.sluicemq.interop.lab.Refusal;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.DeliveryRecorder;
+import io.sluicemq.interop.lab.AmqpCloseReason;
 import io.sluicemq.interop.lab.Spec;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -26,16 +26,16 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Subscription, cancellation and dispatch among consumers. */
-@ExtendWith(LabExtension.class)
+@ExtendWith(InteropExtension.class)
 class ConsumersTest {
 
     @Test
     @Spec({"0-9-1 basic.consume", "0-9-1 basic.deliver"})
-    void shouldDeliverWithTagExchangeAndKey(Lab lab) throws Exception {
+    void shouldDeliverWithTagExchangeAndKey(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         lab.bind(queue, "amq.direct", queue + ".key");
         Channel channel = lab.channel();
-        Mailbox mailbox = new Mailbox(channel);
+        DeliveryRecorder mailbox = new DeliveryRecorder(channel);
         assertThat(channel.basicConsume(queue, false, "mine", mailbox)).isEqualTo("mine");
         lab.publish("amq.direct", queue + ".key", "1");
         lab.send(queue, "2");
@@ -53,11 +53,11 @@ class ConsumersTest {
 
     @Test
     @Spec("0-9-1 basic.consume server-chosen tag")
-    void shouldGenerateConsumerTags(Lab lab) throws Exception {
+    void shouldGenerateConsumerTags(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         Channel channel = lab.channel();
-        String one = channel.basicConsume(queue, new Mailbox(channel));
-        String two = channel.basicConsume(queue, new Mailbox(channel));
+        String one = channel.basicConsume(queue, new DeliveryRecorder(channel));
+        String two = channel.basicConsume(queue, new DeliveryRecorder(channel));
         assertThat(one).startsWith("amq.ctag-").isNotEqualTo(two);
         channel.basicCancel(one);
         channel.basicCancel(two);
@@ -66,44 +66,44 @@ class ConsumersTest {
 
     @Test
     @Spec("0-9-1 basic.consume duplicate tag")
-    void shouldRefuseATagThatIsInUseOnTheChannel(Lab lab) throws Exception {
+    void shouldRefuseATagThatIsInUseOnTheChannel(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         Connection connection = lab.connect();
         Channel one = connection.createChannel();
         Channel two = connection.createChannel();
-        one.basicConsume(queue, true, "tag", new Mailbox(one));
-        two.basicConsume(queue, true, "tag", new Mailbox(two));
+        one.basicConsume(queue, true, "tag", new DeliveryRecorder(one));
+        two.basicConsume(queue, true, "tag", new DeliveryRecorder(two));
         // the client would refuse this by itself if it knew of the first consumer
         Channel three = connection.createChannel();
         AMQP.Basic.Consume consume = new AMQP.Basic.Consume.Builder().queue(queue).consumerTag("tag").build();
         three.rpc(consume);
-        Refusal.of(() -> three.rpc(consume)).shouldBe(Refusal.connection(530,
+        AmqpCloseReason.of(() -> three.rpc(consume)).shouldBe(AmqpCloseReason.connection(530,
                 "NOT_ALLOWED - attempt to reuse consumer tag 'tag'", "60.20"));
     }
 
     @Test
     @Spec("0-9-1 basic.consume exclusive")
-    void shouldEnforceExclusiveConsumers(Lab lab) throws Exception {
+    void shouldEnforceExclusiveConsumers(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         String refusal = "ACCESS_REFUSED - queue '" + queue + "' in vhost '/' in exclusive use";
         Channel channel = lab.channel();
-        String tag = channel.basicConsume(queue, true, "", false, true, null, new Mailbox(channel));
+        String tag = channel.basicConsume(queue, true, "", false, true, null, new DeliveryRecorder(channel));
         Channel other = lab.channel();
-        Refusal.of(() -> other.basicConsume(queue, new Mailbox(other)))
-                .shouldBe(Refusal.channel(403, refusal, "60.20"));
+        AmqpCloseReason.of(() -> other.basicConsume(queue, new DeliveryRecorder(other)))
+                .shouldBe(AmqpCloseReason.channel(403, refusal, "60.20"));
         channel.basicCancel(tag);
-        channel.basicConsume(queue, true, new Mailbox(channel));
+        channel.basicConsume(queue, true, new DeliveryRecorder(channel));
         Channel late = lab.channel();
-        Refusal.of(() -> late.basicConsume(queue, false, "", false, true, null, new Mailbox(late)))
-                .shouldBe(Refusal.channel(403, refusal, "60.20"));
+        AmqpCloseReason.of(() -> late.basicConsume(queue, false, "", false, true, null, new DeliveryRecorder(late)))
+                .shouldBe(AmqpCloseReason.channel(403, refusal, "60.20"));
     }
 
     @Test
     @Spec({"0-9-1 basic.cancel", "0-9-1 basic.cancel-ok"})
-    void shouldStopDeliveriesButKeepUnackedAfterCancelOk(Lab lab) throws Exception {
+    void shouldStopDeliveriesButKeepUnackedAfterCancelOk(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         Channel channel = lab.channel();
-        Mailbox mailbox = new Mailbox(channel);
+        DeliveryRecorder mailbox = new DeliveryRecorder(channel);
         String tag = channel.basicConsume(queue, false, mailbox);
         lab.send(queue, "1");
         Delivery held = mailbox.next();
@@ -118,7 +118,7 @@ class ConsumersTest {
 
     @Test
     @Spec("0-9-1 basic.cancel unknown tag")
-    void shouldAcceptCancelOfAnUnknownConsumer(Lab lab) throws Exception {
+    void shouldAcceptCancelOfAnUnknownConsumer(InteropFixture lab) throws Exception {
         try (var raw = lab.raw()) {
             raw.openChannel(1);
             raw.send(1, new AMQP.Basic.Cancel.Builder().consumerTag("nobody").build());
@@ -128,9 +128,9 @@ class ConsumersTest {
 
     @Test
     @Spec("RabbitMQ consumer cancel notification")
-    void shouldNotifyAConsumerOfQueueDeletion(Lab lab) throws Exception {
+    void shouldNotifyAConsumerOfQueueDeletion(InteropFixture lab) throws Exception {
         String queue = lab.queue();
-        Mailbox mailbox = lab.consume(queue);
+        DeliveryRecorder mailbox = lab.consume(queue);
         lab.channel().queueDelete(queue);
         mailbox.shouldBeCancelled();
         assertThat(mailbox.getChannel().isOpen()).isTrue();
@@ -138,47 +138,47 @@ class ConsumersTest {
 
     @Test
     @Spec("0-9-1 basic.consume no-ack")
-    void shouldRemoveMessagesDeliveredWithNoAck(Lab lab) throws Exception {
+    void shouldRemoveMessagesDeliveredWithNoAck(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         lab.sendNumbers(queue, 1, 20);
         Channel channel = lab.channel();
         channel.basicQos(1);
-        Mailbox mailbox = Lab.consume(channel, queue, true);
-        assertThat(mailbox.bodies(20)).as("prefetch does not count them").containsExactly(Lab.numbers(1, 20));
+        DeliveryRecorder mailbox = InteropFixture.consume(channel, queue, true);
+        assertThat(mailbox.bodies(20)).as("prefetch does not count them").containsExactly(InteropFixture.numbers(1, 20));
         channel.close();
         assertThat(lab.drain(queue)).isEmpty();
     }
 
     @Test
     @Spec("0-9-1 basic.consume")
-    void shouldDispatchRoundRobin(Lab lab) throws Exception {
+    void shouldDispatchRoundRobin(InteropFixture lab) throws Exception {
         String queue = lab.queue();
-        Mailbox one = lab.consume(queue);
-        Mailbox two = lab.consume(queue);
-        Mailbox three = lab.consume(queue);
+        DeliveryRecorder one = lab.consume(queue);
+        DeliveryRecorder two = lab.consume(queue);
+        DeliveryRecorder three = lab.consume(queue);
         lab.sendNumbers(queue, 1, 9);
         List<String> all = new ArrayList<>();
-        for (Mailbox mailbox : List.of(one, two, three)) {
+        for (DeliveryRecorder mailbox : List.of(one, two, three)) {
             all.addAll(mailbox.bodies(3));
         }
-        assertThat(all).containsExactlyInAnyOrder(Lab.numbers(1, 9));
+        assertThat(all).containsExactlyInAnyOrder(InteropFixture.numbers(1, 9));
     }
 
     @Test
     @Spec("RabbitMQ consumer priority")
-    void shouldServeConsumersOfHigherPriorityFirst(Lab lab) throws Exception {
+    void shouldServeConsumersOfHigherPriorityFirst(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         Channel low = lab.channel();
         low.basicQos(2);
-        Mailbox second = Lab.consume(low, queue, false);
+        DeliveryRecorder second = InteropFixture.consume(low, queue, false);
         Channel high = lab.channel();
         high.basicQos(2);
-        Mailbox first = Lab.consume(high, queue, false, table("x-priority", 10));
+        DeliveryRecorder first = InteropFixture.consume(high, queue, false, table("x-priority", 10));
         Channel lowest = lab.channel();
-        Mailbox last = Lab.consume(lowest, queue, false, table("x-priority", -1));
+        DeliveryRecorder last = InteropFixture.consume(lowest, queue, false, table("x-priority", -1));
         lab.sendNumbers(queue, 1, 5);
         List<Delivery> held = first.next(2);
-        assertThat(held).extracting(Mailbox::text).containsExactly("1", "2");
+        assertThat(held).extracting(DeliveryRecorder::text).containsExactly("1", "2");
         assertThat(second.bodies(2)).containsExactly("3", "4");
         assertThat(last.bodies(1)).containsExactly("5");
         high.basicAck(held.getFirst().getEnvelope().getDeliveryTag(), false);
@@ -189,22 +189,22 @@ class ConsumersTest {
 
     @Test
     @Spec("RabbitMQ consumer priority")
-    void shouldRejectANonNumericPriority(Lab lab) throws Exception {
+    void shouldRejectANonNumericPriority(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         Channel channel = lab.channel();
-        Refusal refusal = Refusal
-                .of(() -> channel.basicConsume(queue, false, table("x-priority", "high"), new Mailbox(channel)));
+        AmqpCloseReason refusal = AmqpCloseReason
+                .of(() -> channel.basicConsume(queue, false, table("x-priority", "high"), new DeliveryRecorder(channel)));
         assertThat(refusal.code()).isEqualTo(406);
         assertThat(refusal.text()).startsWith("PRECONDITION_FAILED - ").contains("x-priority");
     }
 
     @Test
     @Spec("RabbitMQ x-single-active-consumer")
-    void shouldSupportSingleActiveConsumer(Lab lab) throws Exception {
+    void shouldSupportSingleActiveConsumer(InteropFixture lab) throws Exception {
         String queue = lab.queue(table("x-single-active-consumer", true));
-        Mailbox first = lab.consume(queue);
-        Mailbox second = lab.consume(queue);
-        Mailbox third = lab.consume(queue);
+        DeliveryRecorder first = lab.consume(queue);
+        DeliveryRecorder second = lab.consume(queue);
+        DeliveryRecorder third = lab.consume(queue);
         lab.sendNumbers(queue, 1, 3);
         assertThat(first.bodies(3)).containsExactly("1", "2", "3");
         assertThat(second.size() + third.size()).isZero();
@@ -220,11 +220,11 @@ class ConsumersTest {
 
     @Test
     @Spec("RabbitMQ x-single-active-consumer")
-    void shouldRejectExclusiveWithSingleActiveConsumer(Lab lab) throws Exception {
+    void shouldRejectExclusiveWithSingleActiveConsumer(InteropFixture lab) throws Exception {
         String queue = lab.queue(table("x-single-active-consumer", true));
         Channel channel = lab.channel();
-        Refusal refusal = Refusal
-                .of(() -> channel.basicConsume(queue, false, "", false, true, null, new Mailbox(channel)));
+        AmqpCloseReason refusal = AmqpCloseReason
+                .of(() -> channel.basicConsume(queue, false, "", false, true, null, new DeliveryRecorder(channel)));
         assertThat(refusal.connection()).isFalse();
         assertThat(refusal.code()).isEqualTo(403);
         assertThat(refusal.text()).startsWith("ACCESS_REFUSED - queue '" + queue + "' in vhost '/' in exclusive use");
@@ -232,22 +232,22 @@ class ConsumersTest {
 
     @Test
     @Spec({"0-9-1 basic.get", "0-9-1 basic.get-ok", "0-9-1 basic.get-empty"})
-    void shouldGetOneMessageAtATime(Lab lab) throws Exception {
+    void shouldGetOneMessageAtATime(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         Channel channel = lab.channel();
         assertThat(channel.basicGet(queue, false)).isNull();
         lab.send(queue, "1", "2", "3");
         GetResponse one = channel.basicGet(queue, false);
-        assertThat(Lab.text(one)).isEqualTo("1");
+        assertThat(InteropFixture.text(one)).isEqualTo("1");
         assertThat(one.getMessageCount()).isEqualTo(2);
         assertThat(one.getEnvelope().isRedeliver()).isFalse();
         assertThat(one.getEnvelope().getRoutingKey()).isEqualTo(queue);
         GetResponse two = channel.basicGet(queue, true);
-        assertThat(Lab.text(two)).isEqualTo("2");
+        assertThat(InteropFixture.text(two)).isEqualTo("2");
         assertThat(two.getMessageCount()).isEqualTo(1);
         channel.basicReject(one.getEnvelope().getDeliveryTag(), true);
         GetResponse again = channel.basicGet(queue, false);
-        assertThat(Lab.text(again)).isEqualTo("1");
+        assertThat(InteropFixture.text(again)).isEqualTo("1");
         assertThat(again.getEnvelope().isRedeliver()).isTrue();
         channel.close();
         assertThat(lab.drain(queue)).containsExactly("1", "3");
@@ -255,16 +255,16 @@ class ConsumersTest {
 
     @Test
     @Spec("0-9-1 basic.qos")
-    void shouldLimitEachConsumerByItsPrefetch(Lab lab) throws Exception {
+    void shouldLimitEachConsumerByItsPrefetch(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         Channel channel = lab.channel();
         channel.basicQos(3);
-        Mailbox three = Lab.consume(channel, queue, false);
+        DeliveryRecorder three = InteropFixture.consume(channel, queue, false);
         channel.basicQos(1);
         lab.sendNumbers(queue, 1, 10);
         List<Delivery> held = three.next(3);
         three.shouldBeEmpty();
-        Mailbox one = Lab.consume(channel, queue, false);
+        DeliveryRecorder one = InteropFixture.consume(channel, queue, false);
         assertThat(one.bodies(1)).containsExactly("4");
         one.shouldBeEmpty();
         channel.basicAck(held.get(1).getEnvelope().getDeliveryTag(), true);
@@ -275,17 +275,17 @@ class ConsumersTest {
 
     @Test
     @Spec("0-9-1 basic.qos global")
-    void shouldLimitAChannelsConsumersTogether(Lab lab) throws Exception {
+    void shouldLimitAChannelsConsumersTogether(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         Channel channel = lab.channel();
         channel.basicQos(2, false);
         channel.basicQos(3, true);
-        Mailbox one = Lab.consume(channel, queue, false);
-        Mailbox two = Lab.consume(channel, queue, false);
+        DeliveryRecorder one = InteropFixture.consume(channel, queue, false);
+        DeliveryRecorder two = InteropFixture.consume(channel, queue, false);
         lab.sendNumbers(queue, 1, 10);
         await().atMost(Duration.ofSeconds(5)).untilAsserted(
                 () -> assertThat(List.of(one.size(), two.size())).isIn(List.of(1, 2), List.of(2, 1)));
-        one.shouldBeEmptyBut(3 - two.size());
+        one.shouldHaveSize(3 - two.size());
         channel.basicAck(0, true);
         await().atMost(Duration.ofSeconds(5)).until(() -> one.size() + two.size() == 6);
         channel.exchangeDeclarePassive("amq.direct");
@@ -294,23 +294,23 @@ class ConsumersTest {
 
     @Test
     @Spec("0-9-1 basic.qos prefetch-size")
-    void shouldRefuseAPrefetchInBytes(Lab lab) throws Exception {
+    void shouldRefuseAPrefetchInBytes(InteropFixture lab) throws Exception {
         Channel channel = lab.channel();
-        Refusal.of(() -> channel.basicQos(1000, 1, false))
-                .shouldBe(Refusal.connection(540, "NOT_IMPLEMENTED - prefetch_size!=0 (1000)", "60.10"));
+        AmqpCloseReason.of(() -> channel.basicQos(1000, 1, false))
+                .shouldBe(AmqpCloseReason.connection(540, "NOT_IMPLEMENTED - prefetch_size!=0 (1000)", "60.10"));
     }
 
     @Test
     @Spec({"0-9-1 basic.qos", "0-9-1 basic.qos-ok"})
-    void shouldContinueAfterABurstOfAcks(Lab lab) throws Exception {
+    void shouldContinueAfterABurstOfAcks(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         lab.sendNumbers(queue, 1, 1_000);
         Channel channel = lab.channel();
         channel.basicQos(10);
-        Mailbox mailbox = Lab.consume(channel, queue, false);
+        DeliveryRecorder mailbox = InteropFixture.consume(channel, queue, false);
         for (int i = 1; i <= 1_000; i++) {
             Delivery delivery = mailbox.next();
-            assertThat(Mailbox.text(delivery)).isEqualTo(Integer.toString(i));
+            assertThat(DeliveryRecorder.text(delivery)).isEqualTo(Integer.toString(i));
             channel.basicAck(delivery.getEnvelope().getDeliveryTag(), false);
         }
         mailbox.shouldBeEmpty();
@@ -319,24 +319,24 @@ class ConsumersTest {
 
     @Test
     @Spec("0-9-1 basic.consume arguments")
-    void shouldAcceptUnknownArguments(Lab lab) throws Exception {
+    void shouldAcceptUnknownArguments(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         Channel channel = lab.channel();
-        assertThatCode(() -> Lab.consume(channel, queue, false, table("x-mine", 5, "other", Map.of("a", List.of(1)))))
+        assertThatCode(() -> InteropFixture.consume(channel, queue, false, table("x-mine", 5, "other", Map.of("a", List.of(1)))))
                 .doesNotThrowAnyException();
     }
 
     @ParameterizedTest
     @ValueSource(ints = {0, 1, 4_000, 131_000, 131_072, 1_000_000, 5_000_000})
     @Spec("0-9-1 §4.2.6")
-    void shouldCarryBodiesOfAnySize(int size, Lab lab) throws Exception {
+    void shouldCarryBodiesOfAnySize(int size, InteropFixture lab) throws Exception {
         byte[] body = new byte[size];
         for (int i = 0; i < size; i++) {
             body[i] = (byte) (i * 31 + i / 251);
         }
         String queue = lab.queue();
         Channel channel = lab.channel();
-        Mailbox mailbox = Lab.consume(channel, queue, true);
+        DeliveryRecorder mailbox = InteropFixture.consume(channel, queue, true);
         lab.channel().basicPublish("", queue, null, body);
         assertThat(mailbox.next().getBody()).isEqualTo(body);
     }

@@ -1,7 +1,7 @@
 package io.sluicemq.interop.rabbitmq;
 
-import static io.sluicemq.interop.lab.Lab.bytes;
-import static io.sluicemq.interop.lab.Lab.table;
+import static io.sluicemq.interop.lab.InteropFixture.bytes;
+import static io.sluicemq.interop.lab.InteropFixture.table;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -10,10 +10,10 @@ import com.rabbitmq.client.BuiltinExchangeType;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.GetResponse;
-import io.sluicemq.interop.lab.Confirms;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
-import io.sluicemq.interop.lab.Mailbox;
+import io.sluicemq.interop.lab.ConfirmRecorder;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.DeliveryRecorder;
 import io.sluicemq.interop.lab.Spec;
 import java.time.Duration;
 import java.util.Date;
@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Dead-letter routing and the x-death history. */
-@ExtendWith(LabExtension.class)
+@ExtendWith(InteropExtension.class)
 @Spec("RabbitMQ dead lettering")
 class DeadLettersTest {
 
@@ -50,7 +50,7 @@ class DeadLettersTest {
     }
 
     @Test
-    void shouldRecordRejectionInXDeath(Lab lab) throws Exception {
+    void shouldRecordRejectionInXDeath(InteropFixture lab) throws Exception {
         String dead = lab.queue();
         String direct = lab.exchange(BuiltinExchangeType.DIRECT);
         lab.bind(dead, direct, "key");
@@ -64,7 +64,7 @@ class DeadLettersTest {
         channel.close();
         awaitDepth(lab, dead, 1);
         GetResponse message = lab.take(dead).getFirst();
-        assertThat(Lab.text(message)).isEqualTo("m");
+        assertThat(InteropFixture.text(message)).isEqualTo("m");
         assertThat(message.getEnvelope().getExchange()).isEqualTo(direct);
         assertThat(message.getEnvelope().getRoutingKey()).isEqualTo("key");
         assertThat(message.getEnvelope().isRedeliver()).isFalse();
@@ -85,10 +85,10 @@ class DeadLettersTest {
     }
 
     @Test
-    void shouldRecordExpiryInXDeath(Lab lab) throws Exception {
+    void shouldRecordExpiryInXDeath(InteropFixture lab) throws Exception {
         String dead = lab.queue();
         String queue = lab.queue(table("x-dead-letter-exchange", "", "x-dead-letter-routing-key", dead));
-        Mailbox mailbox = lab.consume(dead);
+        DeliveryRecorder mailbox = lab.consume(dead);
         lab.send(queue, expiration("20"), "m");
         Delivery expired = mailbox.next();
         assertThat(expired.getEnvelope().getRoutingKey()).isEqualTo(dead);
@@ -99,7 +99,7 @@ class DeadLettersTest {
     }
 
     @Test
-    void shouldRecordOverflowInXDeath(Lab lab) throws Exception {
+    void shouldRecordOverflowInXDeath(InteropFixture lab) throws Exception {
         String dead = lab.queue();
         String queue = lab.queue(
                 table("x-dead-letter-exchange", "", "x-dead-letter-routing-key", dead, "x-max-length", 1));
@@ -114,12 +114,12 @@ class DeadLettersTest {
 
     @Test
     @Spec("RabbitMQ x-delivery-limit")
-    void shouldRecordTheDeliveryLimitInXDeath(Lab lab) throws Exception {
+    void shouldRecordTheDeliveryLimitInXDeath(InteropFixture lab) throws Exception {
         String dead = lab.queue();
         String queue =
                 lab.queue(table("x-dead-letter-exchange", "", "x-dead-letter-routing-key", dead, "x-delivery-limit",
                         0, "x-queue-type", "quorum"));
-        Mailbox mailbox = lab.consume(dead);
+        DeliveryRecorder mailbox = lab.consume(dead);
         lab.send(queue, "m");
         Channel channel = lab.channel();
         channel.basicReject(channel.basicGet(queue, false).getEnvelope().getDeliveryTag(), true);
@@ -127,7 +127,7 @@ class DeadLettersTest {
     }
 
     @Test
-    void shouldKeepOneEntryForEachQueueAndReasonTheLatestFirst(Lab lab) throws Exception {
+    void shouldKeepOneEntryForEachQueueAndReasonTheLatestFirst(InteropFixture lab) throws Exception {
         String end = lab.queue();
         String second = lab.queue(table("x-dead-letter-exchange", "", "x-dead-letter-routing-key", end));
         String first = lab.queue(table("x-dead-letter-exchange", "", "x-dead-letter-routing-key", second));
@@ -149,19 +149,19 @@ class DeadLettersTest {
                 .containsExactly(first + " 2", second + " 1");
     }
 
-    private static void awaitDepth(Lab lab, String queue, int depth) {
+    private static void awaitDepth(InteropFixture lab, String queue, int depth) {
         await().atMost(Duration.ofSeconds(5)).until(() -> lab.depth(queue) == depth);
     }
 
     @Test
     @Spec("RabbitMQ dead lettering cycles")
-    void shouldBreakACycleWithoutARejection(Lab lab) throws Exception {
+    void shouldBreakACycleWithoutARejection(InteropFixture lab) throws Exception {
         String ring = lab.exchange(BuiltinExchangeType.FANOUT);
         String one = lab.queue(table("x-message-ttl", 20, "x-dead-letter-exchange", ring));
         String witness = lab.queue();
         lab.bind(one, ring, "");
         lab.bind(witness, ring, "");
-        Mailbox mailbox = lab.consume(witness);
+        DeliveryRecorder mailbox = lab.consume(witness);
         lab.send(one, "m");
         Delivery once = mailbox.next();
         assertThat(deaths(once.getProperties()).getFirst()).containsEntry("count", 1L);
@@ -177,12 +177,12 @@ class DeadLettersTest {
 
     @Test
     @Spec("RabbitMQ dead lettering cycles")
-    void shouldAllowACycleWithARejection(Lab lab) throws Exception {
+    void shouldAllowACycleWithARejection(InteropFixture lab) throws Exception {
         String retry = lab.name("retry");
         String work = lab.queue(table("x-dead-letter-exchange", "", "x-dead-letter-routing-key", retry));
-        lab.channel().queueDeclare(lab.forget(retry), true, false, false,
+        lab.channel().queueDeclare(lab.deleteAfterTest(retry), true, false, false,
                 table("x-message-ttl", 10, "x-dead-letter-exchange", "", "x-dead-letter-routing-key", work));
-        Mailbox mailbox = lab.consume(work);
+        DeliveryRecorder mailbox = lab.consume(work);
         lab.send(work, "m");
         for (int i = 0; i < 10; i++) {
             mailbox.getChannel().basicReject(mailbox.next().getEnvelope().getDeliveryTag(), false);
@@ -193,14 +193,14 @@ class DeadLettersTest {
     }
 
     @Test
-    void shouldDropDeadMessagesIfTheExchangeIsMissing(Lab lab) throws Exception {
+    void shouldDropDeadMessagesIfTheExchangeIsMissing(InteropFixture lab) throws Exception {
         String queue = lab.queue(table("x-dead-letter-exchange", "nowhere", "x-max-length", 1));
         lab.send(queue, "1", "2", "3");
         assertThat(lab.drain(queue)).containsExactly("3");
     }
 
     @Test
-    void shouldRouteByAllOriginalKeysIfNoneIsGiven(Lab lab) throws Exception {
+    void shouldRouteByAllOriginalKeysIfNoneIsGiven(InteropFixture lab) throws Exception {
         String direct = lab.exchange(BuiltinExchangeType.DIRECT);
         String one = lab.boundQueue(direct, "one");
         String two = lab.boundQueue(direct, "two");
@@ -216,7 +216,7 @@ class DeadLettersTest {
     }
 
     @Test
-    void shouldDropTheCarbonCopiesIfAKeyIsGiven(Lab lab) throws Exception {
+    void shouldDropTheCarbonCopiesIfAKeyIsGiven(InteropFixture lab) throws Exception {
         String direct = lab.exchange(BuiltinExchangeType.DIRECT);
         String copies = lab.boundQueue(direct, "copy");
         String dead = lab.boundQueue(direct, "dead");
@@ -229,12 +229,12 @@ class DeadLettersTest {
     }
 
     @Test
-    void shouldConfirmAPublishThatIsDroppedToAnotherQueueOnce(Lab lab) throws Exception {
+    void shouldConfirmAPublishThatIsDroppedToAnotherQueueOnce(InteropFixture lab) throws Exception {
         String dead = lab.queue();
         String queue = lab.queue(
                 table("x-dead-letter-exchange", "", "x-dead-letter-routing-key", dead, "x-max-length", 0));
         Channel channel = lab.channel();
-        Confirms confirms = Confirms.on(channel);
+        ConfirmRecorder confirms = ConfirmRecorder.on(channel);
         for (int i = 0; i < 100; i++) {
             channel.basicPublish("", queue, null, bytes("m"));
         }
@@ -243,7 +243,7 @@ class DeadLettersTest {
     }
 
     @Test
-    void shouldNotDeadLetterOnPurgeOrDelete(Lab lab) throws Exception {
+    void shouldNotDeadLetterOnPurgeOrDelete(InteropFixture lab) throws Exception {
         String dead = lab.queue();
         String queue = lab.queue(table("x-dead-letter-exchange", "", "x-dead-letter-routing-key", dead));
         lab.sendNumbers(queue, 1, 5);

@@ -1,6 +1,6 @@
 package io.sluicemq.interop.rabbitmq;
 
-import static io.sluicemq.interop.lab.Lab.bytes;
+import static io.sluicemq.interop.lab.InteropFixture.bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.AMQP;
@@ -11,10 +11,10 @@ import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.Return;
 import com.rabbitmq.client.RpcClient;
 import com.rabbitmq.client.RpcClientParams;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
-import io.sluicemq.interop.lab.Mailbox;
-import io.sluicemq.interop.lab.Refusal;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.DeliveryRecorder;
+import io.sluicemq.interop.lab.AmqpCloseReason;
 import io.sluicemq.interop.lab.Spec;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Replies without a queue. */
-@ExtendWith(LabExtension.class)
+@ExtendWith(InteropExtension.class)
 @Spec("RabbitMQ direct reply-to")
 class DirectReplyToTest {
 
@@ -34,19 +34,19 @@ class DirectReplyToTest {
     }
 
     @Test
-    void shouldDeliverAReplyToTheRequestingChannel(Lab lab) throws Exception {
+    void shouldDeliverAReplyToTheRequestingChannel(InteropFixture lab) throws Exception {
         String requests = lab.queue();
         Channel asking = lab.connect().createChannel();
-        Mailbox replies = Lab.consume(asking, REPLY_TO, true);
+        DeliveryRecorder replies = InteropFixture.consume(asking, REPLY_TO, true);
         asking.basicPublish("", requests, replyTo(REPLY_TO), bytes("question"));
-        Mailbox serving = lab.consume(requests);
+        DeliveryRecorder serving = lab.consume(requests);
         Delivery request = serving.next();
         String address = request.getProperties().getReplyTo();
         assertThat(address).startsWith(REPLY_TO + ".");
         serving.getChannel().basicPublish("", address, new BasicProperties.Builder().correlationId("1").build(),
                 bytes("answer"));
         Delivery reply = replies.next();
-        assertThat(Mailbox.text(reply)).isEqualTo("answer");
+        assertThat(DeliveryRecorder.text(reply)).isEqualTo("answer");
         assertThat(reply.getProperties().getCorrelationId()).isEqualTo("1");
         assertThat(reply.getEnvelope().getExchange()).isEmpty();
         // checks that the requester still exists
@@ -54,18 +54,18 @@ class DirectReplyToTest {
         AMQP.Queue.DeclareOk there = checking.queueDeclarePassive(address);
         assertThat(there.getQueue()).isEqualTo(address);
         asking.close();
-        Refusal.of(() -> checking.queueDeclarePassive(address)).shouldBe(Refusal.channel(404, "NOT_FOUND - no queue '",
+        AmqpCloseReason.of(() -> checking.queueDeclarePassive(address)).shouldBe(AmqpCloseReason.channel(404, "NOT_FOUND - no queue '",
                 "50.10"));
     }
 
     @Test
-    void shouldReturnAMandatoryReplyIfTheRequesterIsGone(Lab lab) throws Exception {
+    void shouldReturnAMandatoryReplyIfTheRequesterIsGone(InteropFixture lab) throws Exception {
         String requests = lab.queue();
         Connection connection = lab.connect();
         Channel asking = connection.createChannel();
-        Lab.consume(asking, REPLY_TO, true);
+        InteropFixture.consume(asking, REPLY_TO, true);
         asking.basicPublish("", requests, replyTo(REPLY_TO), bytes("question"));
-        Mailbox serving = lab.consume(requests);
+        DeliveryRecorder serving = lab.consume(requests);
         String address = serving.next().getProperties().getReplyTo();
         connection.close();
         BlockingQueue<Return> returns = new LinkedBlockingQueue<>();
@@ -78,40 +78,40 @@ class DirectReplyToTest {
     }
 
     @Test
-    void shouldRejectInvalidReplyConsumers(Lab lab) throws Exception {
+    void shouldRejectInvalidReplyConsumers(InteropFixture lab) throws Exception {
         Channel acking = lab.channel();
-        Refusal.of(() -> Lab.consume(acking, REPLY_TO, false)).shouldBe(Refusal.channel(406,
+        AmqpCloseReason.of(() -> InteropFixture.consume(acking, REPLY_TO, false)).shouldBe(AmqpCloseReason.channel(406,
                 "PRECONDITION_FAILED - reply consumer cannot acknowledge", "60.20"));
         Channel twice = lab.channel();
-        Lab.consume(twice, REPLY_TO, true);
-        Refusal.of(() -> Lab.consume(twice, REPLY_TO, true))
-                .shouldBe(Refusal.channel(406, "PRECONDITION_FAILED - reply consumer already set", "60.20"));
+        InteropFixture.consume(twice, REPLY_TO, true);
+        AmqpCloseReason.of(() -> InteropFixture.consume(twice, REPLY_TO, true))
+                .shouldBe(AmqpCloseReason.channel(406, "PRECONDITION_FAILED - reply consumer already set", "60.20"));
     }
 
     @Test
-    void shouldRejectARequestWithoutAReplyConsumer(Lab lab) throws Exception {
+    void shouldRejectARequestWithoutAReplyConsumer(InteropFixture lab) throws Exception {
         String requests = lab.queue();
         Channel asking = lab.channel();
-        Refusal.of(asking, () -> asking.basicPublish("", requests, replyTo(REPLY_TO), bytes("question")))
-                .shouldBe(Refusal.channel(406, "PRECONDITION_FAILED - fast reply consumer does not exist", "60.40"));
+        AmqpCloseReason.of(asking, () -> asking.basicPublish("", requests, replyTo(REPLY_TO), bytes("question")))
+                .shouldBe(AmqpCloseReason.channel(406, "PRECONDITION_FAILED - fast reply consumer does not exist", "60.40"));
     }
 
     @Test
-    void shouldAllowANewReplyConsumerAfterCancel(Lab lab) throws Exception {
+    void shouldAllowANewReplyConsumerAfterCancel(InteropFixture lab) throws Exception {
         String requests = lab.queue();
         Channel asking = lab.channel();
-        Mailbox first = Lab.consume(asking, REPLY_TO, true);
+        DeliveryRecorder first = InteropFixture.consume(asking, REPLY_TO, true);
         asking.basicCancel(first.tag());
-        Mailbox second = Lab.consume(asking, REPLY_TO, true);
+        DeliveryRecorder second = InteropFixture.consume(asking, REPLY_TO, true);
         asking.basicPublish("", requests, replyTo(REPLY_TO), bytes("question"));
-        Mailbox serving = lab.consume(requests);
+        DeliveryRecorder serving = lab.consume(requests);
         serving.getChannel().basicPublish("", serving.next().getProperties().getReplyTo(), null, bytes("answer"));
         assertThat(second.nextBody()).isEqualTo("answer");
         assertThat(first.size()).isZero();
     }
 
     @Test
-    void shouldSupportTheJavaRpcClient(Lab lab) throws Exception {
+    void shouldSupportTheJavaRpcClient(InteropFixture lab) throws Exception {
         String requests = lab.queue();
         Channel serving = lab.channel();
         serving.basicConsume(requests, true,

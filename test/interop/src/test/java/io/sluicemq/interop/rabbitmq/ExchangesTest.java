@@ -6,9 +6,9 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import com.rabbitmq.client.BuiltinExchangeType;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
-import io.sluicemq.interop.lab.Refusal;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.AmqpCloseReason;
 import io.sluicemq.interop.lab.Spec;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -18,12 +18,12 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Declaring and deleting exchanges, and direct, fanout and topic routing. */
-@ExtendWith(LabExtension.class)
+@ExtendWith(InteropExtension.class)
 class ExchangesTest {
 
     @Test
     @Spec("0-9-1 basic.publish default exchange")
-    void shouldRouteThroughTheDefaultExchangeByQueueName(Lab lab) throws Exception {
+    void shouldRouteThroughTheDefaultExchangeByQueueName(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         lab.publish("", queue, "a");
         assertThat(lab.drain(queue)).containsExactly("a");
@@ -31,7 +31,7 @@ class ExchangesTest {
 
     @Test
     @Spec({"0-9-1 queue.bind", "0-9-1 §3.1.3.1"})
-    void shouldRouteDirectByEqualKey(Lab lab) throws Exception {
+    void shouldRouteDirectByEqualKey(InteropFixture lab) throws Exception {
         String direct = lab.exchange(BuiltinExchangeType.DIRECT);
         String red = lab.boundQueue(direct, "red");
         String both = lab.boundQueue(direct, "red");
@@ -45,7 +45,7 @@ class ExchangesTest {
 
     @Test
     @Spec("0-9-1 §3.1.3.2")
-    void shouldRouteFanoutToEachQueueOnce(Lab lab) throws Exception {
+    void shouldRouteFanoutToEachQueueOnce(InteropFixture lab) throws Exception {
         String fanout = lab.exchange(BuiltinExchangeType.FANOUT);
         String one = lab.boundQueue(fanout, "x");
         lab.bind(one, fanout, "y");
@@ -79,7 +79,7 @@ class ExchangesTest {
         "a*, a*, true",
         "a*, ab, false"})
     @Spec("0-9-1 §3.1.3.3")
-    void shouldRouteTopicsByWords(String pattern, String key, boolean matches, Lab lab) throws Exception {
+    void shouldRouteTopicsByWords(String pattern, String key, boolean matches, InteropFixture lab) throws Exception {
         String topic = lab.exchange(BuiltinExchangeType.TOPIC);
         String queue = lab.boundQueue(topic, pattern);
         lab.publish(topic, key, "m");
@@ -88,7 +88,7 @@ class ExchangesTest {
 
     @Test
     @Spec("0-9-1 queue.unbind")
-    void shouldDeliverOnceForManyMatchingTopicBindingsAndFollowUnbind(Lab lab) throws Exception {
+    void shouldDeliverOnceForManyMatchingTopicBindingsAndFollowUnbind(InteropFixture lab) throws Exception {
         String topic = lab.exchange(BuiltinExchangeType.TOPIC);
         String queue = lab.boundQueue(topic, "a.#");
         lab.bind(queue, topic, "#");
@@ -108,7 +108,7 @@ class ExchangesTest {
     @CsvSource({"amq.direct, direct", "amq.fanout, fanout", "amq.topic, topic", "amq.headers, headers",
         "amq.match, headers"})
     @Spec("0-9-1 exchange.declare predeclared")
-    void shouldHaveThePredeclaredExchanges(String name, String type, Lab lab) throws Exception {
+    void shouldHaveThePredeclaredExchanges(String name, String type, InteropFixture lab) throws Exception {
         Channel channel = lab.channel();
         channel.exchangeDeclarePassive(name);
         channel.exchangeDeclare(name, type, true);
@@ -117,9 +117,9 @@ class ExchangesTest {
     @ParameterizedTest
     @ValueSource(strings = {"direct", "fanout", "topic", "headers"})
     @Spec("0-9-1 exchange.declare")
-    void shouldDeclareTheSameExchangeAgain(String type, Lab lab) throws Exception {
+    void shouldDeclareTheSameExchangeAgain(String type, InteropFixture lab) throws Exception {
         Channel channel = lab.channel();
-        String name = lab.forgetExchange(lab.name("again"));
+        String name = lab.deleteExchangeAfterTest(lab.name("again"));
         channel.exchangeDeclare(name, type, true, false, Map.of());
         channel.exchangeDeclare(name, type, true, false, Map.of());
         channel.exchangeDeclarePassive(name);
@@ -136,29 +136,29 @@ class ExchangesTest {
         "direct, false, false, true, received 'true' but current is 'false', internal"})
     @Spec("0-9-1 exchange.declare equivalence")
     void shouldRejectInequivalentRedeclaration(String type, boolean durable, boolean autoDelete, boolean internal,
-            String difference, String property, Lab lab) throws Exception {
+            String difference, String property, InteropFixture lab) throws Exception {
         String name = lab.exchange(BuiltinExchangeType.DIRECT);
         Channel channel = lab.channel();
-        Refusal.of(() -> channel.exchangeDeclare(name, type, durable, autoDelete, internal, null))
+        AmqpCloseReason.of(() -> channel.exchangeDeclare(name, type, durable, autoDelete, internal, null))
                 .shouldBe(
-                        Refusal.channel(406, "PRECONDITION_FAILED - inequivalent arg '" + property + "' for exchange '"
+                        AmqpCloseReason.channel(406, "PRECONDITION_FAILED - inequivalent arg '" + property + "' for exchange '"
                                 + name + "' in vhost '/': " + difference, "40.10"));
         assertThat(lab.exchangeExists(name)).isTrue();
     }
 
     @Test
     @Spec("RabbitMQ alternate-exchange")
-    void shouldRefuseAnotherAlternateExchange(Lab lab) throws Exception {
+    void shouldRefuseAnotherAlternateExchange(InteropFixture lab) throws Exception {
         String name = lab.exchange("direct", Map.of("alternate-exchange", "one"));
         Channel channel = lab.channel();
-        Refusal.of(() -> channel.exchangeDeclare(name, "direct", false, false, Map.of("alternate-exchange", "two")))
-                .shouldBe(Refusal.channel(406,
+        AmqpCloseReason.of(() -> channel.exchangeDeclare(name, "direct", false, false, Map.of("alternate-exchange", "two")))
+                .shouldBe(AmqpCloseReason.channel(406,
                         "PRECONDITION_FAILED - inequivalent arg 'alternate-exchange' for exchange '"
                                 + name + "' in vhost '/': received 'two' but current is 'one'",
                         "40.10"));
         Channel other = lab.channel();
-        Refusal.of(() -> other.exchangeDeclare(name, "direct", false, false, Map.of()))
-                .shouldBe(Refusal.channel(406,
+        AmqpCloseReason.of(() -> other.exchangeDeclare(name, "direct", false, false, Map.of()))
+                .shouldBe(AmqpCloseReason.channel(406,
                         "PRECONDITION_FAILED - inequivalent arg 'alternate-exchange' for exchange '"
                                 + name
                                 + "' in vhost '/': received none but current is the value 'one' of type 'longstr'",
@@ -167,32 +167,32 @@ class ExchangesTest {
 
     @Test
     @Spec("0-9-1 exchange.declare passive")
-    void shouldRejectPassiveDeclarationOfAMissingExchange(Lab lab) throws Exception {
+    void shouldRejectPassiveDeclarationOfAMissingExchange(InteropFixture lab) throws Exception {
         Channel channel = lab.channel();
-        Refusal.of(() -> channel.exchangeDeclarePassive("nowhere"))
-                .shouldBe(Refusal.channel(404, "NOT_FOUND - no exchange 'nowhere' in vhost '/'", "40.10"));
+        AmqpCloseReason.of(() -> channel.exchangeDeclarePassive("nowhere"))
+                .shouldBe(AmqpCloseReason.channel(404, "NOT_FOUND - no exchange 'nowhere' in vhost '/'", "40.10"));
         assertThat(lab.channel().isOpen()).as("the connection lives").isTrue();
     }
 
     @Test
     @Spec("0-9-1 exchange.declare unknown type")
-    void shouldRefuseAnUnknownType(Lab lab) throws Exception {
+    void shouldRefuseAnUnknownType(InteropFixture lab) throws Exception {
         Connection connection = lab.connect();
         Channel channel = connection.createChannel();
-        Refusal.of(() -> channel.exchangeDeclare(lab.name("x"), "x-unheard-of", false))
-                .shouldBe(Refusal.connection(503, "COMMAND_INVALID - unknown exchange type 'x-unheard-of'", "40.10"));
+        AmqpCloseReason.of(() -> channel.exchangeDeclare(lab.name("x"), "x-unheard-of", false))
+                .shouldBe(AmqpCloseReason.connection(503, "COMMAND_INVALID - unknown exchange type 'x-unheard-of'", "40.10"));
     }
 
     @Test
     @Spec("0-9-1 exchange.declare reserved names")
-    void shouldRefuseReservedNames(Lab lab) throws Exception {
+    void shouldRefuseReservedNames(InteropFixture lab) throws Exception {
         Channel channel = lab.channel();
-        Refusal.of(() -> channel.exchangeDeclare("amq.mine", "direct"))
-                .shouldBe(Refusal.channel(403,
+        AmqpCloseReason.of(() -> channel.exchangeDeclare("amq.mine", "direct"))
+                .shouldBe(AmqpCloseReason.channel(403,
                         "ACCESS_REFUSED - exchange name 'amq.mine' contains reserved prefix 'amq.*'", "40.10"));
         Channel other = lab.channel();
-        Refusal.of(() -> other.exchangeDelete("amq.direct"))
-                .shouldBe(Refusal.channel(403,
+        AmqpCloseReason.of(() -> other.exchangeDelete("amq.direct"))
+                .shouldBe(AmqpCloseReason.channel(403,
                         "ACCESS_REFUSED - deletion of system exchange 'amq.direct' in vhost '/' not allowed",
                         "40.20"));
     }
@@ -200,28 +200,28 @@ class ExchangesTest {
     @Test
     @Spec({"0-9-1 exchange.declare default exchange", "0-9-1 exchange.delete default exchange",
         "0-9-1 queue.bind default exchange", "0-9-1 queue.unbind default exchange"})
-    void shouldRejectChangesToTheDefaultExchange(Lab lab) throws Exception {
+    void shouldRejectChangesToTheDefaultExchange(InteropFixture lab) throws Exception {
         String refusal = "ACCESS_REFUSED - operation not permitted on the default exchange";
         Channel declaring = lab.channel();
-        Refusal.of(() -> declaring.exchangeDeclare("", "direct", true))
-                .shouldBe(Refusal.channel(403, refusal, "40.10"));
+        AmqpCloseReason.of(() -> declaring.exchangeDeclare("", "direct", true))
+                .shouldBe(AmqpCloseReason.channel(403, refusal, "40.10"));
         Channel deleting = lab.channel();
-        Refusal.of(() -> deleting.exchangeDelete("")).shouldBe(Refusal.channel(403, refusal, "40.20"));
+        AmqpCloseReason.of(() -> deleting.exchangeDelete("")).shouldBe(AmqpCloseReason.channel(403, refusal, "40.20"));
         String queue = lab.queue();
         Channel binding = lab.channel();
-        Refusal.of(() -> binding.queueBind(queue, "", "key")).shouldBe(Refusal.channel(403, refusal, "50.20"));
+        AmqpCloseReason.of(() -> binding.queueBind(queue, "", "key")).shouldBe(AmqpCloseReason.channel(403, refusal, "50.20"));
         Channel unbinding = lab.channel();
-        Refusal.of(() -> unbinding.queueUnbind(queue, "", queue)).shouldBe(Refusal.channel(403, refusal, "50.50"));
+        AmqpCloseReason.of(() -> unbinding.queueUnbind(queue, "", queue)).shouldBe(AmqpCloseReason.channel(403, refusal, "50.50"));
     }
 
     @Test
     @Spec("0-9-1 exchange.delete if-unused")
-    void shouldHonourIfUnused(Lab lab) throws Exception {
+    void shouldHonourIfUnused(InteropFixture lab) throws Exception {
         String used = lab.exchange(BuiltinExchangeType.DIRECT);
         lab.boundQueue(used, "key");
         Channel channel = lab.channel();
-        Refusal.of(() -> channel.exchangeDelete(used, true))
-                .shouldBe(Refusal.channel(406, "PRECONDITION_FAILED - exchange '" + used + "' in vhost '/' in use",
+        AmqpCloseReason.of(() -> channel.exchangeDelete(used, true))
+                .shouldBe(AmqpCloseReason.channel(406, "PRECONDITION_FAILED - exchange '" + used + "' in vhost '/' in use",
                         "40.20"));
         lab.channel().exchangeDelete(used, false);
         assertThat(lab.exchangeExists(used)).isFalse();
@@ -232,9 +232,9 @@ class ExchangesTest {
 
     @Test
     @Spec("RabbitMQ auto-delete exchanges")
-    void shouldDeleteAnAutoDeleteExchangeWithItsLastBinding(Lab lab) throws Exception {
+    void shouldDeleteAnAutoDeleteExchangeWithItsLastBinding(InteropFixture lab) throws Exception {
         Channel channel = lab.channel();
-        String exchange = lab.forgetExchange(lab.name("fleeting"));
+        String exchange = lab.deleteExchangeAfterTest(lab.name("fleeting"));
         channel.exchangeDeclare(exchange, "fanout", false, true, null);
         assertThat(lab.exchangeExists(exchange)).as("lives until it was bound").isTrue();
         String one = lab.boundQueue(exchange, "");
@@ -247,17 +247,17 @@ class ExchangesTest {
 
     @Test
     @Spec("RabbitMQ internal exchanges")
-    void shouldRefusePublishesToAnInternalExchangeButRouteThroughIt(Lab lab) throws Exception {
+    void shouldRefusePublishesToAnInternalExchangeButRouteThroughIt(InteropFixture lab) throws Exception {
         Channel channel = lab.channel();
-        String internal = lab.forgetExchange(lab.name("internal"));
+        String internal = lab.deleteExchangeAfterTest(lab.name("internal"));
         channel.exchangeDeclare(internal, "fanout", false, false, true, null);
         String queue = lab.boundQueue(internal, "");
         String outer = lab.exchange(BuiltinExchangeType.FANOUT);
         channel.exchangeBind(internal, outer, "");
         lab.publish(outer, "", "through");
         assertThat(lab.drain(queue)).containsExactly("through");
-        Refusal.of(channel, () -> channel.basicPublish(internal, "", null, Lab.bytes("straight")))
-                .shouldBe(Refusal.channel(403,
+        AmqpCloseReason.of(channel, () -> channel.basicPublish(internal, "", null, InteropFixture.bytes("straight")))
+                .shouldBe(AmqpCloseReason.channel(403,
                         "ACCESS_REFUSED - cannot publish to internal exchange '" + internal + "' in vhost '/'",
                         "60.40"));
         assertThat(lab.depth(queue)).isZero();
@@ -265,27 +265,27 @@ class ExchangesTest {
 
     @Test
     @Spec("0-9-1 basic.publish unknown exchange")
-    void shouldRefusePublishesToAnUnknownExchange(Lab lab) throws Exception {
+    void shouldRefusePublishesToAnUnknownExchange(InteropFixture lab) throws Exception {
         Channel channel = lab.channel();
-        Refusal.of(channel, () -> channel.basicPublish("nowhere", "key", null, Lab.bytes("m")))
-                .shouldBe(Refusal.channel(404, "NOT_FOUND - no exchange 'nowhere' in vhost '/'", "60.40"));
+        AmqpCloseReason.of(channel, () -> channel.basicPublish("nowhere", "key", null, InteropFixture.bytes("m")))
+                .shouldBe(AmqpCloseReason.channel(404, "NOT_FOUND - no exchange 'nowhere' in vhost '/'", "60.40"));
     }
 
     @Test
     @Spec("0-9-1 queue.bind not found")
-    void shouldRejectBindingsToMissingResources(Lab lab) throws Exception {
+    void shouldRejectBindingsToMissingResources(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         Channel toExchange = lab.channel();
-        Refusal.of(() -> toExchange.queueBind(queue, "nowhere", "key"))
-                .shouldBe(Refusal.channel(404, "NOT_FOUND - no exchange 'nowhere' in vhost '/'", "50.20"));
+        AmqpCloseReason.of(() -> toExchange.queueBind(queue, "nowhere", "key"))
+                .shouldBe(AmqpCloseReason.channel(404, "NOT_FOUND - no exchange 'nowhere' in vhost '/'", "50.20"));
         Channel ofQueue = lab.channel();
-        Refusal.of(() -> ofQueue.queueBind("nothing", "amq.direct", "key"))
-                .shouldBe(Refusal.channel(404, "NOT_FOUND - no queue 'nothing' in vhost '/'", "50.20"));
+        AmqpCloseReason.of(() -> ofQueue.queueBind("nothing", "amq.direct", "key"))
+                .shouldBe(AmqpCloseReason.channel(404, "NOT_FOUND - no queue 'nothing' in vhost '/'", "50.20"));
     }
 
     @Test
     @Spec("RabbitMQ exchange.bind")
-    void shouldRouteOnceThroughExchangeCycles(Lab lab) throws Exception {
+    void shouldRouteOnceThroughExchangeCycles(InteropFixture lab) throws Exception {
         String source = lab.exchange(BuiltinExchangeType.TOPIC);
         String middle = lab.exchange(BuiltinExchangeType.DIRECT);
         String last = lab.exchange(BuiltinExchangeType.FANOUT);
@@ -308,18 +308,18 @@ class ExchangesTest {
 
     @Test
     @Spec("RabbitMQ exchange.bind not found")
-    void shouldRejectBindingsToMissingExchanges(Lab lab) throws Exception {
+    void shouldRejectBindingsToMissingExchanges(InteropFixture lab) throws Exception {
         Channel channel = lab.channel();
-        Refusal.of(() -> channel.exchangeBind("nothing", "amq.direct", "key"))
-                .shouldBe(Refusal.channel(404, "NOT_FOUND - no exchange 'nothing' in vhost '/'", "40.30"));
+        AmqpCloseReason.of(() -> channel.exchangeBind("nothing", "amq.direct", "key"))
+                .shouldBe(AmqpCloseReason.channel(404, "NOT_FOUND - no exchange 'nothing' in vhost '/'", "40.30"));
         Channel other = lab.channel();
-        Refusal.of(() -> other.exchangeBind("amq.direct", "nothing", "key"))
-                .shouldBe(Refusal.channel(404, "NOT_FOUND - no exchange 'nothing' in vhost '/'", "40.30"));
+        AmqpCloseReason.of(() -> other.exchangeBind("amq.direct", "nothing", "key"))
+                .shouldBe(AmqpCloseReason.channel(404, "NOT_FOUND - no exchange 'nothing' in vhost '/'", "40.30"));
     }
 
     @Test
     @Spec("RabbitMQ alternate-exchange")
-    void shouldHandUnroutableMessagesToTheAlternateExchange(Lab lab) throws Exception {
+    void shouldHandUnroutableMessagesToTheAlternateExchange(InteropFixture lab) throws Exception {
         String last = lab.exchange(BuiltinExchangeType.FANOUT);
         String lost = lab.boundQueue(last, "");
         String second = lab.exchange("direct", Map.of("alternate-exchange", last));
@@ -334,18 +334,18 @@ class ExchangesTest {
         channel.addReturnListener(returned -> {
             throw new AssertionError("returned, though the alternate exchange has routed it");
         });
-        channel.basicPublish(first, "unknown", true, null, Lab.bytes("3"));
+        channel.basicPublish(first, "unknown", true, null, InteropFixture.bytes("3"));
         channel.waitForConfirmsOrDie(5_000);
         assertThat(lab.drain(lost)).containsExactly("3");
     }
 
     @Test
     @Spec("RabbitMQ alternate-exchange")
-    void shouldDropIfTheAlternateExchangeIsMissingOrCyclic(Lab lab) throws Exception {
+    void shouldDropIfTheAlternateExchangeIsMissingOrCyclic(InteropFixture lab) throws Exception {
         String missing = lab.exchange("direct", Map.of("alternate-exchange", "nowhere"));
         String other = lab.name("circle");
         String circle = lab.exchange("direct", Map.of("alternate-exchange", other));
-        lab.channel().exchangeDeclare(lab.forgetExchange(other), "direct", false, false,
+        lab.channel().exchangeDeclare(lab.deleteExchangeAfterTest(other), "direct", false, false,
                 Map.of("alternate-exchange", circle));
         assertThatCode(() -> {
             lab.publish(missing, "k", "1");
@@ -355,15 +355,15 @@ class ExchangesTest {
 
     @Test
     @Spec("0-9-1 exchange.declare no-wait")
-    void shouldSupportNoWait(Lab lab) throws Exception {
+    void shouldSupportNoWait(InteropFixture lab) throws Exception {
         Channel channel = lab.channel();
-        String exchange = lab.forgetExchange(lab.name("hasty"));
-        String queue = lab.forget(lab.name("hasty"));
+        String exchange = lab.deleteExchangeAfterTest(lab.name("hasty"));
+        String queue = lab.deleteAfterTest(lab.name("hasty"));
         channel.exchangeDeclareNoWait(exchange, "direct", false, false, false, null);
         channel.queueDeclareNoWait(queue, true, false, false, null);
         channel.queueBindNoWait(queue, exchange, "k", null);
-        channel.basicPublish(exchange, "k", null, Lab.bytes("1"));
-        assertThat(Lab.text(channel.basicGet(queue, true))).isEqualTo("1");
+        channel.basicPublish(exchange, "k", null, InteropFixture.bytes("1"));
+        assertThat(InteropFixture.text(channel.basicGet(queue, true))).isEqualTo("1");
         channel.queueDeleteNoWait(queue, false, false);
         channel.exchangeDeleteNoWait(exchange, false);
         channel.exchangeDeclarePassive("amq.direct");

@@ -1,7 +1,7 @@
 package io.sluicemq.interop.rabbitmq;
 
-import static io.sluicemq.interop.lab.Lab.bytes;
-import static io.sluicemq.interop.lab.Lab.table;
+import static io.sluicemq.interop.lab.InteropFixture.bytes;
+import static io.sluicemq.interop.lab.InteropFixture.table;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -9,11 +9,11 @@ import com.rabbitmq.client.AMQP.BasicProperties;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.GetResponse;
-import io.sluicemq.interop.lab.BeyondRabbitMq;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
-import io.sluicemq.interop.lab.Mailbox;
-import io.sluicemq.interop.lab.Refusal;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.DeliveryRecorder;
+import io.sluicemq.interop.lab.AmqpCloseReason;
 import io.sluicemq.interop.lab.Spec;
 import java.time.Duration;
 import java.util.List;
@@ -24,7 +24,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Message time-to-live. */
-@ExtendWith(LabExtension.class)
+@ExtendWith(InteropExtension.class)
 class ExpiryTest {
 
     private static BasicProperties expiration(String millis) {
@@ -32,7 +32,7 @@ class ExpiryTest {
     }
 
     /** Declares a queue that dead-letters to another, so that expiry can be observed. */
-    private static String withDeadLettersTo(Lab lab, String dead, Map<String, Object> more) throws Exception {
+    private static String withDeadLettersTo(InteropFixture lab, String dead, Map<String, Object> more) throws Exception {
         Map<String, Object> arguments = table("x-dead-letter-exchange", "", "x-dead-letter-routing-key", dead);
         arguments.putAll(more);
         return lab.queue(arguments);
@@ -40,10 +40,10 @@ class ExpiryTest {
 
     @Test
     @Spec("RabbitMQ x-message-ttl")
-    void shouldExpireMessagesByTheQueuesTimeToLive(Lab lab) throws Exception {
+    void shouldExpireMessagesByTheQueuesTimeToLive(InteropFixture lab) throws Exception {
         String dead = lab.queue();
         String queue = withDeadLettersTo(lab, dead, table("x-message-ttl", 100));
-        Mailbox mailbox = lab.consume(dead);
+        DeliveryRecorder mailbox = lab.consume(dead);
         lab.send(queue, "1", "2", "3");
         assertThat(mailbox.bodies(3)).containsExactly("1", "2", "3");
         assertThat(lab.depth(queue)).isZero();
@@ -51,14 +51,14 @@ class ExpiryTest {
 
     @Test
     @Spec("RabbitMQ expiration")
-    void shouldExpireAMessageByItsOwnTimeToLive(Lab lab) throws Exception {
+    void shouldExpireAMessageByItsOwnTimeToLive(InteropFixture lab) throws Exception {
         String dead = lab.queue();
         String queue = withDeadLettersTo(lab, dead, Map.of());
-        Mailbox mailbox = lab.consume(dead);
+        DeliveryRecorder mailbox = lab.consume(dead);
         lab.send(queue, expiration("100"), "short");
         lab.send(queue, expiration("60000"), "long");
         Delivery expired = mailbox.next();
-        assertThat(Mailbox.text(expired)).isEqualTo("short");
+        assertThat(DeliveryRecorder.text(expired)).isEqualTo("short");
         assertThat(expired.getProperties().getExpiration()).as("or it would expire again").isNull();
         List<GetResponse> left = lab.take(queue);
         assertThat(left).hasSize(1);
@@ -67,11 +67,11 @@ class ExpiryTest {
 
     @Test
     @Spec("RabbitMQ expiration")
-    void shouldUseTheShorterOfBothTimesToLive(Lab lab) throws Exception {
+    void shouldUseTheShorterOfBothTimesToLive(InteropFixture lab) throws Exception {
         String dead = lab.queue();
         String shortQueue = withDeadLettersTo(lab, dead, table("x-message-ttl", 50));
         String longQueue = withDeadLettersTo(lab, dead, table("x-message-ttl", 60_000));
-        Mailbox mailbox = lab.consume(dead);
+        DeliveryRecorder mailbox = lab.consume(dead);
         lab.send(shortQueue, expiration("60000"), "by the queue");
         assertThat(mailbox.nextBody()).isEqualTo("by the queue");
         lab.send(longQueue, expiration("50"), "by itself");
@@ -80,11 +80,11 @@ class ExpiryTest {
 
     @Test
     @Spec("RabbitMQ expiration")
-    @BeyondRabbitMq("expires messages at the head only")
-    void shouldExpireMessagesBehindUnexpiredOnes(Lab lab) throws Exception {
+    @DisabledOnRabbitMq("expires messages at the head only")
+    void shouldExpireMessagesBehindUnexpiredOnes(InteropFixture lab) throws Exception {
         String dead = lab.queue();
         String queue = withDeadLettersTo(lab, dead, Map.of());
-        Mailbox mailbox = lab.consume(dead);
+        DeliveryRecorder mailbox = lab.consume(dead);
         lab.send(queue, "for ever");
         lab.send(queue, expiration("60000"), "long");
         lab.send(queue, expiration("200"), "second");
@@ -95,8 +95,8 @@ class ExpiryTest {
 
     @Test
     @Spec("RabbitMQ expiration")
-    @BeyondRabbitMq("expires messages at the head only")
-    void shouldNotKeepDeadMessagesBehindAnUnsettledHead(Lab lab) throws Exception {
+    @DisabledOnRabbitMq("expires messages at the head only")
+    void shouldNotKeepDeadMessagesBehindAnUnsettledHead(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         lab.send(queue, "held");
         lab.send(queue, "waits");
@@ -110,9 +110,9 @@ class ExpiryTest {
 
     @Test
     @Spec("RabbitMQ expiration")
-    void shouldDeliverWithZeroTtlToAWaitingConsumer(Lab lab) throws Exception {
+    void shouldDeliverWithZeroTtlToAWaitingConsumer(InteropFixture lab) throws Exception {
         String queue = lab.queue(table("x-message-ttl", 0));
-        Mailbox mailbox = lab.consume(queue);
+        DeliveryRecorder mailbox = lab.consume(queue);
         lab.send(queue, "now or never");
         assertThat(mailbox.nextBody()).isEqualTo("now or never");
         String other = lab.queue();
@@ -123,16 +123,16 @@ class ExpiryTest {
 
     @Test
     @Spec("RabbitMQ expiration")
-    void shouldExpireARequeuedMessage(Lab lab) throws Exception {
+    void shouldExpireARequeuedMessage(InteropFixture lab) throws Exception {
         String dead = lab.queue();
         String queue = withDeadLettersTo(lab, dead, Map.of());
         lab.send(queue, expiration("150"), "m");
         Channel channel = lab.channel();
         GetResponse held = channel.basicGet(queue, false);
-        assertThat(Lab.text(held)).isEqualTo("m");
+        assertThat(InteropFixture.text(held)).isEqualTo("m");
         // an unacknowledged message does not expire; a second message shows when the TTL has passed
         lab.send(queue, expiration("150"), "clock");
-        Mailbox mailbox = lab.consume(dead);
+        DeliveryRecorder mailbox = lab.consume(dead);
         assertThat(mailbox.nextBody()).isEqualTo("clock");
         channel.basicReject(held.getEnvelope().getDeliveryTag(), true);
         assertThat(mailbox.nextBody()).isEqualTo("m");
@@ -140,15 +140,15 @@ class ExpiryTest {
 
     @Test
     @Spec("RabbitMQ expiration")
-    void shouldNotExpireAnUnackedMessage(Lab lab) throws Exception {
+    void shouldNotExpireAnUnackedMessage(InteropFixture lab) throws Exception {
         String dead = lab.queue();
         String queue = withDeadLettersTo(lab, dead, table("x-message-ttl", 50));
         Channel channel = lab.channel();
-        Mailbox holding = Lab.consume(channel, queue, false);
+        DeliveryRecorder holding = InteropFixture.consume(channel, queue, false);
         lab.send(queue, "held");
         Delivery held = holding.next();
         String clock = withDeadLettersTo(lab, dead, table("x-message-ttl", 150));
-        Mailbox mailbox = lab.consume(dead);
+        DeliveryRecorder mailbox = lab.consume(dead);
         lab.send(clock, "clock");
         assertThat(mailbox.nextBody()).isEqualTo("clock");
         channel.basicAck(held.getEnvelope().getDeliveryTag(), false);
@@ -158,12 +158,12 @@ class ExpiryTest {
     @ParameterizedTest
     @ValueSource(strings = {"-1", "soon", "1.5", "", " 5", "99999999999999999999"})
     @Spec("RabbitMQ expiration errors")
-    void shouldRejectInvalidExpirations(String expiration, Lab lab) throws Exception {
+    void shouldRejectInvalidExpirations(String expiration, InteropFixture lab) throws Exception {
         String queue = lab.queue();
         Channel channel = lab.channel();
-        Refusal.of(channel, () -> channel.basicPublish("", queue, expiration(expiration), bytes("m")))
+        AmqpCloseReason.of(channel, () -> channel.basicPublish("", queue, expiration(expiration), bytes("m")))
                 .shouldBe(
-                        Refusal.channel(406, "PRECONDITION_FAILED - invalid expiration '" + expiration + "'", "60.40"));
+                        AmqpCloseReason.channel(406, "PRECONDITION_FAILED - invalid expiration '" + expiration + "'", "60.40"));
         assertThat(lab.depth(queue)).isZero();
     }
 }

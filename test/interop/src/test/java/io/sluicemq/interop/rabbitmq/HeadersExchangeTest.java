@@ -1,16 +1,16 @@
 package io.sluicemq.interop.rabbitmq;
 
-import static io.sluicemq.interop.lab.Lab.table;
+import static io.sluicemq.interop.lab.InteropFixture.table;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.params.provider.Arguments.arguments;
 
 import com.rabbitmq.client.AMQP.BasicProperties;
 import com.rabbitmq.client.BuiltinExchangeType;
 import com.rabbitmq.client.Channel;
-import io.sluicemq.interop.lab.BeyondRabbitMq;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
-import io.sluicemq.interop.lab.Refusal;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.AmqpCloseReason;
 import io.sluicemq.interop.lab.Spec;
 import java.util.Date;
 import java.util.List;
@@ -23,7 +23,7 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Routing by headers. */
-@ExtendWith(LabExtension.class)
+@ExtendWith(InteropExtension.class)
 @Spec("0-9-1 §3.1.3.4")
 class HeadersExchangeTest {
 
@@ -63,7 +63,7 @@ class HeadersExchangeTest {
 
     @ParameterizedTest
     @MethodSource("cases")
-    void shouldMatch(Map<String, Object> binding, Map<String, Object> headers, boolean matches, Lab lab)
+    void shouldMatch(Map<String, Object> binding, Map<String, Object> headers, boolean matches, InteropFixture lab)
             throws Exception {
         String exchange = lab.exchange(BuiltinExchangeType.HEADERS);
         String queue = lab.queue();
@@ -73,7 +73,7 @@ class HeadersExchangeTest {
     }
 
     @Test
-    void shouldMatchAMessageWithoutHeaders(Lab lab) throws Exception {
+    void shouldMatchAMessageWithoutHeaders(InteropFixture lab) throws Exception {
         String exchange = lab.exchange(BuiltinExchangeType.HEADERS);
         String none = lab.queue();
         lab.bind(none, exchange, "", table("x-match", "all"));
@@ -85,8 +85,8 @@ class HeadersExchangeTest {
     }
 
     @Test
-    @BeyondRabbitMq("tells integers of different width apart, which no publisher chooses knowingly")
-    void shouldCompareIntegersByValue(Lab lab) throws Exception {
+    @DisabledOnRabbitMq("tells integers of different width apart, which no publisher chooses knowingly")
+    void shouldCompareIntegersByValue(InteropFixture lab) throws Exception {
         String exchange = lab.exchange(BuiltinExchangeType.HEADERS);
         String queue = lab.queue();
         lab.bind(queue, exchange, "", table("x-match", "all", "a", 1));
@@ -97,7 +97,7 @@ class HeadersExchangeTest {
     }
 
     @Test
-    void shouldDistinguishBindingsByArguments(Lab lab) throws Exception {
+    void shouldDistinguishBindingsByArguments(InteropFixture lab) throws Exception {
         String exchange = lab.exchange(BuiltinExchangeType.HEADERS);
         String queue = lab.queue();
         lab.bind(queue, exchange, "", table("x-match", "all", "a", 1));
@@ -110,11 +110,11 @@ class HeadersExchangeTest {
     }
 
     @Test
-    void shouldRefuseAnUnknownMatch(Lab lab) throws Exception {
+    void shouldRefuseAnUnknownMatch(InteropFixture lab) throws Exception {
         String exchange = lab.exchange(BuiltinExchangeType.HEADERS);
         String queue = lab.queue();
         Channel channel = lab.channel();
-        Refusal refusal = Refusal.of(() -> channel.queueBind(queue, exchange, "", table("x-match", "most")));
+        AmqpCloseReason refusal = AmqpCloseReason.of(() -> channel.queueBind(queue, exchange, "", table("x-match", "most")));
         assertThat(refusal.connection()).isFalse();
         assertThat(refusal.code()).isEqualTo(406);
         assertThat(refusal.text()).startsWith("PRECONDITION_FAILED - ").contains("x-match", "most", "any-with-x");

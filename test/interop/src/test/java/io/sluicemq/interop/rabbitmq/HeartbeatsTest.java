@@ -7,25 +7,25 @@ import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.impl.Frame;
-import io.sluicemq.campaign.RawAmqp;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
+import io.sluicemq.campaign.RawAmqp091Client;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.Spec;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Heartbeats at the minimum interval of one second. */
-@ExtendWith(LabExtension.class)
+@ExtendWith(InteropExtension.class)
 class HeartbeatsTest {
 
     @Test
     @Spec("0-9-1 §4.2.7")
-    void shouldSendHeartbeatsAndAcceptThem(Lab lab) throws Exception {
-        try (RawAmqp raw = lab.dial()) {
+    void shouldSendHeartbeatsAndAcceptThem(InteropFixture lab) throws Exception {
+        try (RawAmqp091Client raw = lab.dial()) {
             raw.authenticate(lab.broker());
             raw.tuneAndOpen(lab.broker(), 10, 4096, 1);
-            Frame heartbeat = RawAmqp.frame(AMQP.FRAME_HEARTBEAT, 0);
+            Frame heartbeat = RawAmqp091Client.frame(AMQP.FRAME_HEARTBEAT, 0);
             for (int i = 0; i < 3; i++) {
                 raw.send(heartbeat);
                 Frame frame = raw.read();
@@ -38,8 +38,8 @@ class HeartbeatsTest {
 
     @Test
     @Spec("0-9-1 §4.2.7")
-    void shouldCloseAConnectionThatSendsNoHeartbeat(Lab lab) throws Exception {
-        try (RawAmqp raw = lab.dial()) {
+    void shouldCloseAConnectionThatSendsNoHeartbeat(InteropFixture lab) throws Exception {
+        try (RawAmqp091Client raw = lab.dial()) {
             raw.authenticate(lab.broker());
             raw.tuneAndOpen(lab.broker(), 10, 4096, 1);
             long silentSince = System.nanoTime();
@@ -54,7 +54,7 @@ class HeartbeatsTest {
 
     @Test
     @Spec("0-9-1 §4.2.7")
-    void shouldKeepAnIdleConnectionOfTheClientAlive(Lab lab) throws Exception {
+    void shouldKeepAnIdleConnectionOfTheClientAlive(InteropFixture lab) throws Exception {
         Connection connection = lab.connect(factory -> factory.setRequestedHeartbeat(1));
         Channel channel = connection.createChannel();
         await().during(Duration.ofMillis(2_600)).atMost(Duration.ofSeconds(4)).until(connection::isOpen);
@@ -63,8 +63,8 @@ class HeartbeatsTest {
 
     @Test
     @Spec("0-9-1 §4.2.7")
-    void shouldSendHeartbeatsUnderHeavyInput(Lab lab) throws Exception {
-        try (RawAmqp raw = lab.dial()) {
+    void shouldSendHeartbeatsUnderHeavyInput(InteropFixture lab) throws Exception {
+        try (RawAmqp091Client raw = lab.dial()) {
             raw.authenticate(lab.broker());
             raw.tuneAndOpen(lab.broker(), 10, 131_072, 1);
             raw.openChannel(1);

@@ -1,6 +1,6 @@
 package io.sluicemq.interop.rabbitmq;
 
-import static io.sluicemq.interop.lab.Lab.bytes;
+import static io.sluicemq.interop.lab.InteropFixture.bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -10,12 +10,12 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.campaign.EmbeddedBroker;
-import io.sluicemq.campaign.RawAmqp;
-import io.sluicemq.interop.lab.Confirms;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.Refusal;
+import io.sluicemq.campaign.RawAmqp091Client;
+import io.sluicemq.interop.lab.ConfirmRecorder;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.AmqpCloseReason;
 import io.sluicemq.interop.lab.Spec;
-import io.sluicemq.server.config.LimitsSection;
+import io.sluicemq.server.config.LimitConfigKeys;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Set;
@@ -33,15 +33,15 @@ class LimitsTest {
     @Spec({"RabbitMQ connection.blocked", "RabbitMQ connection.unblocked"})
     void shouldSendBlockedAndUnblocked() throws Exception {
         try (EmbeddedBroker broker = EmbeddedBroker
-                .start(builder -> builder.limit(LimitsSection.MESSAGE_MEMORY, 1L << 20))) {
-            Lab lab = Lab.at(broker);
+                .start(builder -> builder.limit(LimitConfigKeys.MESSAGE_MEMORY, 1L << 20))) {
+            InteropFixture lab = InteropFixture.at(broker);
             String queue = lab.queue();
             Connection publishing = lab.connect();
             CompletableFuture<String> blocked = new CompletableFuture<>();
             CompletableFuture<Void> unblocked = new CompletableFuture<>();
             publishing.addBlockedListener(blocked::complete, () -> unblocked.complete(null));
             Channel channel = publishing.createChannel();
-            Confirms confirms = Confirms.on(channel);
+            ConfirmRecorder confirms = ConfirmRecorder.on(channel);
             // Unacknowledged messages cannot be paged out.
             Channel holding = lab.connect().createChannel();
             holding.basicConsume(queue, false, (tag, delivery) -> {}, tag -> {});
@@ -55,7 +55,7 @@ class LimitsTest {
             holding.close();
             unblocked.get(10, TimeUnit.SECONDS);
             assertThat(confirms.acked(40)).hasSize(40);
-            lab.leave();
+            lab.cleanUp();
         }
     }
 
@@ -63,19 +63,19 @@ class LimitsTest {
     @Spec("0-9-1 connection.start")
     void shouldTimeOutTheHandshake() throws Exception {
         try (EmbeddedBroker broker = EmbeddedBroker.start(
-                builder -> builder.limit(LimitsSection.HANDSHAKE_TIME_LIMIT, Duration.ofMillis(300)))) {
-            Lab lab = Lab.at(broker);
-            RawAmqp silent = lab.dial();
-            RawAmqp slow = lab.dial();
+                builder -> builder.limit(LimitConfigKeys.HANDSHAKE_TIMEOUT, Duration.ofMillis(300)))) {
+            InteropFixture lab = InteropFixture.at(broker);
+            RawAmqp091Client silent = lab.dial();
+            RawAmqp091Client slow = lab.dial();
             slow.send(new byte[] {'A', 'M'});
-            RawAmqp stopped = lab.dial();
+            RawAmqp091Client stopped = lab.dial();
             stopped.authenticate(broker);
-            RawAmqp inTime = lab.raw();
+            RawAmqp091Client inTime = lab.raw();
             assertThat(silent.readToEnd()).isEmpty();
             slow.readToEnd();
             stopped.readToEnd();
             inTime.openChannel(1);
-            lab.leave();
+            lab.cleanUp();
         }
     }
 
@@ -83,14 +83,14 @@ class LimitsTest {
     @Spec("0-9-1 connection.start")
     void shouldEnforceConnectionLimits() throws Exception {
         try (EmbeddedBroker broker = EmbeddedBroker
-                .start(builder -> builder.limit(LimitsSection.MAX_UNAUTHENTICATED_CONNECTIONS, 3))) {
-            Lab lab = Lab.at(broker);
-            RawAmqp[] waiting = {lab.dial(), lab.dial(), lab.dial()};
-            for (RawAmqp peer : waiting) {
-                peer.send(RawAmqp.HEADER);
+                .start(builder -> builder.limit(LimitConfigKeys.MAX_UNAUTHENTICATED_CONNECTIONS, 3))) {
+            InteropFixture lab = InteropFixture.at(broker);
+            RawAmqp091Client[] waiting = {lab.dial(), lab.dial(), lab.dial()};
+            for (RawAmqp091Client peer : waiting) {
+                peer.send(RawAmqp091Client.HEADER);
                 peer.expect(0, AMQP.Connection.Start.class);
             }
-            RawAmqp oneTooMany = lab.dial();
+            RawAmqp091Client oneTooMany = lab.dial();
             assertThat(oneTooMany.readToEnd()).isEmpty();
             waiting[0].close();
             await().atMost(Duration.ofSeconds(5)).until(() -> {
@@ -100,7 +100,7 @@ class LimitsTest {
                     return false;
                 }
             });
-            lab.leave();
+            lab.cleanUp();
         }
     }
 
@@ -108,16 +108,16 @@ class LimitsTest {
     @Spec("0-9-1 basic.publish")
     void shouldRefuseMessagesAboveTheLargestSize() throws Exception {
         try (EmbeddedBroker broker = EmbeddedBroker
-                .start(builder -> builder.limit(LimitsSection.MAX_MESSAGE_SIZE, 10_000L))) {
-            Lab lab = Lab.at(broker);
+                .start(builder -> builder.limit(LimitConfigKeys.MAX_MESSAGE_SIZE, 10_000L))) {
+            InteropFixture lab = InteropFixture.at(broker);
             String queue = lab.queue();
             Channel channel = lab.channel();
             channel.basicPublish("", queue, null, new byte[10_000]);
-            Refusal.of(channel, () -> channel.basicPublish("", queue, null, new byte[10_001]))
+            AmqpCloseReason.of(channel, () -> channel.basicPublish("", queue, null, new byte[10_001]))
                     .shouldBe(
-                            Refusal.channel(406, "PRECONDITION_FAILED - message size 10001 is larger than ", "60.40"));
+                            AmqpCloseReason.channel(406, "PRECONDITION_FAILED - message size 10001 is larger than ", "60.40"));
             assertThat(lab.depth(queue)).isEqualTo(1);
-            lab.leave();
+            lab.cleanUp();
         }
     }
 
@@ -126,7 +126,7 @@ class LimitsTest {
     void shouldIsolateVirtualHostsAndUsers() throws Exception {
         try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.virtualHosts("/", "one", "two")
                 .user("guest", "guest").user("ann", "secret", Set.of("one")))) {
-            Lab lab = Lab.at(broker);
+            InteropFixture lab = InteropFixture.at(broker);
             Connection ann = lab.connect(factory -> {
                 factory.setUsername("ann");
                 factory.setPassword("secret");
@@ -138,8 +138,8 @@ class LimitsTest {
             Channel two = lab.connect(factory -> factory.setVirtualHost("two")).createChannel();
             two.queueDeclare("same name", false, true, false, null);
             assertThat(two.basicGet("same name", true)).isNull();
-            assertThat(Lab.text(one.basicGet("same name", true))).isEqualTo("in one");
-            Refusal refusal = lab.refusedConnection(factory -> {
+            assertThat(InteropFixture.text(one.basicGet("same name", true))).isEqualTo("in one");
+            AmqpCloseReason refusal = lab.refusedConnection(factory -> {
                 factory.setUsername("ann");
                 factory.setPassword("secret");
                 factory.setVirtualHost("two");
@@ -147,7 +147,7 @@ class LimitsTest {
             assertThat(refusal.code()).isEqualTo(AMQP.NOT_ALLOWED);
             assertThat(refusal.text()).startsWith("NOT_ALLOWED - ")
                     .contains("access to vhost 'two' refused for user 'ann'");
-            lab.leave();
+            lab.cleanUp();
         }
     }
 
@@ -155,10 +155,10 @@ class LimitsTest {
     @Spec("0-9-1 connection.close")
     void shouldCloseConnectionsOnShutdown() throws Exception {
         EmbeddedBroker broker = EmbeddedBroker.start();
-        Lab lab = Lab.at(broker);
+        InteropFixture lab = InteropFixture.at(broker);
         Connection connection = lab.connect();
         Channel channel = connection.createChannel();
-        Lab.consume(channel, channel.queueDeclare().getQueue(), false);
+        InteropFixture.consume(channel, channel.queueDeclare().getQueue(), false);
         CompletableFuture<ShutdownSignalException> ended = new CompletableFuture<>();
         connection.addShutdownListener(ended::complete);
         broker.close();

@@ -1,14 +1,14 @@
 package io.sluicemq.interop.rabbitmq;
 
-import static io.sluicemq.interop.lab.Lab.table;
+import static io.sluicemq.interop.lab.InteropFixture.table;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.AMQP.BasicProperties;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.GetResponse;
-import io.sluicemq.interop.lab.BeyondRabbitMq;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.Spec;
 import java.util.ArrayList;
 import java.util.List;
@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Priority queues. */
-@ExtendWith(LabExtension.class)
+@ExtendWith(InteropExtension.class)
 @Spec("RabbitMQ x-max-priority")
 class PrioritiesTest {
 
@@ -25,7 +25,7 @@ class PrioritiesTest {
     }
 
     @Test
-    void shouldDeliverByPriorityAndThenByAge(Lab lab) throws Exception {
+    void shouldDeliverByPriorityAndThenByAge(InteropFixture lab) throws Exception {
         String queue = lab.queue(table("x-max-priority", 5));
         for (int i = 0; i < 12; i++) {
             lab.send(queue, priority(i % 4), i % 4 + "-" + i);
@@ -39,17 +39,17 @@ class PrioritiesTest {
     }
 
     @Test
-    void shouldIgnorePriorityOnOtherQueues(Lab lab) throws Exception {
+    void shouldIgnorePriorityOnOtherQueues(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         lab.send(queue, priority(1), "1");
         lab.send(queue, priority(9), "2");
         List<GetResponse> got = lab.take(queue);
-        assertThat(got).extracting(Lab::text).containsExactly("1", "2");
+        assertThat(got).extracting(InteropFixture::text).containsExactly("1", "2");
         assertThat(got.get(1).getProps().getPriority()).isEqualTo(9);
     }
 
     @Test
-    void shouldRequeueAtTheOriginalPosition(Lab lab) throws Exception {
+    void shouldRequeueAtTheOriginalPosition(InteropFixture lab) throws Exception {
         String queue = lab.queue(table("x-max-priority", 2));
         for (String body : List.of("0a", "0b", "1a", "1b", "2a")) {
             lab.send(queue, priority(body.charAt(0) - '0'), body);
@@ -67,8 +67,8 @@ class PrioritiesTest {
     }
 
     @Test
-    @BeyondRabbitMq("drops the most important, and warns of it")
-    void shouldDropTheLowestPriorityOnOverflow(Lab lab) throws Exception {
+    @DisabledOnRabbitMq("drops the most important, and warns of it")
+    void shouldDropTheLowestPriorityOnOverflow(InteropFixture lab) throws Exception {
         String queue = lab.queue(table("x-max-priority", 2, "x-max-length", 2));
         lab.send(queue, priority(2), "2");
         lab.send(queue, priority(0), "0");

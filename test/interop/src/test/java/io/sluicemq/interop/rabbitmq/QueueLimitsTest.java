@@ -1,35 +1,35 @@
 package io.sluicemq.interop.rabbitmq;
 
-import static io.sluicemq.interop.lab.Lab.bytes;
-import static io.sluicemq.interop.lab.Lab.numbers;
-import static io.sluicemq.interop.lab.Lab.table;
+import static io.sluicemq.interop.lab.InteropFixture.bytes;
+import static io.sluicemq.interop.lab.InteropFixture.numbers;
+import static io.sluicemq.interop.lab.InteropFixture.table;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.GetResponse;
-import io.sluicemq.interop.lab.BeyondRabbitMq;
-import io.sluicemq.interop.lab.Confirms;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.ConfirmRecorder;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.Spec;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Queues with a maximum length. */
-@ExtendWith(LabExtension.class)
+@ExtendWith(InteropExtension.class)
 @Spec("RabbitMQ queue length limit")
 class QueueLimitsTest {
 
     @Test
-    void shouldDropFromTheHeadAboveTheMaximumLength(Lab lab) throws Exception {
+    void shouldDropFromTheHeadAboveTheMaximumLength(InteropFixture lab) throws Exception {
         String queue = lab.queue(table("x-max-length", 3));
         lab.sendNumbers(queue, 1, 10);
         assertThat(lab.drain(queue)).containsExactly("8", "9", "10");
     }
 
     @Test
-    void shouldDropFromTheHeadAboveTheMaximumBytes(Lab lab) throws Exception {
+    void shouldDropFromTheHeadAboveTheMaximumBytes(InteropFixture lab) throws Exception {
         String queue = lab.queue(table("x-max-length-bytes", 10, "x-overflow", "drop-head"));
         lab.send(queue, "aaaa", "bbbb", "cc");
         assertThat(lab.depth(queue)).isEqualTo(3);
@@ -40,14 +40,14 @@ class QueueLimitsTest {
     }
 
     @Test
-    void shouldHoldNothingWithLengthZero(Lab lab) throws Exception {
+    void shouldHoldNothingWithLengthZero(InteropFixture lab) throws Exception {
         String queue = lab.queue(table("x-max-length", 0));
         lab.sendNumbers(queue, 1, 3);
         assertThat(lab.depth(queue)).isZero();
     }
 
     @Test
-    void shouldCountReadyMessagesOnly(Lab lab) throws Exception {
+    void shouldCountReadyMessagesOnly(InteropFixture lab) throws Exception {
         String queue = lab.queue(table("x-max-length", 2));
         lab.send(queue, "1", "2");
         Channel channel = lab.channel();
@@ -62,7 +62,7 @@ class QueueLimitsTest {
     }
 
     @Test
-    void shouldDropHeadsToTheDeadLetterExchange(Lab lab) throws Exception {
+    void shouldDropHeadsToTheDeadLetterExchange(InteropFixture lab) throws Exception {
         String dead = lab.queue();
         String queue =
                 lab.queue(table("x-max-length", 2, "x-dead-letter-exchange", "", "x-dead-letter-routing-key", dead));
@@ -73,12 +73,12 @@ class QueueLimitsTest {
 
     @Test
     @Spec("RabbitMQ x-overflow reject-publish")
-    void shouldRejectPublishesAboveTheMaximumLength(Lab lab) throws Exception {
+    void shouldRejectPublishesAboveTheMaximumLength(InteropFixture lab) throws Exception {
         String dead = lab.queue();
         String queue = lab.queue(table("x-max-length", 2, "x-overflow", "reject-publish", "x-dead-letter-exchange", "",
                 "x-dead-letter-routing-key", dead));
         Channel channel = lab.channel();
-        Confirms confirms = Confirms.on(channel);
+        ConfirmRecorder confirms = ConfirmRecorder.on(channel);
         for (String number : numbers(1, 5)) {
             channel.basicPublish("", queue, null, bytes(number));
         }
@@ -92,12 +92,12 @@ class QueueLimitsTest {
 
     @Test
     @Spec("RabbitMQ x-overflow reject-publish")
-    void shouldDropRejectedPublishesSilentlyWithoutConfirms(Lab lab) throws Exception {
+    void shouldDropRejectedPublishesSilentlyWithoutConfirms(InteropFixture lab) throws Exception {
         String queue = lab.queue(table("x-max-length", 1, "x-overflow", "reject-publish"));
         Channel channel = lab.channel();
         channel.basicPublish("", queue, null, bytes("1"));
         channel.basicPublish("", queue, null, bytes("2"));
-        Confirms confirms = Confirms.on(channel);
+        ConfirmRecorder confirms = ConfirmRecorder.on(channel);
         channel.basicPublish("", queue, null, bytes("3"));
         assertThat(confirms.nacked(1)).as("by then the others have come, too").containsExactly(1L);
         assertThat(lab.drain(queue)).containsExactly("1");
@@ -105,14 +105,14 @@ class QueueLimitsTest {
 
     @Test
     @Spec("RabbitMQ x-overflow reject-publish")
-    void shouldNackOneMessageOnceIfAnyOfItsQueuesRejectsIt(Lab lab) throws Exception {
+    void shouldNackOneMessageOnceIfAnyOfItsQueuesRejectsIt(InteropFixture lab) throws Exception {
         String full = lab.queue(table("x-max-length", 0, "x-overflow", "reject-publish"));
         String open = lab.queue();
         String fanout = lab.exchange("fanout", Map.of());
         lab.bind(full, fanout, "");
         lab.bind(open, fanout, "");
         Channel channel = lab.channel();
-        Confirms confirms = Confirms.on(channel);
+        ConfirmRecorder confirms = ConfirmRecorder.on(channel);
         channel.basicPublish(fanout, "", null, bytes("m"));
         assertThat(confirms.nacked(1)).containsExactly(1L);
         assertThat(confirms.ackedCount()).isZero();
@@ -121,13 +121,13 @@ class QueueLimitsTest {
 
     @Test
     @Spec("RabbitMQ x-overflow reject-publish-dlx")
-    void shouldDeadLetterRejectedPublishes(Lab lab) throws Exception {
+    void shouldDeadLetterRejectedPublishes(InteropFixture lab) throws Exception {
         String dead = lab.queue();
         String queue =
                 lab.queue(table("x-max-length", 2, "x-overflow", "reject-publish-dlx", "x-dead-letter-exchange", "",
                         "x-dead-letter-routing-key", dead));
         Channel channel = lab.channel();
-        Confirms confirms = Confirms.on(channel);
+        ConfirmRecorder confirms = ConfirmRecorder.on(channel);
         for (String number : numbers(1, 4)) {
             channel.basicPublish("", queue, null, bytes(number));
         }
@@ -138,12 +138,12 @@ class QueueLimitsTest {
     }
 
     @Test
-    @BeyondRabbitMq("accepts the message that passes the limit in bytes")
+    @DisabledOnRabbitMq("accepts the message that passes the limit in bytes")
     @Spec("RabbitMQ x-overflow reject-publish")
-    void shouldRejectTheMessageThatWouldPassTheMaximumBytes(Lab lab) throws Exception {
+    void shouldRejectTheMessageThatWouldPassTheMaximumBytes(InteropFixture lab) throws Exception {
         String queue = lab.queue(table("x-max-length-bytes", 10, "x-overflow", "reject-publish"));
         Channel channel = lab.channel();
-        Confirms confirms = Confirms.on(channel);
+        ConfirmRecorder confirms = ConfirmRecorder.on(channel);
         channel.basicPublish("", queue, null, bytes("12345678"));
         channel.basicPublish("", queue, null, bytes("123"));
         channel.basicPublish("", queue, null, bytes("12"));

@@ -1,6 +1,6 @@
 package io.sluicemq.interop.rabbitmq;
 
-import static io.sluicemq.interop.lab.Lab.table;
+import static io.sluicemq.interop.lab.InteropFixture.table;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -8,11 +8,11 @@ import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.GetResponse;
-import io.sluicemq.interop.lab.BeyondRabbitMq;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
-import io.sluicemq.interop.lab.Mailbox;
-import io.sluicemq.interop.lab.Refusal;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.DeliveryRecorder;
+import io.sluicemq.interop.lab.AmqpCloseReason;
 import io.sluicemq.interop.lab.Spec;
 import java.time.Duration;
 import java.util.Map;
@@ -23,7 +23,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Declaring, purging and deleting queues, and how long they live. */
-@ExtendWith(LabExtension.class)
+@ExtendWith(InteropExtension.class)
 class QueuesTest {
 
     private static String inequivalent(String queue, String difference) {
@@ -33,9 +33,9 @@ class QueuesTest {
 
     @Test
     @Spec({"0-9-1 queue.declare", "0-9-1 queue.declare passive"})
-    void shouldReturnNameAndCountsInDeclareOk(Lab lab) throws Exception {
+    void shouldReturnNameAndCountsInDeclareOk(InteropFixture lab) throws Exception {
         Channel channel = lab.channel();
-        String queue = lab.forget(lab.name("q"));
+        String queue = lab.deleteAfterTest(lab.name("q"));
         AMQP.Queue.DeclareOk fresh = channel.queueDeclare(queue, false, false, false, null);
         assertThat(fresh.getQueue()).isEqualTo(queue);
         assertThat(fresh.getMessageCount()).isZero();
@@ -44,7 +44,7 @@ class QueuesTest {
         channel.basicGet(queue, false);
         Channel consuming = lab.channel();
         consuming.basicQos(1);
-        Lab.consume(consuming, queue, false).next();
+        InteropFixture.consume(consuming, queue, false).next();
         AMQP.Queue.DeclareOk later = channel.queueDeclarePassive(queue);
         assertThat(later.getMessageCount()).as("ready ones only").isEqualTo(1);
         assertThat(later.getConsumerCount()).isEqualTo(1);
@@ -57,7 +57,7 @@ class QueuesTest {
 
     @Test
     @Spec("0-9-1 queue.declare server-named")
-    void shouldGenerateQueueNames(Lab lab) throws Exception {
+    void shouldGenerateQueueNames(InteropFixture lab) throws Exception {
         Channel channel = lab.channel();
         String one = channel.queueDeclare().getQueue();
         String two = channel.queueDeclare("", false, true, true, null).getQueue();
@@ -65,49 +65,49 @@ class QueuesTest {
         assertThat(channel.queueDeclare("", false, true, true, null).getQueue()).isNotIn(one, two);
         // the empty name now means the last one declared on this channel
         channel.queueBind("", "amq.fanout", "");
-        channel.basicPublish("amq.fanout", "", null, Lab.bytes("m"));
+        channel.basicPublish("amq.fanout", "", null, InteropFixture.bytes("m"));
         GetResponse got = channel.basicGet("", true);
-        assertThat(Lab.text(got)).isEqualTo("m");
+        assertThat(InteropFixture.text(got)).isEqualTo("m");
         assertThat(channel.queuePurge("").getMessageCount()).isZero();
         channel.queueDelete("");
     }
 
     @Test
     @Spec("0-9-1 queue.declare no previous queue")
-    void shouldRefuseTheEmptyNameIfNoQueueWasDeclared(Lab lab) throws Exception {
+    void shouldRefuseTheEmptyNameIfNoQueueWasDeclared(InteropFixture lab) throws Exception {
         Channel channel = lab.channel();
-        Refusal.of(() -> channel.queueBind("", "amq.fanout", ""))
-                .shouldBe(Refusal.channel(404, "NOT_FOUND - no previously declared queue", "50.20"));
+        AmqpCloseReason.of(() -> channel.queueBind("", "amq.fanout", ""))
+                .shouldBe(AmqpCloseReason.channel(404, "NOT_FOUND - no previously declared queue", "50.20"));
         Channel consuming = lab.channel();
-        Refusal.of(() -> consuming.basicConsume("", new Mailbox(consuming)))
-                .shouldBe(Refusal.channel(404, "NOT_FOUND - no previously declared queue", "60.20"));
+        AmqpCloseReason.of(() -> consuming.basicConsume("", new DeliveryRecorder(consuming)))
+                .shouldBe(AmqpCloseReason.channel(404, "NOT_FOUND - no previously declared queue", "60.20"));
     }
 
     @Test
     @Spec("0-9-1 queue.declare reserved names")
-    void shouldRefuseReservedNames(Lab lab) throws Exception {
+    void shouldRefuseReservedNames(InteropFixture lab) throws Exception {
         Channel channel = lab.channel();
-        Refusal.of(() -> channel.queueDeclare("amq.mine", false, true, true, null))
+        AmqpCloseReason.of(() -> channel.queueDeclare("amq.mine", false, true, true, null))
                 .shouldBe(
-                        Refusal.channel(403, "ACCESS_REFUSED - queue name 'amq.mine' contains reserved prefix 'amq.*'",
+                        AmqpCloseReason.channel(403, "ACCESS_REFUSED - queue name 'amq.mine' contains reserved prefix 'amq.*'",
                                 "50.10"));
     }
 
     @Test
     @Spec("0-9-1 queue.declare not found")
-    void shouldRejectMissingQueues(Lab lab) throws Exception {
+    void shouldRejectMissingQueues(InteropFixture lab) throws Exception {
         Channel passive = lab.channel();
-        Refusal.of(() -> passive.queueDeclarePassive("nothing"))
-                .shouldBe(Refusal.channel(404, "NOT_FOUND - no queue 'nothing' in vhost '/'", "50.10"));
+        AmqpCloseReason.of(() -> passive.queueDeclarePassive("nothing"))
+                .shouldBe(AmqpCloseReason.channel(404, "NOT_FOUND - no queue 'nothing' in vhost '/'", "50.10"));
         Channel purging = lab.channel();
-        Refusal.of(() -> purging.queuePurge("nothing"))
-                .shouldBe(Refusal.channel(404, "NOT_FOUND - no queue 'nothing' in vhost '/'", "50.30"));
+        AmqpCloseReason.of(() -> purging.queuePurge("nothing"))
+                .shouldBe(AmqpCloseReason.channel(404, "NOT_FOUND - no queue 'nothing' in vhost '/'", "50.30"));
         Channel getting = lab.channel();
-        Refusal.of(() -> getting.basicGet("nothing", true))
-                .shouldBe(Refusal.channel(404, "NOT_FOUND - no queue 'nothing' in vhost '/'", "60.70"));
+        AmqpCloseReason.of(() -> getting.basicGet("nothing", true))
+                .shouldBe(AmqpCloseReason.channel(404, "NOT_FOUND - no queue 'nothing' in vhost '/'", "60.70"));
         Channel consuming = lab.channel();
-        Refusal.of(() -> consuming.basicConsume("nothing", new Mailbox(consuming)))
-                .shouldBe(Refusal.channel(404, "NOT_FOUND - no queue 'nothing' in vhost '/'", "60.20"));
+        AmqpCloseReason.of(() -> consuming.basicConsume("nothing", new DeliveryRecorder(consuming)))
+                .shouldBe(AmqpCloseReason.channel(404, "NOT_FOUND - no queue 'nothing' in vhost '/'", "60.20"));
         assertThat(lab.channel().queueDelete("nothing").getMessageCount()).as("deleting nothing is done").isZero();
     }
 
@@ -115,63 +115,63 @@ class QueuesTest {
     @CsvSource(quoteCharacter = '"', value = {"false, false, 'durable' $ received 'false' but current is 'true'",
         "true, true, 'auto_delete' $ received 'true' but current is 'false'"})
     @Spec("0-9-1 queue.declare equivalence")
-    void shouldRejectInequivalentRedeclaration(boolean durable, boolean autoDelete, String difference, Lab lab)
+    void shouldRejectInequivalentRedeclaration(boolean durable, boolean autoDelete, String difference, InteropFixture lab)
             throws Exception {
         String queue = lab.queue();
         Channel channel = lab.channel();
-        Refusal.of(() -> channel.queueDeclare(queue, durable, false, autoDelete, null))
-                .shouldBe(Refusal.channel(406, inequivalent(queue, difference), "50.10"));
+        AmqpCloseReason.of(() -> channel.queueDeclare(queue, durable, false, autoDelete, null))
+                .shouldBe(AmqpCloseReason.channel(406, inequivalent(queue, difference), "50.10"));
         assertThat(lab.queueExists(queue)).isTrue();
     }
 
     @Test
     @Spec("0-9-1 queue.declare equivalence of arguments")
-    void shouldRejectInequivalentArguments(Lab lab) throws Exception {
+    void shouldRejectInequivalentArguments(InteropFixture lab) throws Exception {
         String queue = lab.queue(table("x-message-ttl", 60_000));
         Channel other = lab.channel();
-        Refusal refusal = Refusal
+        AmqpCloseReason refusal = AmqpCloseReason
                 .of(() -> other.queueDeclare(queue, true, false, false, table("x-message-ttl", 50_000)));
-        refusal.shouldBe(Refusal.channel(406, inequivalent(queue, "'x-message-ttl' $ received "), "50.10"));
+        refusal.shouldBe(AmqpCloseReason.channel(406, inequivalent(queue, "'x-message-ttl' $ received "), "50.10"));
         assertThat(refusal.text()).contains("'50000'", "'60000'");
         Channel none = lab.channel();
-        Refusal.of(() -> none.queueDeclare(queue, true, false, false, null))
-                .shouldBe(Refusal.channel(406, inequivalent(queue,
+        AmqpCloseReason.of(() -> none.queueDeclare(queue, true, false, false, null))
+                .shouldBe(AmqpCloseReason.channel(406, inequivalent(queue,
                         "'x-message-ttl' $ received none but current is the value '60000' of type 'signedint'"),
                         "50.10"));
         String plain = lab.queue();
         Channel more = lab.channel();
-        Refusal.of(() -> more.queueDeclare(plain, true, false, false, table("x-max-length", 5)))
-                .shouldBe(Refusal.channel(406, inequivalent(plain,
+        AmqpCloseReason.of(() -> more.queueDeclare(plain, true, false, false, table("x-max-length", 5)))
+                .shouldBe(AmqpCloseReason.channel(406, inequivalent(plain,
                         "'x-max-length' $ received the value '5' of type 'signedint' but current is none"), "50.10"));
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"x-message-ttl", "x-expires", "x-max-length", "x-max-length-bytes", "x-max-priority"})
     @Spec("RabbitMQ queue arguments")
-    void shouldRejectInvalidArguments(String argument, Lab lab) throws Exception {
+    void shouldRejectInvalidArguments(String argument, InteropFixture lab) throws Exception {
         String queue = lab.name("senseless");
         Channel negative = lab.channel();
-        Refusal.of(() -> negative.queueDeclare(queue, true, false, false, table(argument, -1)))
+        AmqpCloseReason.of(() -> negative.queueDeclare(queue, true, false, false, table(argument, -1)))
                 .shouldBe(
-                        Refusal.channel(406, "PRECONDITION_FAILED - invalid arg '" + argument + "' for queue '" + queue
+                        AmqpCloseReason.channel(406, "PRECONDITION_FAILED - invalid arg '" + argument + "' for queue '" + queue
                                 + "' in vhost '/'", "50.10"));
         Channel text = lab.channel();
-        Refusal.of(() -> text.queueDeclare(queue, true, false, false, table(argument, "ten")))
+        AmqpCloseReason.of(() -> text.queueDeclare(queue, true, false, false, table(argument, "ten")))
                 .shouldBe(
-                        Refusal.channel(406, "PRECONDITION_FAILED - invalid arg '" + argument + "' for queue '" + queue
+                        AmqpCloseReason.channel(406, "PRECONDITION_FAILED - invalid arg '" + argument + "' for queue '" + queue
                                 + "' in vhost '/'", "50.10"));
         assertThat(lab.queueExists(queue)).isFalse();
     }
 
     @Test
     @Spec("RabbitMQ queue arguments")
-    void shouldRejectOtherInvalidArguments(Lab lab) throws Exception {
+    void shouldRejectOtherInvalidArguments(InteropFixture lab) throws Exception {
         String queue = lab.name("senseless");
         for (Map<String, Object> arguments : java.util.List.of(table("x-overflow", "explode"), table("x-expires", 0),
                 table("x-max-priority", 256), table("x-dead-letter-exchange", 5), table("x-queue-mode", "odd"),
                 table("x-dead-letter-routing-key", "key"), table("x-single-active-consumer", "yes"))) {
             Channel channel = lab.channel();
-            Refusal refusal = Refusal.of(() -> channel.queueDeclare(queue, true, false, false, arguments));
+            AmqpCloseReason refusal = AmqpCloseReason.of(() -> channel.queueDeclare(queue, true, false, false, arguments));
             assertThat(refusal.code()).as("%s", arguments).isEqualTo(406);
             assertThat(refusal.text()).contains(queue);
             assertThat(refusal.connection()).isFalse();
@@ -181,17 +181,17 @@ class QueuesTest {
 
     @Test
     @Spec("RabbitMQ x-queue-type")
-    void shouldAcceptQueueTypes(Lab lab) throws Exception {
+    void shouldAcceptQueueTypes(InteropFixture lab) throws Exception {
         lab.queue(table("x-queue-type", "classic"));
         lab.queue(table("x-queue-type", "quorum"));
         String queue = lab.name("strange");
         Channel unknown = lab.channel();
-        Refusal refusal =
-                Refusal.of(() -> unknown.queueDeclare(queue, true, false, false, table("x-queue-type", "odd")));
+        AmqpCloseReason refusal =
+                AmqpCloseReason.of(() -> unknown.queueDeclare(queue, true, false, false, table("x-queue-type", "odd")));
         assertThat(refusal.code()).isEqualTo(406);
         assertThat(refusal.text()).startsWith("PRECONDITION_FAILED - ").contains("x-queue-type", queue);
         Channel quorum = lab.channel();
-        Refusal transientQuorum = Refusal
+        AmqpCloseReason transientQuorum = AmqpCloseReason
                 .of(() -> quorum.queueDeclare(queue, false, false, false, table("x-queue-type", "quorum")));
         assertThat(transientQuorum.code()).isEqualTo(406);
         assertThat(transientQuorum.text()).contains("durable", queue);
@@ -200,12 +200,12 @@ class QueuesTest {
 
     @Test
     @Spec("RabbitMQ x-queue-type stream")
-    @BeyondRabbitMq("has streams")
-    void shouldRefuseStreamsClearly(Lab lab) throws Exception {
+    @DisabledOnRabbitMq("has streams")
+    void shouldRefuseStreamsClearly(InteropFixture lab) throws Exception {
         String queue = lab.name("stream");
         Channel channel = lab.channel();
-        Refusal refusal =
-                Refusal.of(() -> channel.queueDeclare(queue, true, false, false, table("x-queue-type", "stream")));
+        AmqpCloseReason refusal =
+                AmqpCloseReason.of(() -> channel.queueDeclare(queue, true, false, false, table("x-queue-type", "stream")));
         assertThat(refusal.connection()).isFalse();
         assertThat(refusal.code()).isIn(406, 540);
         assertThat(refusal.text()).contains("x-queue-type", "stream", queue);
@@ -214,65 +214,65 @@ class QueuesTest {
 
     @Test
     @Spec("0-9-1 queue.declare exclusive")
-    void shouldRestrictExclusiveQueuesToTheirConnection(Lab lab) throws Exception {
+    void shouldRestrictExclusiveQueuesToTheirConnection(InteropFixture lab) throws Exception {
         Connection owner = lab.connect();
         Channel owning = owner.createChannel();
         String queue = lab.name("mine");
         owning.queueDeclare(queue, false, true, false, null);
         String locked = "RESOURCE_LOCKED - cannot obtain exclusive access to locked queue '" + queue + "' in vhost '/'";
         Channel declaring = lab.channel();
-        Refusal.of(() -> declaring.queueDeclare(queue, false, true, false, null))
-                .shouldBe(Refusal.channel(405, locked, "50.10"));
+        AmqpCloseReason.of(() -> declaring.queueDeclare(queue, false, true, false, null))
+                .shouldBe(AmqpCloseReason.channel(405, locked, "50.10"));
         Channel passive = lab.channel();
-        Refusal.of(() -> passive.queueDeclarePassive(queue)).shouldBe(Refusal.channel(405, locked, "50.10"));
+        AmqpCloseReason.of(() -> passive.queueDeclarePassive(queue)).shouldBe(AmqpCloseReason.channel(405, locked, "50.10"));
         Channel binding = lab.channel();
-        Refusal.of(() -> binding.queueBind(queue, "amq.fanout", "")).shouldBe(Refusal.channel(405, locked, "50.20"));
+        AmqpCloseReason.of(() -> binding.queueBind(queue, "amq.fanout", "")).shouldBe(AmqpCloseReason.channel(405, locked, "50.20"));
         Channel consuming = lab.channel();
-        Refusal.of(() -> consuming.basicConsume(queue, new Mailbox(consuming)))
-                .shouldBe(Refusal.channel(405, locked, "60.20"));
+        AmqpCloseReason.of(() -> consuming.basicConsume(queue, new DeliveryRecorder(consuming)))
+                .shouldBe(AmqpCloseReason.channel(405, locked, "60.20"));
         Channel getting = lab.channel();
-        Refusal.of(() -> getting.basicGet(queue, true)).shouldBe(Refusal.channel(405, locked, "60.70"));
+        AmqpCloseReason.of(() -> getting.basicGet(queue, true)).shouldBe(AmqpCloseReason.channel(405, locked, "60.70"));
         Channel purging = lab.channel();
-        Refusal.of(() -> purging.queuePurge(queue)).shouldBe(Refusal.channel(405, locked, "50.30"));
+        AmqpCloseReason.of(() -> purging.queuePurge(queue)).shouldBe(AmqpCloseReason.channel(405, locked, "50.30"));
         Channel deleting = lab.channel();
-        Refusal.of(() -> deleting.queueDelete(queue)).shouldBe(Refusal.channel(405, locked, "50.40"));
+        AmqpCloseReason.of(() -> deleting.queueDelete(queue)).shouldBe(AmqpCloseReason.channel(405, locked, "50.40"));
         lab.send(queue, "others may publish");
         Channel second = owner.createChannel();
-        assertThat(Lab.text(second.basicGet(queue, true))).isEqualTo("others may publish");
+        assertThat(InteropFixture.text(second.basicGet(queue, true))).isEqualTo("others may publish");
         owner.close();
         assertThat(lab.queueExists(queue)).as("gone when close-ok has come").isFalse();
     }
 
     @Test
     @Spec("0-9-1 queue.declare exclusive")
-    void shouldDeleteExclusiveQueuesOnConnectionLoss(Lab lab) throws Exception {
+    void shouldDeleteExclusiveQueuesOnConnectionLoss(InteropFixture lab) throws Exception {
         Connection owner = lab.connect();
         String queue = owner.createChannel().queueDeclare().getQueue();
-        lab.cut(owner);
+        lab.dropSocket(owner);
         await().atMost(Duration.ofSeconds(5)).until(() -> goneOrLocked(lab, queue));
     }
 
-    private static boolean goneOrLocked(Lab lab, String queue) throws Exception {
+    private static boolean goneOrLocked(InteropFixture lab, String queue) throws Exception {
         Channel channel = lab.channel();
-        Refusal refusal = Refusal.of(() -> channel.queueDeclarePassive(queue));
+        AmqpCloseReason refusal = AmqpCloseReason.of(() -> channel.queueDeclarePassive(queue));
         return refusal.code() == AMQP.NOT_FOUND;
     }
 
     @Test
     @Spec("0-9-1 queue.declare auto-delete")
-    void shouldDeleteAutoDeleteQueuesWithTheirLastConsumer(Lab lab) throws Exception {
+    void shouldDeleteAutoDeleteQueuesWithTheirLastConsumer(InteropFixture lab) throws Exception {
         Channel channel = lab.channel();
         String queue = lab.name("fleeting");
         channel.queueDeclare(queue, false, false, true, null);
         lab.send(queue, "m");
-        String one = channel.basicConsume(queue, new Mailbox(channel));
+        String one = channel.basicConsume(queue, new DeliveryRecorder(channel));
         Channel other = lab.channel();
-        other.basicConsume(queue, new Mailbox(other));
+        other.basicConsume(queue, new DeliveryRecorder(other));
         channel.basicCancel(one);
         assertThat(lab.queueExists(queue)).isTrue();
         other.close();
         await().atMost(Duration.ofSeconds(5)).until(() -> !lab.queueExists(queue));
-        String unused = lab.forget(lab.name("unused"));
+        String unused = lab.deleteAfterTest(lab.name("unused"));
         channel.queueDeclare(unused, false, false, true, null);
         channel.basicGet(unused, true);
         assertThat(lab.queueExists(unused)).as("lives until it had a consumer").isTrue();
@@ -280,12 +280,12 @@ class QueuesTest {
 
     @Test
     @Spec("RabbitMQ x-expires")
-    void shouldExpireUnusedQueues(Lab lab) throws Exception {
+    void shouldExpireUnusedQueues(InteropFixture lab) throws Exception {
         Channel channel = lab.channel();
         String idle = lab.name("idle");
-        String consumed = lab.forget(lab.name("consumed"));
+        String consumed = lab.deleteAfterTest(lab.name("consumed"));
         channel.queueDeclare(consumed, true, false, false, table("x-expires", 300));
-        String tag = channel.basicConsume(consumed, new Mailbox(channel));
+        String tag = channel.basicConsume(consumed, new DeliveryRecorder(channel));
         channel.queueDeclare(idle, true, false, false, table("x-expires", 300));
         lab.send(idle, "is no use");
         // a declaration would itself count as use
@@ -303,7 +303,7 @@ class QueuesTest {
 
     @Test
     @Spec("0-9-1 queue.purge")
-    void shouldPurgeReadyMessagesOnly(Lab lab) throws Exception {
+    void shouldPurgeReadyMessagesOnly(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         lab.sendNumbers(queue, 1, 10);
         Channel channel = lab.channel();
@@ -317,20 +317,20 @@ class QueuesTest {
 
     @Test
     @Spec({"0-9-1 queue.delete", "0-9-1 queue.delete if-unused", "0-9-1 queue.delete if-empty"})
-    void shouldDeleteIfUnusedAndIfEmpty(Lab lab) throws Exception {
+    void shouldDeleteIfUnusedAndIfEmpty(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         lab.send(queue, "1", "2");
         Channel notEmpty = lab.channel();
-        Refusal.of(() -> notEmpty.queueDelete(queue, false, true))
-                .shouldBe(Refusal.channel(406, "PRECONDITION_FAILED - queue '" + queue + "' in vhost '/' not empty",
+        AmqpCloseReason.of(() -> notEmpty.queueDelete(queue, false, true))
+                .shouldBe(AmqpCloseReason.channel(406, "PRECONDITION_FAILED - queue '" + queue + "' in vhost '/' not empty",
                         "50.40"));
         Channel consuming = lab.channel();
         consuming.basicQos(1);
-        Mailbox mailbox = Lab.consume(consuming, queue, false);
+        DeliveryRecorder mailbox = InteropFixture.consume(consuming, queue, false);
         mailbox.next();
         Channel inUse = lab.channel();
-        Refusal.of(() -> inUse.queueDelete(queue, true, false))
-                .shouldBe(Refusal.channel(406, "PRECONDITION_FAILED - queue '" + queue + "' in vhost '/' in use",
+        AmqpCloseReason.of(() -> inUse.queueDelete(queue, true, false))
+                .shouldBe(AmqpCloseReason.channel(406, "PRECONDITION_FAILED - queue '" + queue + "' in vhost '/' in use",
                         "50.40"));
         assertThat(lab.channel().queueDelete(queue).getMessageCount()).as("ready ones").isEqualTo(1);
         mailbox.shouldBeCancelled();
@@ -341,7 +341,7 @@ class QueuesTest {
 
     @Test
     @Spec("0-9-1 queue.bind")
-    void shouldDeleteBindingsWithTheQueue(Lab lab) throws Exception {
+    void shouldDeleteBindingsWithTheQueue(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         lab.bind(queue, "amq.direct", queue);
         lab.bind(queue, "amq.direct", queue);

@@ -1,7 +1,7 @@
 package io.sluicemq.interop.rabbitmq;
 
-import static io.sluicemq.interop.lab.Lab.numbers;
-import static io.sluicemq.interop.lab.Lab.table;
+import static io.sluicemq.interop.lab.InteropFixture.numbers;
+import static io.sluicemq.interop.lab.InteropFixture.table;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -9,11 +9,11 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.GetResponse;
-import io.sluicemq.interop.lab.BeyondRabbitMq;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
-import io.sluicemq.interop.lab.Mailbox;
-import io.sluicemq.interop.lab.Refusal;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.DeliveryRecorder;
+import io.sluicemq.interop.lab.AmqpCloseReason;
 import io.sluicemq.interop.lab.Spec;
 import java.time.Duration;
 import java.util.List;
@@ -23,7 +23,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Acknowledging, rejecting and requeueing deliveries. */
-@ExtendWith(LabExtension.class)
+@ExtendWith(InteropExtension.class)
 class SettlementTest {
 
     /** Takes messages from a queue without settling them; their tags on the channel are 1 and up. */
@@ -35,7 +35,7 @@ class SettlementTest {
 
     @Test
     @Spec("0-9-1 basic.ack")
-    void shouldAckOneOrMultiple(Lab lab) throws Exception {
+    void shouldAckOneOrMultiple(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         lab.sendNumbers(queue, 1, 6);
         Channel channel = lab.channel();
@@ -44,13 +44,13 @@ class SettlementTest {
         channel.basicAck(4, true);
         channel.close();
         List<GetResponse> left = lab.take(queue);
-        assertThat(left).extracting(Lab::text).containsExactly("5", "6");
+        assertThat(left).extracting(InteropFixture::text).containsExactly("5", "6");
         assertThat(left).allMatch(message -> message.getEnvelope().isRedeliver());
     }
 
     @Test
     @Spec("0-9-1 basic.ack tag 0")
-    void shouldAckAllWithTagZero(Lab lab) throws Exception {
+    void shouldAckAllWithTagZero(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         lab.sendNumbers(queue, 1, 3);
         Channel channel = lab.channel();
@@ -64,42 +64,42 @@ class SettlementTest {
     @ParameterizedTest
     @ValueSource(longs = {1, 7, 0x7fffffffffffffffL})
     @Spec("0-9-1 basic.ack unknown tag")
-    void shouldRejectUnknownTags(long tag, Lab lab) throws Exception {
+    void shouldRejectUnknownTags(long tag, InteropFixture lab) throws Exception {
         String unknown = "PRECONDITION_FAILED - unknown delivery tag " + tag;
         Channel ack = lab.channel();
-        Refusal.of(ack, () -> ack.basicAck(tag, false)).shouldBe(Refusal.channel(406, unknown, "60.80"));
+        AmqpCloseReason.of(ack, () -> ack.basicAck(tag, false)).shouldBe(AmqpCloseReason.channel(406, unknown, "60.80"));
         Channel multiple = lab.channel();
-        Refusal.of(multiple, () -> multiple.basicAck(tag, true)).shouldBe(Refusal.channel(406, unknown, "60.80"));
+        AmqpCloseReason.of(multiple, () -> multiple.basicAck(tag, true)).shouldBe(AmqpCloseReason.channel(406, unknown, "60.80"));
         Channel nack = lab.channel();
-        Refusal.of(nack, () -> nack.basicNack(tag, false, true)).shouldBe(Refusal.channel(406, unknown, "60.120"));
+        AmqpCloseReason.of(nack, () -> nack.basicNack(tag, false, true)).shouldBe(AmqpCloseReason.channel(406, unknown, "60.120"));
         Channel reject = lab.channel();
-        Refusal.of(reject, () -> reject.basicReject(tag, false)).shouldBe(Refusal.channel(406, unknown, "60.90"));
+        AmqpCloseReason.of(reject, () -> reject.basicReject(tag, false)).shouldBe(AmqpCloseReason.channel(406, unknown, "60.90"));
     }
 
     @Test
     @Spec("0-9-1 basic.ack unknown tag")
-    void shouldRejectADuplicateAck(Lab lab) throws Exception {
+    void shouldRejectADuplicateAck(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         lab.sendNumbers(queue, 1, 2);
         Channel channel = lab.channel();
         hold(channel, queue, 2);
         channel.basicAck(1, false);
-        Refusal.of(channel, () -> channel.basicAck(1, false))
-                .shouldBe(Refusal.channel(406, "PRECONDITION_FAILED - unknown delivery tag 1", "60.80"));
+        AmqpCloseReason.of(channel, () -> channel.basicAck(1, false))
+                .shouldBe(AmqpCloseReason.channel(406, "PRECONDITION_FAILED - unknown delivery tag 1", "60.80"));
         assertThat(lab.drain(queue)).containsExactly("2");
     }
 
     @Test
     @Spec("0-9-1 basic.ack other channel")
-    void shouldScopeTagsToTheirChannel(Lab lab) throws Exception {
+    void shouldScopeTagsToTheirChannel(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         lab.send(queue, "1");
         Connection connection = lab.connect();
         Channel holding = connection.createChannel();
         hold(holding, queue, 1);
         Channel other = connection.createChannel();
-        Refusal.of(other, () -> other.basicAck(1, false))
-                .shouldBe(Refusal.channel(406, "PRECONDITION_FAILED - unknown delivery tag 1", "60.80"));
+        AmqpCloseReason.of(other, () -> other.basicAck(1, false))
+                .shouldBe(AmqpCloseReason.channel(406, "PRECONDITION_FAILED - unknown delivery tag 1", "60.80"));
         holding.basicAck(1, false);
         holding.close();
         assertThat(lab.drain(queue)).isEmpty();
@@ -107,7 +107,7 @@ class SettlementTest {
 
     @Test
     @Spec({"0-9-1 basic.reject", "RabbitMQ basic.nack"})
-    void shouldDropMessagesRejectedWithoutRequeue(Lab lab) throws Exception {
+    void shouldDropMessagesRejectedWithoutRequeue(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         lab.sendNumbers(queue, 1, 6);
         Channel channel = lab.channel();
@@ -120,13 +120,13 @@ class SettlementTest {
 
     @Test
     @Spec("RabbitMQ requeue to the original place")
-    void shouldRequeueAtTheOriginalPosition(Lab lab) throws Exception {
+    void shouldRequeueAtTheOriginalPosition(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         lab.sendNumbers(queue, 1, 6);
         Channel channel = lab.channel();
         hold(channel, queue, 4);
         channel.basicReject(3, true);
-        assertThat(Lab.text(channel.basicGet(queue, false))).isEqualTo("3");
+        assertThat(InteropFixture.text(channel.basicGet(queue, false))).isEqualTo("3");
         channel.basicNack(5, false, true);
         channel.basicNack(1, false, true);
         channel.basicNack(2, false, true);
@@ -137,7 +137,7 @@ class SettlementTest {
 
     @Test
     @Spec("RabbitMQ requeue to the original place")
-    void shouldRequeueInOrderOnChannelClose(Lab lab) throws Exception {
+    void shouldRequeueInOrderOnChannelClose(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         lab.sendNumbers(queue, 1, 9);
         Channel odd = lab.channel();
@@ -149,36 +149,36 @@ class SettlementTest {
         even.close();
         odd.close();
         List<GetResponse> all = lab.take(queue);
-        assertThat(all).extracting(Lab::text).containsExactly(numbers(1, 9));
+        assertThat(all).extracting(InteropFixture::text).containsExactly(numbers(1, 9));
         assertThat(all.subList(0, 8)).allMatch(message -> message.getEnvelope().isRedeliver());
         assertThat(all.get(8).getEnvelope().isRedeliver()).isFalse();
     }
 
     @Test
     @Spec("RabbitMQ requeue to the original place")
-    void shouldRequeueOnConnectionLoss(Lab lab) throws Exception {
+    void shouldRequeueOnConnectionLoss(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         lab.sendNumbers(queue, 1, 100);
         Connection connection = lab.connect();
         Channel channel = connection.createChannel();
-        Lab.consume(channel, queue, false).next(100);
-        lab.cut(connection);
+        InteropFixture.consume(channel, queue, false).next(100);
+        lab.dropSocket(connection);
         await().atMost(Duration.ofSeconds(5)).until(() -> lab.depth(queue) == 100);
         assertThat(lab.drain(queue)).containsExactly(numbers(1, 100));
     }
 
     @Test
     @Spec({"0-9-1 basic.recover-sync", "0-9-1 basic.recover-sync-ok", "0-9-1 basic.recover"})
-    void shouldRecoverByRequeue(Lab lab) throws Exception {
+    void shouldRecoverByRequeue(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         lab.sendNumbers(queue, 1, 3);
         Channel channel = lab.channel();
         channel.basicQos(2);
-        Mailbox mailbox = Lab.consume(channel, queue, false);
+        DeliveryRecorder mailbox = InteropFixture.consume(channel, queue, false);
         assertThat(mailbox.bodies(2)).containsExactly("1", "2");
         channel.basicRecover(true);
         List<Delivery> again = mailbox.next(2);
-        assertThat(again).extracting(Mailbox::text).containsExactly("1", "2");
+        assertThat(again).extracting(DeliveryRecorder::text).containsExactly("1", "2");
         assertThat(again).allMatch(delivery -> delivery.getEnvelope().isRedeliver());
         assertThat(again).extracting(delivery -> delivery.getEnvelope().getDeliveryTag()).containsExactly(3L, 4L);
         channel.basicAck(0, true);
@@ -187,14 +187,14 @@ class SettlementTest {
 
     @Test
     @Spec("0-9-1 basic.recover requeue=false")
-    @BeyondRabbitMq("does not implement it; the Qpid JMS client recovers so")
-    void shouldRecoverToTheSameConsumer(Lab lab) throws Exception {
+    @DisabledOnRabbitMq("does not implement it; the Qpid JMS client recovers so")
+    void shouldRecoverToTheSameConsumer(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         lab.sendNumbers(queue, 1, 2);
         Channel channel = lab.channel();
-        Mailbox mailbox = Lab.consume(channel, queue, false);
+        DeliveryRecorder mailbox = InteropFixture.consume(channel, queue, false);
         assertThat(mailbox.bodies(2)).containsExactly("1", "2");
-        Mailbox other = lab.consume(queue);
+        DeliveryRecorder other = lab.consume(queue);
         channel.basicRecover(false);
         assertThat(mailbox.bodies(2)).containsExactly("1", "2");
         other.shouldBeEmpty();
@@ -202,12 +202,12 @@ class SettlementTest {
 
     @Test
     @Spec("RabbitMQ basic.nack")
-    void shouldSettleTheRestAfterTheConsumerWasCancelled(Lab lab) throws Exception {
+    void shouldSettleTheRestAfterTheConsumerWasCancelled(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         lab.sendNumbers(queue, 1, 4);
         Channel channel = lab.channel();
         channel.basicQos(4);
-        Mailbox mailbox = Lab.consume(channel, queue, false);
+        DeliveryRecorder mailbox = InteropFixture.consume(channel, queue, false);
         mailbox.next(4);
         channel.basicCancel(mailbox.tag());
         channel.basicAck(1, false);
@@ -219,7 +219,7 @@ class SettlementTest {
 
     @Test
     @Spec("0-9-1 basic.ack")
-    void shouldAcceptAcksForADeletedQueue(Lab lab) throws Exception {
+    void shouldAcceptAcksForADeletedQueue(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         lab.send(queue, "1", "2");
         Channel channel = lab.channel();
@@ -233,11 +233,11 @@ class SettlementTest {
 
     @Test
     @Spec("RabbitMQ x-delivery-limit")
-    void shouldDropMessagesAboveTheDeliveryLimit(Lab lab) throws Exception {
+    void shouldDropMessagesAboveTheDeliveryLimit(InteropFixture lab) throws Exception {
         String queue = lab.queue(table("x-queue-type", "quorum", "x-delivery-limit", 1));
         lab.send(queue, "m");
         Channel channel = lab.channel();
-        Mailbox mailbox = Lab.consume(channel, queue, false);
+        DeliveryRecorder mailbox = InteropFixture.consume(channel, queue, false);
         Delivery first = mailbox.next();
         assertThat(first.getEnvelope().isRedeliver()).isFalse();
         assertThat(first.getProperties().getHeaders()).isNull();

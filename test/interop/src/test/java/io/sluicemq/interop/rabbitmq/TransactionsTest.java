@@ -1,17 +1,17 @@
 package io.sluicemq.interop.rabbitmq;
 
-import static io.sluicemq.interop.lab.Lab.bytes;
-import static io.sluicemq.interop.lab.Lab.numbers;
+import static io.sluicemq.interop.lab.InteropFixture.bytes;
+import static io.sluicemq.interop.lab.InteropFixture.numbers;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.Return;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
-import io.sluicemq.interop.lab.Mailbox;
-import io.sluicemq.interop.lab.Refusal;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.DeliveryRecorder;
+import io.sluicemq.interop.lab.AmqpCloseReason;
 import io.sluicemq.interop.lab.Spec;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -19,12 +19,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Publishes and acknowledgements that wait for a commit. */
-@ExtendWith(LabExtension.class)
+@ExtendWith(InteropExtension.class)
 class TransactionsTest {
 
     @Test
     @Spec({"0-9-1 tx.select", "0-9-1 tx.select-ok", "0-9-1 tx.commit", "0-9-1 tx.commit-ok"})
-    void shouldPublishAtCommit(Lab lab) throws Exception {
+    void shouldPublishAtCommit(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         Channel channel = lab.channel();
         channel.txSelect();
@@ -43,7 +43,7 @@ class TransactionsTest {
 
     @Test
     @Spec({"0-9-1 tx.rollback", "0-9-1 tx.rollback-ok"})
-    void shouldDiscardPublishesOnRollback(Lab lab) throws Exception {
+    void shouldDiscardPublishesOnRollback(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         Channel channel = lab.channel();
         channel.txSelect();
@@ -56,7 +56,7 @@ class TransactionsTest {
 
     @Test
     @Spec("0-9-1 tx.select")
-    void shouldDiscardPublishesOnChannelClose(Lab lab) throws Exception {
+    void shouldDiscardPublishesOnChannelClose(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         Channel closed = lab.channel();
         closed.txSelect();
@@ -67,14 +67,14 @@ class TransactionsTest {
         cut.txSelect();
         cut.basicPublish("", queue, null, bytes("2"));
         cut.exchangeDeclarePassive("amq.direct");
-        lab.cut(connection);
+        lab.dropSocket(connection);
         lab.send(queue, "3");
         assertThat(lab.drain(queue)).containsExactly("3");
     }
 
     @Test
     @Spec("0-9-1 tx.commit acknowledgements")
-    void shouldAcknowledgeAtCommit(Lab lab) throws Exception {
+    void shouldAcknowledgeAtCommit(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         lab.sendNumbers(queue, 1, 3);
         Channel channel = lab.channel();
@@ -91,13 +91,13 @@ class TransactionsTest {
 
     @Test
     @Spec("0-9-1 tx.rollback acknowledgements")
-    void shouldKeepDeliveriesUnackedAfterRollback(Lab lab) throws Exception {
+    void shouldKeepDeliveriesUnackedAfterRollback(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         lab.sendNumbers(queue, 1, 2);
         Channel channel = lab.channel();
         channel.txSelect();
         channel.basicQos(2);
-        Mailbox mailbox = Lab.consume(channel, queue, false);
+        DeliveryRecorder mailbox = InteropFixture.consume(channel, queue, false);
         mailbox.next(2);
         channel.basicAck(1, false);
         channel.basicNack(2, false, false);
@@ -112,7 +112,7 @@ class TransactionsTest {
 
     @Test
     @Spec("0-9-1 tx.commit acknowledgements")
-    void shouldRejectAndRequeueAtCommit(Lab lab) throws Exception {
+    void shouldRejectAndRequeueAtCommit(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         lab.sendNumbers(queue, 1, 3);
         Channel channel = lab.channel();
@@ -126,7 +126,7 @@ class TransactionsTest {
         assertThat(lab.depth(queue)).isZero();
         channel.txCommit();
         GetResponse back = lab.take(queue).getFirst();
-        assertThat(Lab.text(back)).isEqualTo("1");
+        assertThat(InteropFixture.text(back)).isEqualTo("1");
         assertThat(back.getEnvelope().isRedeliver()).isTrue();
         channel.close();
         assertThat(lab.drain(queue)).containsExactly("3");
@@ -134,7 +134,7 @@ class TransactionsTest {
 
     @Test
     @Spec("0-9-1 tx.commit returns")
-    void shouldReturnUnroutableMessagesBeforeCommitOk(Lab lab) throws Exception {
+    void shouldReturnUnroutableMessagesBeforeCommitOk(InteropFixture lab) throws Exception {
         Channel channel = lab.channel();
         BlockingQueue<Return> returns = new LinkedBlockingQueue<>();
         channel.addReturnListener(returns::add);
@@ -146,31 +146,31 @@ class TransactionsTest {
 
     @Test
     @Spec({"0-9-1 tx.commit not transactional", "0-9-1 tx.rollback not transactional"})
-    void shouldRefuseCommitAndRollbackOutsideATransaction(Lab lab) throws Exception {
+    void shouldRefuseCommitAndRollbackOutsideATransaction(InteropFixture lab) throws Exception {
         Channel committing = lab.channel();
-        Refusal.of(committing::txCommit)
-                .shouldBe(Refusal.channel(406, "PRECONDITION_FAILED - channel is not transactional", "90.20"));
+        AmqpCloseReason.of(committing::txCommit)
+                .shouldBe(AmqpCloseReason.channel(406, "PRECONDITION_FAILED - channel is not transactional", "90.20"));
         Channel rolling = lab.channel();
-        Refusal.of(rolling::txRollback)
-                .shouldBe(Refusal.channel(406, "PRECONDITION_FAILED - channel is not transactional", "90.30"));
+        AmqpCloseReason.of(rolling::txRollback)
+                .shouldBe(AmqpCloseReason.channel(406, "PRECONDITION_FAILED - channel is not transactional", "90.30"));
     }
 
     @Test
     @Spec({"RabbitMQ confirm.select", "0-9-1 tx.select"})
-    void shouldRefuseConfirmsAndTransactionsTogether(Lab lab) throws Exception {
+    void shouldRefuseConfirmsAndTransactionsTogether(InteropFixture lab) throws Exception {
         Channel confirming = lab.channel();
         confirming.txSelect();
-        Refusal.of(confirming::confirmSelect)
-                .shouldBe(Refusal.channel(406, "PRECONDITION_FAILED - cannot switch from tx to confirm mode", "85.10"));
+        AmqpCloseReason.of(confirming::confirmSelect)
+                .shouldBe(AmqpCloseReason.channel(406, "PRECONDITION_FAILED - cannot switch from tx to confirm mode", "85.10"));
         Channel transacted = lab.channel();
         transacted.confirmSelect();
-        Refusal.of(transacted::txSelect)
-                .shouldBe(Refusal.channel(406, "PRECONDITION_FAILED - cannot switch from confirm to tx mode", "90.10"));
+        AmqpCloseReason.of(transacted::txSelect)
+                .shouldBe(AmqpCloseReason.channel(406, "PRECONDITION_FAILED - cannot switch from confirm to tx mode", "90.10"));
     }
 
     @Test
     @Spec("0-9-1 tx.commit")
-    void shouldCommitPublishesAndAcknowledgementsTogether(Lab lab) throws Exception {
+    void shouldCommitPublishesAndAcknowledgementsTogether(InteropFixture lab) throws Exception {
         String from = lab.queue();
         String to = lab.queue();
         lab.sendNumbers(from, 1, 200);

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import ch.qos.logback.classic.Level;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.DefaultSaslConfig;
-import io.sluicemq.server.Reload;
+import io.sluicemq.server.ReloadResult;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.config.ConfigException;
 import io.sluicemq.testkit.LogCapture;
@@ -29,7 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
 class CertificatesTest {
 
     @TempDir
-    private static Path folder;
+    private static Path directory;
 
     private static TestCertificates certificates;
     private static Path certificate;
@@ -38,20 +38,20 @@ class CertificatesTest {
 
     @BeforeAll
     static void start() throws IOException {
-        certificates = TestCertificates.in(folder)
+        certificates = TestCertificates.in(directory)
                 .add("renewed", "CN=localhost, O=Renewed", "ca", "-ext", "san=ip:127.0.0.1,dns:localhost")
                 .add("ann", "CN=ann", "ca")
                 .add("expired", "CN=ann", "ca", "-startdate", "-10d", "-validity", "5")
                 .addIssuer("stranger")
                 .add("forged", "CN=ann", "stranger");
-        certificate = folder.resolve("current.pem");
-        key = folder.resolve("current.key");
+        certificate = directory.resolve("current.pem");
+        key = directory.resolve("current.key");
         install("server");
         broker = startBroker();
     }
 
     private static SluiceMQ startBroker() throws IOException {
-        Path config = Files.writeString(folder.resolve("broker.yaml"), """
+        Path config = Files.writeString(directory.resolve("broker.yaml"), """
                 listeners:
                   amqps:
                     port: 0
@@ -91,13 +91,13 @@ class CertificatesTest {
         return factory;
     }
 
-    private static void assertRefused(ConnectionFactory client, String why) {
+    private static void assertRefused(ConnectionFactory client, String reason) {
         try (var log = new LogCapture()) {
             assertThatThrownBy(client::newConnection).isInstanceOf(IOException.class);
             Awaitility.await().atMost(Duration.ofSeconds(10)).untilAsserted(() -> assertThat(log.atLeast(Level.WARN))
                     .anySatisfy(line -> {
                         assertThat(line.getLoggerName()).isEqualTo("audit");
-                        assertThat(line.getFormattedMessage()).contains("TLS handshake failed: " + why);
+                        assertThat(line.getFormattedMessage()).contains("TLS handshake failed: " + reason);
                     }));
         }
     }
@@ -112,7 +112,7 @@ class CertificatesTest {
     @Test
     void shouldRefuseAndLogUnknownIssuer() throws Exception {
         try (SluiceMQ other = startBroker()) {
-            assertRefused(client(other, certificates.stubbornClient("forged")),
+            assertRefused(client(other, certificates.clientIgnoringIssuers("forged")),
                     "client certificate was not issued by a CA in client-ca");
         }
     }
@@ -121,7 +121,7 @@ class CertificatesTest {
     void shouldReloadOnlyValidCertificate() throws Exception {
         try (var before = client("ann").newConnection()) {
             install("renewed");
-            Reload reload = broker.reload();
+            ReloadResult reload = broker.reload();
             assertThat(reload.applied()).containsExactly("listeners.amqps.tls");
             assertThat(reload.needRestart()).isEmpty();
             assertThat(subject()).contains("O=Renewed");

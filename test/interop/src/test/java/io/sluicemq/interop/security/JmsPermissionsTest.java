@@ -40,7 +40,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class JmsPermissionsTest {
 
     @TempDir
-    private static Path folder;
+    private static Path directory;
 
     private static SecuredBroker broker;
     private static Connection boss;
@@ -51,7 +51,7 @@ class JmsPermissionsTest {
 
     @BeforeAll
     static void start() throws Exception {
-        broker = new SecuredBroker(folder);
+        broker = new SecuredBroker(directory);
         boss = broker.jms(SecuredBroker.BOSS);
         Session setup = boss.createSession();
         for (String name : List.of("q", "other")) {
@@ -212,7 +212,7 @@ class JmsPermissionsTest {
     void shouldCloseConsumerWhenReadIsRevoked() throws Exception {
         broker.grant("", "", "q");
         BlockingQueue<String> ended = new LinkedBlockingQueue<>();
-        ((JmsConnection) ann).addConnectionListener(new EndsOfConsumers(ended));
+        ((JmsConnection) ann).addConnectionListener(new ConsumerCloseListener(ended));
         MessageConsumer consumer = session.createConsumer(queue);
         broker.grant("", "", "");
         assertThat(ended.poll(5, TimeUnit.SECONDS)).contains("read access to queue 'q'");
@@ -252,7 +252,7 @@ class JmsPermissionsTest {
     }
 
     /** Records the reasons for which consumers were closed. */
-    private record EndsOfConsumers(BlockingQueue<String> ended) implements JmsConnectionListener {
+    private record ConsumerCloseListener(BlockingQueue<String> ended) implements JmsConnectionListener {
 
         @Override
         public void onConsumerClosed(MessageConsumer consumer, Throwable cause) {

@@ -20,13 +20,13 @@ import org.junit.jupiter.api.io.TempDir;
 class QpidPermissionsTest {
 
     @TempDir
-    private static Path folder;
+    private static Path directory;
 
     private static SecuredBroker broker;
 
     @BeforeAll
     static void start() throws Exception {
-        broker = new SecuredBroker(folder);
+        broker = new SecuredBroker(directory);
         try (var boss = broker.rabbit(SecuredBroker.BOSS); var setup = boss.createChannel()) {
             setup.queueDeclare("q", true, false, false, null);
             setup.queueBind("q", "amq.direct", "q");

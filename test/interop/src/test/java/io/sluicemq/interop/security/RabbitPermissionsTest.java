@@ -33,7 +33,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 class RabbitPermissionsTest {
 
     @TempDir
-    private static Path folder;
+    private static Path directory;
 
     private static SecuredBroker broker;
     private static Connection boss;
@@ -49,7 +49,7 @@ class RabbitPermissionsTest {
 
     @BeforeAll
     static void start() throws Exception {
-        broker = new SecuredBroker(folder);
+        broker = new SecuredBroker(directory);
         boss = broker.rabbit(SecuredBroker.BOSS);
         try (Channel setup = boss.createChannel()) {
             setup.queueDeclare("q", true, false, false, null);

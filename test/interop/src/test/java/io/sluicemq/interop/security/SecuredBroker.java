@@ -2,7 +2,7 @@ package io.sluicemq.interop.security;
 
 import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.api.users.PermissionPatterns;
-import io.sluicemq.api.users.Role;
+import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserChange;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.server.SluiceMQ;
@@ -30,15 +30,15 @@ final class SecuredBroker implements AutoCloseable {
 
     final SluiceMQ broker;
 
-    SecuredBroker(Path folder) {
-        this(folder, "{}");
+    SecuredBroker(Path directory) {
+        this(directory, "{}");
     }
 
     /** Starts the broker with additional YAML configuration. */
-    SecuredBroker(Path folder, String configuration) {
-        broker = SluiceMQ.builder().config(file(folder, configuration)).port(0).data(folder.resolve("data"))
+    SecuredBroker(Path directory, String configuration) {
+        broker = SluiceMQ.builder().config(file(directory, configuration)).port(0).data(directory.resolve("data"))
                 .virtualHosts("/", "other", "/other").start();
-        users().put(BOSS, new UserChange(Optional.of(PASSWORD), Optional.of(Role.ADMINISTRATOR), null), BY);
+        users().put(BOSS, new UserChange(Optional.of(PASSWORD), Optional.of(AdminRole.ADMINISTRATOR), null), BY);
         users().put(ANN, new UserChange(Optional.of(PASSWORD), null, null), BY);
         var all = new PermissionPatterns(List.of("#"), List.of("#"), List.of("#"));
         users().grant(BOSS, "/", all, BY);
@@ -46,9 +46,9 @@ final class SecuredBroker implements AutoCloseable {
         grant("", "", "");
     }
 
-    private static Path file(Path folder, String configuration) {
+    private static Path file(Path directory, String configuration) {
         try {
-            return Files.writeString(folder.resolve("sluicemq.yaml"), configuration);
+            return Files.writeString(directory.resolve("sluicemq.yaml"), configuration);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

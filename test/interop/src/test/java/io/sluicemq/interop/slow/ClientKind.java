@@ -1,8 +1,8 @@
 package io.sluicemq.interop.slow;
 
-import io.sluicemq.api.ConsumerSink.Cut;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.slow.Subscriber.Mode;
+import io.sluicemq.api.ConsumerTarget.DisconnectScope;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.slow.TestTopicSubscriber.Mode;
 import java.util.EnumSet;
 import java.util.Set;
 
@@ -25,7 +25,7 @@ enum ClientKind {
     }
 
     /** @param cut the configured disconnect scope, which determines the expected notification */
-    Subscriber subscribe(Lab lab, String topic, Mode mode, boolean durable, Cut cut) throws Exception {
+    TestTopicSubscriber subscribe(InteropFixture lab, String topic, Mode mode, boolean durable, DisconnectScope cut) throws Exception {
         return switch (this) {
             case RABBITMQ -> new RabbitMqSubscriber(lab, topic, mode, durable, cut);
             case QPID_0_9_1 -> new QpidSubscriber(lab, topic, mode, durable);

@@ -3,8 +3,8 @@ package io.sluicemq.interop.slow;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.interop.amqp10.JmsClient;
-import io.sluicemq.interop.lab.Lab;
+import io.sluicemq.interop.amqp10.QpidJmsClient;
+import io.sluicemq.interop.lab.InteropFixture;
 import jakarta.jms.Connection;
 import jakarta.jms.IllegalStateException;
 import jakarta.jms.JMSException;
@@ -26,13 +26,13 @@ import org.apache.qpid.jms.JmsTopic;
  * A Qpid JMS (AMQP 1.0) subscriber. It uses a message listener, because the client reports a closed consumer to the
  * ExceptionListener only in that case. The listener waits for a permit before each message.
  */
-final class JmsSubscriber implements Subscriber {
+final class JmsSubscriber implements TestTopicSubscriber {
 
     private static final long SOON = 10_000;
     /** A Qpid JMS extension. */
     private static final int INDIVIDUAL_ACKNOWLEDGE = 101;
 
-    private final Lab lab;
+    private final InteropFixture lab;
     private final Mode mode;
     private final JmsTopic topic;
     private final String client;
@@ -46,7 +46,7 @@ final class JmsSubscriber implements Subscriber {
     private final BlockingQueue<Message> taken = new LinkedBlockingQueue<>();
     private final List<Message> held = new ArrayList<>();
 
-    JmsSubscriber(Lab lab, String topic, Mode mode, boolean durable) throws Exception {
+    JmsSubscriber(InteropFixture lab, String topic, Mode mode, boolean durable) throws Exception {
         this.lab = lab;
         this.topic = new JmsTopic(topic);
         this.mode = mode;
@@ -54,8 +54,8 @@ final class JmsSubscriber implements Subscriber {
         client = lab.name("client");
         name = lab.name("subscription");
         lab.closing(this::letListenerEnd); // before the connection, whose close waits for it
-        connection = JmsClient.open(lab, client, "jms.prefetchPolicy.all=" + PREFETCH);
-        problems = JmsClient.problems(connection);
+        connection = QpidJmsClient.open(lab, client, "jms.prefetchPolicy.all=" + PREFETCH);
+        problems = QpidJmsClient.problems(connection);
         session = connection.createSession(acknowledgement(mode));
         consumer = durable
                 ? session.createDurableSubscriber(this.topic, name)
@@ -112,13 +112,13 @@ final class JmsSubscriber implements Subscriber {
      * that the broker has already requeued.
      */
     @Override
-    public void shouldHaveBeenCut() throws Exception {
-        Lab.until("its link is detached", () -> lab.counters().consumers() == 1);
+    public void shouldBeDisconnected() throws Exception {
+        InteropFixture.until("its link is detached", () -> lab.counters().consumers() == 1);
         letListenerEnd();
-        JMSException told = problems.poll(SOON, TimeUnit.MILLISECONDS);
-        assertThat(told).as("the error reported to the ExceptionListener").isNotNull();
-        assertThat(told.getClass()).isEqualTo(ResourceAllocationException.class);
-        assertThat(told).hasMessage("Consuming too slow. [condition = amqp:resource-limit-exceeded]");
+        JMSException reported = problems.poll(SOON, TimeUnit.MILLISECONDS);
+        assertThat(reported).as("the error reported to the ExceptionListener").isNotNull();
+        assertThat(reported.getClass()).isEqualTo(ResourceAllocationException.class);
+        assertThat(reported).hasMessage("Consuming too slow. [condition = amqp:resource-limit-exceeded]");
         assertThatThrownBy(consumer::getMessageSelector).isInstanceOf(IllegalStateException.class)
                 .hasStackTraceContaining("Consuming too slow.");
         if (mode == Mode.TRANSACTED) {
@@ -135,14 +135,14 @@ final class JmsSubscriber implements Subscriber {
     }
 
     @Override
-    public void shouldBeUnharmed() throws Exception {
+    public void shouldBeConnected() throws Exception {
         assertThat(problems).isEmpty();
         assertThat(consumer.getMessageSelector()).isNull();
     }
 
     @Override
     public void unsubscribe() throws Exception {
-        Connection again = JmsClient.open(lab, client);
+        Connection again = QpidJmsClient.open(lab, client);
         again.createSession().unsubscribe(name);
         again.close();
     }

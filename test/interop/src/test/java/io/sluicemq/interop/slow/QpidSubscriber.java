@@ -3,7 +3,7 @@ package io.sluicemq.interop.slow;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.interop.lab.Lab;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.qpid.QpidClient;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,11 +19,11 @@ import javax.jms.Topic;
 import org.apache.qpid.AMQException;
 
 /** A subscriber with Qpid JMS for AMQP 0-x, on 0-9-1. */
-final class QpidSubscriber implements Subscriber {
+final class QpidSubscriber implements TestTopicSubscriber {
 
     private static final long SOON = 10_000;
 
-    private final Lab lab;
+    private final InteropFixture lab;
     private final Mode mode;
     private final String topic;
     private final String client;
@@ -36,7 +36,7 @@ final class QpidSubscriber implements Subscriber {
     private final String queue;
     private Message last;
 
-    QpidSubscriber(Lab lab, String topic, Mode mode, boolean durable) throws Exception {
+    QpidSubscriber(InteropFixture lab, String topic, Mode mode, boolean durable) throws Exception {
         this.lab = lab;
         this.topic = topic;
         this.mode = mode;
@@ -96,19 +96,19 @@ final class QpidSubscriber implements Subscriber {
 
     /** This client closes all sessions of its connection. */
     @Override
-    public void shouldHaveBeenCut() throws Exception {
-        JMSException told = problems.poll(SOON, TimeUnit.MILLISECONDS);
-        assertThat(told).as("the error reported to the ExceptionListener").isNotNull();
-        assertThat(told.getClass()).isEqualTo(JMSException.class);
-        assertThat(told.getErrorCode()).isEqualTo("506");
-        assertThat(told).hasMessageContaining("Consuming too slow.");
-        assertThat(told.getLinkedException()).isInstanceOf(AMQException.class)
+    public void shouldBeDisconnected() throws Exception {
+        JMSException reported = problems.poll(SOON, TimeUnit.MILLISECONDS);
+        assertThat(reported).as("the error reported to the ExceptionListener").isNotNull();
+        assertThat(reported.getClass()).isEqualTo(JMSException.class);
+        assertThat(reported.getErrorCode()).isEqualTo("506");
+        assertThat(reported).hasMessageContaining("Consuming too slow.");
+        assertThat(reported.getLinkedException()).isInstanceOf(AMQException.class)
                 .hasMessageContaining("Consuming too slow.");
         if (mode == Mode.TRANSACTED) {
             assertThatThrownBy(session::commit).isInstanceOf(JMSException.class);
         }
         assertThatThrownBy(() -> session.createTextMessage("m")).isInstanceOf(JMSException.class);
-        Lab.until("its other session is closed, too", () -> {
+        InteropFixture.until("its other session is closed, too", () -> {
             try {
                 other.getTransacted();
                 return false;
@@ -119,7 +119,7 @@ final class QpidSubscriber implements Subscriber {
     }
 
     @Override
-    public void shouldBeUnharmed() throws Exception {
+    public void shouldBeConnected() throws Exception {
         assertThat(problems).isEmpty();
         assertThat(session.createTextMessage("m")).isNotNull();
     }

@@ -10,45 +10,45 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.ShutdownSignalException;
-import io.sluicemq.api.ConsumerSink.Cut;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.Mailbox;
+import io.sluicemq.api.ConsumerTarget.DisconnectScope;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.DeliveryRecorder;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
 /** A RabbitMQ Java client subscriber with an exclusive or durable queue bound to amq.topic. */
-final class RabbitMqSubscriber implements Subscriber {
+final class RabbitMqSubscriber implements TestTopicSubscriber {
 
-    private final Lab lab;
+    private final InteropFixture lab;
     private final Mode mode;
-    private final Cut cut;
+    private final DisconnectScope cut;
     private final String queue;
     private final Connection connection;
     private final Channel channel;
-    private final Mailbox mailbox;
-    private final CompletableFuture<ShutdownSignalException> told = new CompletableFuture<>();
+    private final DeliveryRecorder mailbox;
+    private final CompletableFuture<ShutdownSignalException> reported = new CompletableFuture<>();
     private long held;
 
-    RabbitMqSubscriber(Lab lab, String topic, Mode mode, boolean durable, Cut cut) throws Exception {
+    RabbitMqSubscriber(InteropFixture lab, String topic, Mode mode, boolean durable, DisconnectScope cut) throws Exception {
         this.lab = lab;
         this.mode = mode;
         this.cut = cut;
         connection = lab.connect();
         channel = connection.createChannel();
-        channel.addShutdownListener(told::complete);
+        channel.addShutdownListener(reported::complete);
         queue = lab.name("subscription");
         channel.queueDeclare(queue, durable, !durable, !durable, Map.of());
         if (durable) {
-            lab.forget(queue);
+            lab.deleteAfterTest(queue);
         }
         channel.queueBind(queue, "amq.topic", topic);
         if (mode == Mode.TRANSACTED) {
             channel.txSelect();
         }
         channel.basicQos(PREFETCH);
-        mailbox = Lab.consume(channel, queue, false);
+        mailbox = InteropFixture.consume(channel, queue, false);
     }
 
     @Override
@@ -70,12 +70,12 @@ final class RabbitMqSubscriber implements Subscriber {
         if (mode == Mode.TRANSACTED) {
             channel.basicAck(held, true);
         }
-        return next.stream().map(each -> Integer.valueOf(Mailbox.text(each))).toList();
+        return next.stream().map(each -> Integer.valueOf(DeliveryRecorder.text(each))).toList();
     }
 
     @Override
-    public void shouldHaveBeenCut() throws Exception {
-        if (cut == Cut.CONSUMER) {
+    public void shouldBeDisconnected() throws Exception {
+        if (cut == DisconnectScope.CONSUMER) {
             mailbox.shouldBeCancelled();
             // The channel stays open, and acknowledging the revoked deliveries is not an error.
             if (mode == Mode.TRANSACTED) {
@@ -84,10 +84,10 @@ final class RabbitMqSubscriber implements Subscriber {
                 channel.basicAck(held, true);
             }
             channel.exchangeDeclarePassive("amq.topic");
-            assertThat(told).isNotDone();
+            assertThat(reported).isNotDone();
             return;
         }
-        ShutdownSignalException signal = told.get(10, TimeUnit.SECONDS);
+        ShutdownSignalException signal = reported.get(10, TimeUnit.SECONDS);
         assertThat(signal.isHardError()).isFalse();
         AMQP.Channel.Close close = (AMQP.Channel.Close) signal.getReason();
         assertThat(close.getReplyCode()).isEqualTo(506);
@@ -106,9 +106,9 @@ final class RabbitMqSubscriber implements Subscriber {
     }
 
     @Override
-    public void shouldBeUnharmed() throws Exception {
+    public void shouldBeConnected() throws Exception {
         channel.exchangeDeclarePassive("amq.topic");
-        assertThat(told).isNotDone();
+        assertThat(reported).isNotDone();
     }
 
     @Override

@@ -2,14 +2,14 @@ package io.sluicemq.interop.slow;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.ConsumerSink.Cut;
+import io.sluicemq.api.ConsumerTarget.DisconnectScope;
 import io.sluicemq.broker.engine.BrokerCounters;
-import io.sluicemq.broker.flow.ConsumerPolicy;
+import io.sluicemq.broker.flow.SlowConsumerPolicy;
 import io.sluicemq.campaign.EmbeddedBroker;
-import io.sluicemq.interop.lab.Lab;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
-import io.sluicemq.interop.slow.Subscriber.Mode;
-import io.sluicemq.server.ConsumerSetting;
+import io.sluicemq.interop.slow.TestTopicSubscriber.Mode;
+import io.sluicemq.server.SlowConsumerOptions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -38,53 +38,53 @@ import org.junit.jupiter.params.provider.MethodSource;
 class SlowConsumerMatrixTest {
 
     private static final int THRESHOLD = 10;
-    private static final int RING = 3 * Feed.STEPS_AHEAD;
+    private static final int RING = 3 * TopicMessageFeed.STEPS_AHEAD;
     private static final Duration PERIOD = Duration.ofMillis(100);
 
-    private SlowLab slowLab;
+    private SlowConsumerInteropFixture fixture;
     private EmbeddedBroker broker;
-    private Lab lab;
+    private InteropFixture lab;
 
-    private static ConsumerSetting setting(ConsumerPolicy policy) {
-        return ConsumerSetting.policy(policy).messageCount(THRESHOLD).checkPeriod(PERIOD);
+    private static SlowConsumerOptions setting(SlowConsumerPolicy policy) {
+        return SlowConsumerOptions.policy(policy).messageCount(THRESHOLD).checkPeriod(PERIOD);
     }
 
     @BeforeEach
     void start() {
-        slowLab = SlowLab.start(builder -> builder
-                .topic("delete.channel.*", setting(ConsumerPolicy.DELETE))
-                .topic("delete.consumer.*", setting(ConsumerPolicy.DELETE).cut(Cut.CONSUMER))
-                .topic("delete.persistent.*", setting(ConsumerPolicy.DELETE).deletePersistent(true))
-                .topic("cycle.*", ConsumerSetting.policy(ConsumerPolicy.CYCLE).messageCount(RING).checkPeriod(PERIOD))
-                .topic("flow.*", setting(ConsumerPolicy.FLOW))
-                .topic("notify.*", setting(ConsumerPolicy.NOTIFY)));
-        broker = slowLab.broker();
-        lab = slowLab.lab();
+        fixture = SlowConsumerInteropFixture.start(builder -> builder
+                .topic("delete.channel.*", setting(SlowConsumerPolicy.DELETE))
+                .topic("delete.consumer.*", setting(SlowConsumerPolicy.DELETE).disconnectScope(DisconnectScope.CONSUMER))
+                .topic("delete.persistent.*", setting(SlowConsumerPolicy.DELETE).deletePersistent(true))
+                .topic("cycle.*", SlowConsumerOptions.policy(SlowConsumerPolicy.CYCLE).messageCount(RING).checkPeriod(PERIOD))
+                .topic("flow.*", setting(SlowConsumerPolicy.FLOW))
+                .topic("notify.*", setting(SlowConsumerPolicy.NOTIFY)));
+        broker = fixture.broker();
+        lab = fixture.lab();
     }
 
     @AfterEach
     void stop() throws Exception {
-        slowLab.leave();
+        fixture.leave();
     }
 
-    private static Stream<Arguments> matrix(Cut cut) {
+    private static Stream<Arguments> matrix(DisconnectScope cut) {
         return Stream.of(ClientKind.values()).flatMap(client -> client.modes().stream().flatMap(mode -> Stream.of(false,
                 true).map(durable -> Arguments.of(client, mode, durable, cut))));
     }
 
     static Stream<Arguments> all() {
-        return matrix(Cut.CHANNEL);
+        return matrix(DisconnectScope.CHANNEL);
     }
 
     /** The disconnect scope affects only one client. */
     static Stream<Arguments> cuts() {
-        return Stream.concat(matrix(Cut.CHANNEL), matrix(Cut.CONSUMER).filter(each -> each.get()[0]
+        return Stream.concat(matrix(DisconnectScope.CHANNEL), matrix(DisconnectScope.CONSUMER).filter(each -> each.get()[0]
                 == ClientKind.RABBITMQ));
     }
 
-    private Subscriber subscribe(ClientKind client, String topic, Mode mode, boolean durable, Cut cut)
+    private TestTopicSubscriber subscribe(ClientKind client, String topic, Mode mode, boolean durable, DisconnectScope cut)
             throws Exception {
-        Subscriber subscriber = client.subscribe(lab, topic, mode, durable, cut);
+        TestTopicSubscriber subscriber = client.subscribe(lab, topic, mode, durable, cut);
         lab.closing(subscriber::close);
         return subscriber;
     }
@@ -94,23 +94,23 @@ class SlowConsumerMatrixTest {
     @ParameterizedTest(name = "{0} {1} durable={2} cut={3}")
     @MethodSource("cuts")
     @Spec({"0-9-1 channel.close 506", "1.0 §2.6.4", "1.0 §2.8.15", "1.0 §4.3", "RabbitMQ consumer_cancel_notify"})
-    void shouldDisconnectOnlySlowSubscriber(ClientKind client, Mode mode, boolean durable, Cut cut) throws Exception {
-        String topic = lab.name(cut == Cut.CHANNEL ? "delete.channel.t" : "delete.consumer.t");
-        Feed feed = new Feed(lab, topic);
-        Subscriber slow = subscribe(client, topic, mode, durable, cut);
+    void shouldDisconnectOnlySlowSubscriber(ClientKind client, Mode mode, boolean durable, DisconnectScope cut) throws Exception {
+        String topic = lab.name(cut == DisconnectScope.CHANNEL ? "delete.channel.t" : "delete.consumer.t");
+        TopicMessageFeed feed = new TopicMessageFeed(lab, topic);
+        TestTopicSubscriber slow = subscribe(client, topic, mode, durable, cut);
         feed.step(2);
         assertThat(slow.take(1)).containsExactly(0);
         assertThat(slow.hold(1)).containsExactly(1);
 
         feed.until("the consumer is disconnected", () -> broker.counters().consumersCut() > 0);
-        slow.shouldHaveBeenCut();
+        slow.shouldBeDisconnected();
         feed.step(100);
 
         BrokerCounters after = broker.counters();
         assertThat(after.consumersCut()).isEqualTo(1);
         assertThat(after.slowConsumersFound()).isPositive();
         if (durable) {
-            Lab.until("its deliveries are requeued", () -> broker.counters().unsettledMessages() == 0);
+            InteropFixture.until("its deliveries are requeued", () -> broker.counters().unsettledMessages() == 0);
             slow.close();
             List<Integer> left = lab.drain(slow.queue()).stream().map(Integer::valueOf).toList();
             assertThat(left).containsExactlyElementsOf(numbers(left.getFirst(), feed.published()));
@@ -118,7 +118,7 @@ class SlowConsumerMatrixTest {
                     .isIn(firstLeft(client, mode, cut));
             slow.unsubscribe();
         } else {
-            Lab.until("its queue is deleted, and the memory of its messages free", () -> {
+            InteropFixture.until("its queue is deleted, and the memory of its messages free", () -> {
                 BrokerCounters counters = broker.counters();
                 return counters.queues() == 1 && counters.messageBytes() == 0;
             });
@@ -126,7 +126,7 @@ class SlowConsumerMatrixTest {
     }
 
     /** Returns the possible first remaining messages after one was acknowledged and another received. */
-    private static List<Integer> firstLeft(ClientKind client, Mode mode, Cut cut) {
+    private static List<Integer> firstLeft(ClientKind client, Mode mode, DisconnectScope cut) {
         return switch (mode) {
             case AUTO -> List.of(2);
             case DUPS_OK -> List.of(0, 1, 2);
@@ -134,7 +134,7 @@ class SlowConsumerMatrixTest {
             case CLIENT -> client == ClientKind.QPID_1_0 ? List.of(1, 2) : List.of(1);
             case INDIVIDUAL -> List.of(1);
             // The transaction can still commit only if the channel stays open.
-            case TRANSACTED -> client == ClientKind.QPID_1_0 ? List.of(1, 2) : List.of(cut == Cut.CONSUMER ? 2 : 1);
+            case TRANSACTED -> client == ClientKind.QPID_1_0 ? List.of(1, 2) : List.of(cut == DisconnectScope.CONSUMER ? 2 : 1);
         };
     }
 
@@ -146,19 +146,19 @@ class SlowConsumerMatrixTest {
     @MethodSource("clients")
     void shouldDeleteADurableSubscriptionWhereThatIsConfigured(ClientKind client, Mode mode) throws Exception {
         String topic = lab.name("delete.persistent.t");
-        Feed feed = new Feed(lab, topic);
-        Subscriber slow = subscribe(client, topic, mode, true, Cut.CHANNEL);
+        TopicMessageFeed feed = new TopicMessageFeed(lab, topic);
+        TestTopicSubscriber slow = subscribe(client, topic, mode, true, DisconnectScope.CHANNEL);
 
         feed.step(1);
         // One of the clients pauses its session until the first receive, and a paused consumer is not slow.
         slow.take(1);
         feed.until("the consumer is disconnected", () -> broker.counters().consumersCut() > 0);
 
-        Lab.until("its queue is deleted, and the memory of its messages free", () -> {
+        InteropFixture.until("its queue is deleted, and the memory of its messages free", () -> {
             BrokerCounters counters = broker.counters();
             return counters.queues() == 1 && counters.messageBytes() == 0;
         });
-        slow.shouldHaveBeenCut();
+        slow.shouldBeDisconnected();
         feed.step(20);
     }
 
@@ -168,14 +168,14 @@ class SlowConsumerMatrixTest {
     @MethodSource("all")
     void shouldDeliverOnlyNewestMessagesWithCycle(ClientKind client, Mode mode, boolean durable) throws Exception {
         String topic = lab.name("cycle.t");
-        Feed feed = new Feed(lab, topic);
-        Subscriber slow = subscribe(client, topic, mode, durable, Cut.CHANNEL);
+        TopicMessageFeed feed = new TopicMessageFeed(lab, topic);
+        TestTopicSubscriber slow = subscribe(client, topic, mode, durable, DisconnectScope.CHANNEL);
         feed.step(1);
         assertThat(slow.take(1)).containsExactly(0);
 
         feed.step(149);
 
-        Lab.until("no more than the threshold is there", () -> {
+        InteropFixture.until("no more than the threshold is there", () -> {
             BrokerCounters counters = broker.counters();
             return counters.readyMessages() + counters.unsettledMessages() <= RING;
         });
@@ -187,11 +187,11 @@ class SlowConsumerMatrixTest {
                 .endsWith(feed.published() - 2, feed.published() - 1);
         assertThat(broker.counters().droppedByPolicy()).isEqualTo(feed.published() - 1 - got.size());
         assertThat(broker.counters().consumersCut()).isZero();
-        slow.shouldBeUnharmed();
+        slow.shouldBeConnected();
         endSubscription(slow, durable);
     }
 
-    private void endSubscription(Subscriber slow, boolean durable) throws Exception {
+    private void endSubscription(TestTopicSubscriber slow, boolean durable) throws Exception {
         if (durable) {
             slow.close();
             lab.drain(slow.queue()); // consumed but not yet acknowledged
@@ -206,8 +206,8 @@ class SlowConsumerMatrixTest {
     @Spec("0-9-1 channel.flow")
     void shouldBlockProducerUntilSubscriberCatchesUp(ClientKind client, Mode mode, boolean durable) throws Exception {
         String topic = lab.name("flow.t");
-        Feed feed = new Feed(lab, topic);
-        Subscriber slow = subscribe(client, topic, mode, durable, Cut.CHANNEL);
+        TopicMessageFeed feed = new TopicMessageFeed(lab, topic);
+        TestTopicSubscriber slow = subscribe(client, topic, mode, durable, DisconnectScope.CHANNEL);
         feed.step(1);
         List<Integer> got = new ArrayList<>(slow.take(1));
         CompletableFuture<Void> flowing = feed.flow();
@@ -218,7 +218,7 @@ class SlowConsumerMatrixTest {
         assertThat(broker.counters().slowConsumers()).isPositive();
 
         for (int left = feed.published() - got.size(); left > 0; left = feed.published() - got.size()) {
-            got.addAll(slow.take(Math.min(left, Subscriber.PREFETCH)));
+            got.addAll(slow.take(Math.min(left, TestTopicSubscriber.PREFETCH)));
         }
         flowing.get(20, TimeUnit.SECONDS);
         if (got.size() < feed.published()) {
@@ -227,7 +227,7 @@ class SlowConsumerMatrixTest {
         assertThat(got).containsExactlyElementsOf(numbers(0, feed.published()));
         feed.shouldHaveArrived();
         assertThat(broker.counters().consumersCut()).isZero();
-        slow.shouldBeUnharmed();
+        slow.shouldBeConnected();
         endSubscription(slow, durable);
     }
 
@@ -237,22 +237,22 @@ class SlowConsumerMatrixTest {
     @MethodSource("all")
     void shouldOnlyReportWithNotifyPolicy(ClientKind client, Mode mode, boolean durable) throws Exception {
         String topic = lab.name("notify.t");
-        Feed feed = new Feed(lab, topic);
-        Subscriber slow = subscribe(client, topic, mode, durable, Cut.CHANNEL);
+        TopicMessageFeed feed = new TopicMessageFeed(lab, topic);
+        TestTopicSubscriber slow = subscribe(client, topic, mode, durable, DisconnectScope.CHANNEL);
         feed.step(1);
         List<Integer> got = new ArrayList<>(slow.take(1));
         feed.until("the consumer is detected as slow", () -> broker.counters().slowConsumersFound() > 0);
         assertThat(broker.counters().slowConsumers()).isEqualTo(1);
-        slow.shouldBeUnharmed();
+        slow.shouldBeConnected();
 
         while (got.size() < feed.published()) {
-            got.addAll(slow.take(Math.min(feed.published() - got.size(), Subscriber.PREFETCH)));
+            got.addAll(slow.take(Math.min(feed.published() - got.size(), TestTopicSubscriber.PREFETCH)));
         }
         assertThat(got).containsExactlyElementsOf(numbers(0, feed.published()));
         assertThat(broker.counters().consumersCut()).isZero();
-        slow.shouldBeUnharmed();
+        slow.shouldBeConnected();
         endSubscription(slow, durable);
-        Lab.until("it is not slow any more", () -> broker.counters().slowConsumers() == 0);
+        InteropFixture.until("it is not slow any more", () -> broker.counters().slowConsumers() == 0);
     }
 
     private static List<Integer> numbers(int from, int to) {

@@ -2,15 +2,15 @@ package io.sluicemq.interop.tools;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.broker.flow.FullPolicy;
-import io.sluicemq.interop.lab.BeyondRabbitMq;
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
-import io.sluicemq.interop.lab.Mailbox;
-import io.sluicemq.interop.lab.Sender;
+import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.DeliveryRecorder;
+import io.sluicemq.interop.lab.BackgroundPublisher;
 import io.sluicemq.interop.lab.Spec;
-import io.sluicemq.server.AddressSetting;
-import io.sluicemq.server.config.AddressesSection.UncooperativeProducers;
+import io.sluicemq.server.AddressOptions;
+import io.sluicemq.server.config.AddressConfigKeys.UncooperativeProducerAction;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -24,8 +24,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Full queues with Python and Node.js clients, which do not support channel.flow. */
-@ExtendWith(LabExtension.class)
-@BeyondRabbitMq("has no limits of addresses")
+@ExtendWith(InteropExtension.class)
+@DisabledOnRabbitMq("has no limits of addresses")
 class FullAddressToolsTest {
 
     private static final int LIMIT = 50;
@@ -36,18 +36,18 @@ class FullAddressToolsTest {
     enum Client {
         PIKA("pika_full.py") {
             @Override
-            Tool start(Path script, List<String> arguments) throws IOException, InterruptedException {
+            ExternalClientProcess start(Path script, List<String> arguments) throws IOException, InterruptedException {
                 List<String> command = new ArrayList<>(List.of(PikaTest.python(), script.toString()));
                 command.addAll(arguments);
-                return Tool.start("", command.toArray(String[]::new));
+                return ExternalClientProcess.start("", command.toArray(String[]::new));
             }
         },
         AMQPLIB("amqplib_full.js") {
             @Override
-            Tool start(Path script, List<String> arguments) throws IOException, InterruptedException {
+            ExternalClientProcess start(Path script, List<String> arguments) throws IOException, InterruptedException {
                 List<String> command = new ArrayList<>(List.of("node", script.toString()));
                 command.addAll(arguments);
-                return Tool.start(Map.of("NODE_PATH", NodeClient.AMQPLIB.installed().toString()), "",
+                return ExternalClientProcess.start(Map.of("NODE_PATH", NodeClient.AMQPLIB.installed().toString()), "",
                         command.toArray(String[]::new));
             }
         };
@@ -58,34 +58,34 @@ class FullAddressToolsTest {
             this.script = script;
         }
 
-        abstract Tool start(Path script, List<String> arguments) throws IOException, InterruptedException;
+        abstract ExternalClientProcess start(Path script, List<String> arguments) throws IOException, InterruptedException;
     }
 
     @TempDir
-    Path folder;
+    Path dir;
 
-    private Tool start(Lab lab, Client client, String queue, String mode, int count, int bytes) throws Exception {
-        Path script = folder.resolve(client.script);
+    private ExternalClientProcess start(InteropFixture lab, Client client, String queue, String mode, int count, int bytes) throws Exception {
+        Path script = dir.resolve(client.script);
         try (InputStream source = FullAddressToolsTest.class.getResourceAsStream(client.script)) {
             Files.copy(source, script);
         }
-        return lab.closing(client.start(script, List.of(Tool.uri(lab.broker()), queue, lab.queue(), mode,
+        return lab.closing(client.start(script, List.of(ExternalClientProcess.uri(lab.broker()), queue, lab.queue(), mode,
                 Integer.toString(count), Integer.toString(bytes))));
     }
 
-    private static AddressSetting limited(String queue, FullPolicy policy) {
-        return AddressSetting.match(queue).maxMessages(LIMIT).fullPolicy(policy);
+    private static AddressOptions limited(String queue, AddressFullPolicy policy) {
+        return AddressOptions.match(queue).maxSizeMessages(LIMIT).fullPolicy(policy);
     }
 
     /** A consumer on the same connection frees the capacity. */
     @ParameterizedTest
     @EnumSource
     @Spec("RabbitMQ publisher confirms")
-    void shouldDelayConfirmsUntilCapacityIsAvailable(Client client, Lab lab) throws Exception {
+    void shouldDelayConfirmsUntilCapacityIsAvailable(Client client, InteropFixture lab) throws Exception {
         String queue = lab.queue();
-        lab.limit(limited(queue, FullPolicy.BLOCK));
+        lab.limit(limited(queue, AddressFullPolicy.BLOCK));
 
-        Tool tool = start(lab, client, queue, "confirmed", 300, SMALL);
+        ExternalClientProcess tool = start(lab, client, queue, "confirmed", 300, SMALL);
 
         assertThat(tool.join()).isEqualTo("done\n");
         assertThat(lab.depth(queue)).isZero();
@@ -95,21 +95,21 @@ class FullAddressToolsTest {
     @ParameterizedTest
     @EnumSource
     @Spec({"RabbitMQ connection.blocked", "0-9-1 §4.2.7"})
-    void shouldReadAnUncooperativePublisherInSlices(Client client, Lab lab) throws Exception {
+    void shouldReadAnUncooperativePublisherInSlices(Client client, InteropFixture lab) throws Exception {
         String queue = lab.queue();
-        lab.limit(limited(queue, FullPolicy.BLOCK));
+        lab.limit(limited(queue, AddressFullPolicy.BLOCK));
 
-        Tool tool = start(lab, client, queue, "unconfirmed", 600, BODY_BYTES);
+        ExternalClientProcess tool = start(lab, client, queue, "unconfirmed", 600, BODY_BYTES);
 
         tool.awaitLine("blocked");
         int published = Integer.parseInt(tool.awaitLine("published ").substring("published ".length()));
         tool.awaitLine("another channel");
         assertThat(lab.depth(queue)).isEqualTo(LIMIT);
         assertThat(lab.counters().parkedBytes()).isBetween(200L << 10, 4 * (256L << 10) + BODY_BYTES);
-        Mailbox mailbox = Lab.consume(lab.channel(), queue, true);
+        DeliveryRecorder mailbox = InteropFixture.consume(lab.channel(), queue, true);
         List<Integer> numbers =
-                mailbox.next(published).stream().map(each -> Sender.number(each.getBody())).toList();
-        Sender.shouldBeNumbers(numbers, 0, published);
+                mailbox.next(published).stream().map(each -> BackgroundPublisher.number(each.getBody())).toList();
+        BackgroundPublisher.shouldBeNumbers(numbers, 0, published);
         assertThat(tool.join()).endsWith("\ndone\n");
         mailbox.shouldBeEmpty();
     }
@@ -117,9 +117,9 @@ class FullAddressToolsTest {
     @ParameterizedTest
     @EnumSource
     @Spec({"RabbitMQ publisher confirms", "0-9-1 channel.close"})
-    void shouldRefuseByNackOrByClosingTheChannel(Client client, Lab lab) throws Exception {
+    void shouldRefuseByNackOrByClosingTheChannel(Client client, InteropFixture lab) throws Exception {
         String queue = lab.queue();
-        lab.limit(limited(queue, FullPolicy.FAIL));
+        lab.limit(limited(queue, AddressFullPolicy.FAIL));
 
         String said = start(lab, client, queue, "failing", LIMIT + 10, SMALL).join();
 
@@ -130,11 +130,11 @@ class FullAddressToolsTest {
     @ParameterizedTest
     @EnumSource
     @Spec("0-9-1 channel.close")
-    void shouldCloseAnUncooperativeChannelIfConfigured(Client client, Lab lab) throws Exception {
+    void shouldCloseAnUncooperativeChannelIfConfigured(Client client, InteropFixture lab) throws Exception {
         String queue = lab.queue();
-        lab.limit(limited(queue, FullPolicy.BLOCK).uncooperativeProducers(UncooperativeProducers.CLOSE_CHANNEL));
+        lab.limit(limited(queue, AddressFullPolicy.BLOCK).uncooperativeProducers(UncooperativeProducerAction.CLOSE_CHANNEL));
 
-        Tool tool = start(lab, client, queue, "uncooperative", 2_000, BODY_BYTES);
+        ExternalClientProcess tool = start(lab, client, queue, "uncooperative", 2_000, BODY_BYTES);
 
         assertThat(tool.awaitLine("")).contains("RESOURCE_ERROR - address '" + queue
                 + "' in vhost '/' is full: max-messages " + LIMIT + ", and the limit on blocked publishes is exceeded");
@@ -142,7 +142,7 @@ class FullAddressToolsTest {
         // Publishes parked before the close are still stored when capacity is freed.
         assertThat(lab.counters().parkedMessages()).isPositive();
         assertThat(lab.take(queue)).hasSizeGreaterThan(LIMIT);
-        Lab.until("nothing waits", () -> {
+        InteropFixture.until("nothing waits", () -> {
             lab.take(queue);
             return lab.counters().parkedMessages() == 0;
         });

@@ -26,22 +26,22 @@ enum NodeClient {
 
     /** Returns the installation path. Skips the test if Node.js or the npm registry is unavailable. */
     synchronized Path installed() throws IOException, InterruptedException {
-        Path folder = Path.of("target", name + "-" + version);
-        Tool.assumeInstalled("node", "nodejs");
-        Path modules = folder.resolve("node_modules");
+        Path dir = Path.of("target", name + "-" + version);
+        ExternalClientProcess.assumeInstalled("node", "nodejs");
+        Path modules = dir.resolve("node_modules");
         if (!Files.isRegularFile(modules.resolve(name).resolve("package.json"))) {
-            Tool.assumeInstalled("npm", "npm");
+            ExternalClientProcess.assumeInstalled("npm", "npm");
             assumeTrue(!outOfReach, "npm can't fetch " + name + " " + version);
-            Files.createDirectories(folder);
+            Files.createDirectories(dir);
             Process npm = new ProcessBuilder("npm", "install", "--no-audit", "--no-fund", "--no-save",
                     "--fetch-retries=0",
-                    "--ignore-scripts", "--prefix", folder.toString(), name + "@" + version).redirectErrorStream(true)
-                    .redirectOutput(folder.resolve("npm.log").toFile()).start();
+                    "--ignore-scripts", "--prefix", dir.toString(), name + "@" + version).redirectErrorStream(true)
+                    .redirectOutput(dir.resolve("npm.log").toFile()).start();
             boolean ended = npm.waitFor(FETCH_SECONDS, TimeUnit.SECONDS);
             npm.destroyForcibly();
             outOfReach = !ended || npm.exitValue() != 0;
             assumeTrue(!outOfReach,
-                    "npm can't fetch " + name + " " + version + ": see " + folder.resolve("npm.log"));
+                    "npm can't fetch " + name + " " + version + ": see " + dir.resolve("npm.log"));
         }
         return modules.toAbsolutePath();
     }

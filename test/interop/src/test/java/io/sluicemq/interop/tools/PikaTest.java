@@ -3,8 +3,8 @@ package io.sluicemq.interop.tools;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.sluicemq.interop.lab.Lab;
-import io.sluicemq.interop.lab.LabExtension;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.Spec;
 import java.io.IOException;
 import java.io.InputStream;
@@ -15,7 +15,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A client in Python. */
-@ExtendWith(LabExtension.class)
+@ExtendWith(InteropExtension.class)
 class PikaTest {
 
     /** Debian's own Python, for which Debian's package of pika is installed. */
@@ -33,12 +33,12 @@ class PikaTest {
     @Test
     @Spec({"0-9-1 basic.publish", "0-9-1 basic.consume", "0-9-1 tx.commit", "RabbitMQ publisher confirms",
         "RabbitMQ direct reply-to"})
-    void shouldServeAnApplicationInPython(Lab lab, @TempDir Path folder) throws Exception {
+    void shouldServeAnApplicationInPython(InteropFixture lab, @TempDir Path dir) throws Exception {
         String python = python();
-        Path script = folder.resolve("pika_client.py");
+        Path script = dir.resolve("pika_client.py");
         try (InputStream source = PikaTest.class.getResourceAsStream("pika_client.py")) {
             Files.copy(source, script);
         }
-        assertThat(Tool.run("", python, script.toString(), Tool.uri(lab.broker()))).isEqualTo("done\n");
+        assertThat(ExternalClientProcess.run("", python, script.toString(), ExternalClientProcess.uri(lab.broker()))).isEqualTo("done\n");
     }
 }

@@ -13,16 +13,16 @@ import io.netty.buffer.ByteBuf;
 public final class FrameDecoder {
 
     /** Larger properties rarely repeat. */
-    private static final int REMEMBERED_PROPERTIES = 512;
+    private static final int MAX_CACHED_PROPERTY_BYTES = 512;
     /** Above this size, a bulk copy is worth its allocation. */
-    private static final int BULK_COPY = 512;
+    private static final int BULK_COPY_BYTES = 512;
     private static final int METHOD_ID_LENGTH = 4;
     /** The maximum basic.publish payload size. Other methods that fit use the scratch buffer too. */
-    private static final int SCRATCH = METHOD_ID_LENGTH + 2 + 2 * (1 + ShortString.MAX_BYTES) + 1;
+    private static final int SCRATCH_BYTES = METHOD_ID_LENGTH + 2 + 2 * (1 + ShortString.MAX_BYTES) + 1;
 
     private final ShortStringCache strings;
-    private final byte[] scratch = new byte[SCRATCH];
-    private final WireReader reader = new WireReader();
+    private final byte[] scratch = new byte[SCRATCH_BYTES];
+    private final MethodArgumentReader reader = new MethodArgumentReader();
     private BasicProperties lastProperties = BasicProperties.EMPTY;
     private int frameMax = FrameFormat.MIN_FRAME_MAX;
     private boolean paused;
@@ -84,7 +84,7 @@ public final class FrameDecoder {
             }
             int payload = start + FrameFormat.PREFIX;
             if (in.getByte(payload + size) != FrameFormat.END) {
-                throw lost("frame of " + size + " bytes does not end with the frame-end marker 0xCE");
+                throw framingError("frame of " + size + " bytes does not end with the frame-end marker 0xCE");
             }
             in.readerIndex(payload + size + 1);
             payloadBytes = size;
@@ -105,21 +105,21 @@ public final class FrameDecoder {
     private void checkPrefix(int type, int size) {
         boolean known = type >= FrameFormat.METHOD && type <= FrameFormat.BODY || type == FrameFormat.HEARTBEAT;
         if (!known) {
-            throw lost("unknown frame type " + type);
+            throw framingError("unknown frame type " + type);
         }
         if (Integer.compareUnsigned(size, frameMax) > 0) {
-            throw lost("frame of " + Integer.toUnsignedString(size) + " bytes exceeds the frame-max of " + frameMax);
+            throw framingError("frame of " + Integer.toUnsignedString(size) + " bytes exceeds the frame-max of " + frameMax);
         }
     }
 
-    private ProtocolFaultException lost(String text) {
+    private ProtocolFaultException framingError(String text) {
         streamLost = true;
         return new ProtocolFaultException(new ProtocolFault(ReplyCode.FRAME_ERROR, text, 0, 0, true));
     }
 
     /** Copies short ranges as longs, because a bulk read from a direct buffer allocates a view. */
     private static void copy(ByteBuf in, int index, byte[] target, int length) {
-        if (length > BULK_COPY) {
+        if (length > BULK_COPY_BYTES) {
             in.getBytes(index, target, 0, length);
             return;
         }
@@ -139,7 +139,7 @@ public final class FrameDecoder {
     // ---- methods -----------------------------------------------------------------------------------------------
 
     /** Returns the number of methods decoded since the previous call. */
-    public int takeMethods() {
+    public int takeMethodCount() {
         int taken = methods;
         methods = 0;
         return taken;
@@ -196,7 +196,7 @@ public final class FrameDecoder {
         if (in.hasArray()) {
             bytes = in.array();
             from = in.arrayOffset() + index;
-        } else if (size <= SCRATCH) {
+        } else if (size <= SCRATCH_BYTES) {
             bytes = scratch;
             from = 0;
             copy(in, index, bytes, size);
@@ -226,14 +226,14 @@ public final class FrameDecoder {
     private void control(int method, int channel, ByteBuf in, int index, int size, FrameHandler handler) {
         ClientMethod decoded;
         try {
-            byte[] bytes = size <= SCRATCH ? scratch : new byte[size];
+            byte[] bytes = size <= SCRATCH_BYTES ? scratch : new byte[size];
             copy(in, index, bytes, size);
-            WireReader arguments = reader.over(bytes, METHOD_ID_LENGTH, size);
+            MethodArgumentReader arguments = reader.reset(bytes, METHOD_ID_LENGTH, size);
             decoded = channel == 0
                     ? MethodDecoder.connectionMethod(method, arguments)
                     : MethodDecoder.channelMethod(method, arguments);
             if (decoded == null) {
-                throw notForUs(method);
+                throw unsupportedMethod(method);
             }
             arguments.finish();
         } catch (ProtocolFaultException e) {
@@ -245,7 +245,7 @@ public final class FrameDecoder {
         }
     }
 
-    private static ProtocolFaultException notForUs(int method) {
+    private static ProtocolFaultException unsupportedMethod(int method) {
         return MethodId.known(method)
                 ? fault(method, ReplyCode.COMMAND_INVALID, MethodId.name(method) + " must not be sent by a client")
                 : fault(method, ReplyCode.NOT_IMPLEMENTED, "unknown " + MethodId.name(method));
@@ -286,7 +286,7 @@ public final class FrameDecoder {
         } catch (ProtocolFaultException e) {
             throw e.locatedAt(MethodId.BASIC_PUBLISH);
         }
-        if (length <= REMEMBERED_PROPERTIES) {
+        if (length <= MAX_CACHED_PROPERTY_BYTES) {
             lastProperties = properties;
         }
         return properties;

@@ -11,7 +11,7 @@ final class MethodDecoder {
     private MethodDecoder() {}
 
     /** Returns null if {@code method} is not a connection method that a client may send. */
-    static ConnectionMethod connectionMethod(int method, WireReader in) {
+    static ConnectionMethod connectionMethod(int method, MethodArgumentReader in) {
         return switch (method) {
             case MethodId.CONNECTION_START_OK ->
                 new ConnectionMethod.StartOk(in.table(), in.shortString(), in.longString(), in.shortString());
@@ -34,7 +34,7 @@ final class MethodDecoder {
     }
 
     /** Returns null if {@code method} is not a channel method that a client may send. */
-    static ChannelMethod channelMethod(int method, WireReader in) {
+    static ChannelMethod channelMethod(int method, MethodArgumentReader in) {
         return switch (method) {
             case MethodId.CHANNEL_OPEN -> {
                 in.shortString();
@@ -52,7 +52,7 @@ final class MethodDecoder {
                         realm, bit(bits, 0), bit(bits, 1), bit(bits, 2), bit(bits, 3), bit(bits, 4));
             }
             case MethodId.EXCHANGE_DECLARE -> {
-                in.ticket();
+                in.skipTicket();
                 String exchange = in.shortString();
                 String type = in.shortString();
                 int bits = in.octet();
@@ -62,7 +62,7 @@ final class MethodDecoder {
                         arguments);
             }
             case MethodId.EXCHANGE_DELETE -> {
-                in.ticket();
+                in.skipTicket();
                 String exchange = in.shortString();
                 int bits = in.octet();
                 yield new ChannelMethod.ExchangeDelete(exchange, bit(bits, 0), bit(bits, 1));
@@ -70,7 +70,7 @@ final class MethodDecoder {
             case MethodId.EXCHANGE_BOUND ->
                 new ChannelMethod.ExchangeBound(in.shortString(), in.shortString(), in.shortString());
             case MethodId.EXCHANGE_BIND -> {
-                in.ticket();
+                in.skipTicket();
                 String destination = in.shortString();
                 String source = in.shortString();
                 String routingKey = in.shortString();
@@ -79,7 +79,7 @@ final class MethodDecoder {
                 yield new ChannelMethod.ExchangeBind(destination, source, routingKey, noWait, arguments);
             }
             case MethodId.EXCHANGE_UNBIND -> {
-                in.ticket();
+                in.skipTicket();
                 String destination = in.shortString();
                 String source = in.shortString();
                 String routingKey = in.shortString();
@@ -88,7 +88,7 @@ final class MethodDecoder {
                 yield new ChannelMethod.ExchangeUnbind(destination, source, routingKey, noWait, arguments);
             }
             case MethodId.QUEUE_DECLARE -> {
-                in.ticket();
+                in.skipTicket();
                 String queue = in.shortString();
                 int bits = in.octet();
                 Map<String, Object> arguments = in.table();
@@ -96,7 +96,7 @@ final class MethodDecoder {
                         queue, bit(bits, 0), bit(bits, 1), bit(bits, 2), bit(bits, 3), bit(bits, 4), arguments);
             }
             case MethodId.QUEUE_BIND -> {
-                in.ticket();
+                in.skipTicket();
                 String queue = in.shortString();
                 String exchange = in.shortString();
                 String routingKey = in.shortString();
@@ -105,19 +105,19 @@ final class MethodDecoder {
                 yield new ChannelMethod.QueueBind(queue, exchange, routingKey, noWait, arguments);
             }
             case MethodId.QUEUE_PURGE -> {
-                in.ticket();
+                in.skipTicket();
                 String queue = in.shortString();
                 boolean noWait = bit(in.octet(), 0);
                 yield new ChannelMethod.QueuePurge(queue, noWait);
             }
             case MethodId.QUEUE_DELETE -> {
-                in.ticket();
+                in.skipTicket();
                 String queue = in.shortString();
                 int bits = in.octet();
                 yield new ChannelMethod.QueueDelete(queue, bit(bits, 0), bit(bits, 1), bit(bits, 2));
             }
             case MethodId.QUEUE_UNBIND -> {
-                in.ticket();
+                in.skipTicket();
                 String queue = in.shortString();
                 String exchange = in.shortString();
                 String routingKey = in.shortString();
@@ -126,7 +126,7 @@ final class MethodDecoder {
             }
             case MethodId.BASIC_QOS -> new ChannelMethod.BasicQos(in.longUint(), in.shortUint(), bit(in.octet(), 0));
             case MethodId.BASIC_CONSUME -> {
-                in.ticket();
+                in.skipTicket();
                 String queue = in.shortString();
                 String consumerTag = in.shortString();
                 int bits = in.octet();
@@ -137,7 +137,7 @@ final class MethodDecoder {
             case MethodId.BASIC_CANCEL -> new ChannelMethod.BasicCancel(in.shortString(), bit(in.octet(), 0));
             case MethodId.BASIC_CANCEL_OK -> new ChannelMethod.BasicCancelOk(in.shortString());
             case MethodId.BASIC_GET -> {
-                in.ticket();
+                in.skipTicket();
                 String queue = in.shortString();
                 boolean noAck = bit(in.octet(), 0);
                 yield new ChannelMethod.BasicGet(queue, noAck);

@@ -125,7 +125,7 @@ class BasicPropertiesTest {
 
     @Provide
     Arbitrary<Map<String, Object>> tables() {
-        return FieldValues.tables();
+        return FieldTableArbitraries.tables();
     }
 
     @Test

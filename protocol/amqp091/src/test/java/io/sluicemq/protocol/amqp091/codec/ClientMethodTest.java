@@ -70,8 +70,8 @@ class ClientMethodTest {
     @MethodSource("methods")
     void shouldDecodeChannelMethods(String hex, ChannelMethod expected) {
         for (ByteBuf in : new ByteBuf[] {heap(hex), direct(hex)}) {
-            Recorder recorder = decode(in);
-            assertThat(recorder.calls).containsExactly(new Recorder.OnChannel(1, expected));
+            RecordingFrameHandler recorder = decode(in);
+            assertThat(recorder.calls).containsExactly(new RecordingFrameHandler.OnChannel(1, expected));
             in.release();
         }
     }
@@ -131,10 +131,10 @@ class ClientMethodTest {
                 + "0100010000000d003c005a000000000000000901ce";
         for (ByteBuf in : new ByteBuf[] {heap(frames), direct(frames)}) {
             assertThat(decode(in).calls).containsExactly(
-                    new Recorder.Publish(1, "ex", "r.k", true, false),
-                    new Recorder.Ack(1, 0x0102030405060708L, true),
-                    new Recorder.Nack(1, 9, false, true),
-                    new Recorder.Reject(1, 9, true));
+                    new RecordingFrameHandler.Publish(1, "ex", "r.k", true, false),
+                    new RecordingFrameHandler.Ack(1, 0x0102030405060708L, true),
+                    new RecordingFrameHandler.Nack(1, 9, false, true),
+                    new RecordingFrameHandler.Reject(1, 9, true));
             in.release();
         }
     }
@@ -164,8 +164,8 @@ class ClientMethodTest {
         return Unpooled.directBuffer().writeBytes(bytes(hex));
     }
 
-    private static Recorder decode(ByteBuf in) {
-        Recorder recorder = new Recorder();
+    private static RecordingFrameHandler decode(ByteBuf in) {
+        RecordingFrameHandler recorder = new RecordingFrameHandler();
         int missing = new FrameDecoder(new ShortStringCache()).decode(in, recorder);
         assertThat(in.readableBytes()).isZero();
         assertThat(missing).isEqualTo(8);

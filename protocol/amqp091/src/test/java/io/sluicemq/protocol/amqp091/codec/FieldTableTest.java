@@ -121,7 +121,7 @@ class FieldTableTest {
 
     @Provide
     Arbitrary<Map<String, Object>> tables() {
-        return FieldValues.tables();
+        return FieldTableArbitraries.tables();
     }
 
     /** Null values, alone and nested; a string larger than most frames. */

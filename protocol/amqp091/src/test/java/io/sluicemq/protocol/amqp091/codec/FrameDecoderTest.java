@@ -21,7 +21,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class FrameDecoderTest {
 
     private final FrameDecoder decoder = new FrameDecoder(new ShortStringCache());
-    private final Recorder recorder = new Recorder();
+    private final RecordingFrameHandler recorder = new RecordingFrameHandler();
 
     // ---- cumulation --------------------------------------------------------------------------------------------
 
@@ -37,7 +37,7 @@ class FrameDecoderTest {
 
     private static List<Object> decodeInPieces(byte[] stream, int piece) {
         FrameDecoder decoder = new FrameDecoder(new ShortStringCache());
-        Recorder recorder = new Recorder();
+        RecordingFrameHandler recorder = new RecordingFrameHandler();
         ByteBuf in = Unpooled.directBuffer();
         for (int at = 0; at < stream.length; at += piece) {
             in.writeBytes(stream, at, Math.min(piece, stream.length - at));
@@ -77,7 +77,7 @@ class FrameDecoderTest {
     }
 
     private FrameHandler pausingAfterEachMethod() {
-        return new IgnoringHandler() {
+        return new NoOpFrameHandler() {
             @Override
             public void onChannelMethod(int channel, ChannelMethod method) {
                 recorder.onChannelMethod(channel, method);
@@ -90,7 +90,7 @@ class FrameDecoderTest {
     void shouldConsumeAFrameBeforeItsCallback() {
         IllegalStateException failure = new IllegalStateException("from a callback");
         ByteBuf in = Unpooled.wrappedBuffer(RawFrames.join(RawFrames.txSelect(1), RawFrames.txCommit(1)));
-        FrameHandler failing = new IgnoringHandler() {
+        FrameHandler failing = new NoOpFrameHandler() {
             @Override
             public void onChannelMethod(int channel, ChannelMethod method) {
                 recorder.onChannelMethod(channel, method);
@@ -212,7 +212,7 @@ class FrameDecoderTest {
             assertFault(RawFrames.frame(2, 1, new byte[length]), ReplyCode.SYNTAX_ERROR, 60, 40);
         }
         assertThat(decode(RawFrames.header(1, Long.MAX_VALUE, properties)))
-                .containsExactly(new Recorder.Header(1, Long.MAX_VALUE, BasicProperties.of(properties)));
+                .containsExactly(new RecordingFrameHandler.Header(1, Long.MAX_VALUE, BasicProperties.of(properties)));
     }
 
     @Test
@@ -279,7 +279,7 @@ class FrameDecoderTest {
     void shouldReuseRepeatedValues() {
         List<BasicProperties> headers = new ArrayList<>();
         List<ShortString> keys = new ArrayList<>();
-        FrameHandler keeping = new IgnoringHandler() {
+        FrameHandler keeping = new NoOpFrameHandler() {
             @Override
             public void onPublish(int channel, ShortString exchange, ShortString key, boolean mandatory, boolean now) {
                 keys.add(key);
@@ -309,7 +309,7 @@ class FrameDecoderTest {
             in.writeBytes(RawFrames.reject(1, i, true));
             in.writeBytes(RawFrames.heartbeat());
         }
-        FrameHandler none = new IgnoringHandler();
+        FrameHandler none = new NoOpFrameHandler();
         ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
         long least = Long.MAX_VALUE;
         for (int round = 0; round < 20; round++) {

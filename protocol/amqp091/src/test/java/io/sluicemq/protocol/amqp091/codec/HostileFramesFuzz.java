@@ -85,7 +85,7 @@ public final class HostileFramesFuzz {
         if (random.nextBoolean()) {
             decoder.frameMax(131_072);
         }
-        Recorder recorder = new Recorder();
+        RecordingFrameHandler recorder = new RecordingFrameHandler();
         List<ProtocolFault> faults = new ArrayList<>();
         ByteBuf in = direct ? Unpooled.directBuffer(stream.length) : Unpooled.buffer(stream.length);
         int at = 0;
@@ -116,7 +116,7 @@ public final class HostileFramesFuzz {
 
     /** Checks that an accepted value is usable. */
     private static void use(Object call) {
-        if (call instanceof Recorder.Header header) {
+        if (call instanceof RecordingFrameHandler.Header header) {
             BasicProperties properties = header.properties();
             Map<String, Object> headers = properties.headers();
             headers.forEach((name, value) -> check(
@@ -132,10 +132,10 @@ public final class HostileFramesFuzz {
             FrameEncoder.contentHeader(out, 1, header.bodySize(), properties);
             check(out.readableBytes() == properties.headerFrameLength(), "a wrong length");
             rewrite(headers);
-        } else if (call instanceof Recorder.Publish publish) {
+        } else if (call instanceof RecordingFrameHandler.Publish publish) {
             ShortString.of(publish.exchange());
             ShortString.of(publish.routingKey());
-        } else if (call instanceof Recorder.OnChannel(int channel, ChannelMethod.QueueDeclare declare)) {
+        } else if (call instanceof RecordingFrameHandler.OnChannel(int channel, ChannelMethod.QueueDeclare declare)) {
             rewrite(declare.arguments());
         }
     }

@@ -48,13 +48,13 @@ final class QpidBodiesTest {
 
     @Test
     void shouldReadAndWriteMaps() {
-        assertThat(QpidValues.map(data(MAP))).isEqualTo(map());
-        assertThat(HexFormat.of().formatHex(QpidValues.encode(map()))).isEqualTo(MAP);
+        assertThat(QpidMapListCodec.map(data(MAP))).isEqualTo(map());
+        assertThat(HexFormat.of().formatHex(QpidMapListCodec.encode(map()))).isEqualTo(MAP);
     }
 
     @Test
     void shouldReadLists() {
-        assertThat(QpidValues.list(data("0000000e00000003210000000195000161f0")))
+        assertThat(QpidMapListCodec.list(data("0000000e00000003210000000195000161f0")))
                 .isEqualTo(Arrays.asList(1, "a", null));
     }
 
@@ -65,36 +65,36 @@ final class QpidBodiesTest {
                 null);
         String stream = TYPED.substring(TYPED.indexOf("0a7600"));
 
-        assertThat(TypedBytes.list(data(stream))).isEqualTo(values);
-        assertThat(HexFormat.of().formatHex(TypedBytes.encode(values))).isEqualTo(stream);
-        assertThat(TypedBytes.map(data("000000016bc3a9000a7600"))).isEqualTo(Map.of("ké", "v"));
+        assertThat(QpidJmsBodyCodec.list(data(stream))).isEqualTo(values);
+        assertThat(HexFormat.of().formatHex(QpidJmsBodyCodec.encode(values))).isEqualTo(stream);
+        assertThat(QpidJmsBodyCodec.map(data("000000016bc3a9000a7600"))).isEqualTo(Map.of("ké", "v"));
     }
 
     @Test
     void shouldLeaveMalformedBodiesAsBytes() {
-        assertThat(QpidValues.map(data(MAP.substring(0, MAP.length() - 2)))).isNull();
-        assertThat(QpidValues.map(data(MAP + "00"))).isNull();
-        assertThat(QpidValues.map(data("7fffffff7fffffff"))).isNull();
-        assertThat(QpidValues.list(data("0000000a00000001aa00000005f07fffffff"))).isNull();
+        assertThat(QpidMapListCodec.map(data(MAP.substring(0, MAP.length() - 2)))).isNull();
+        assertThat(QpidMapListCodec.map(data(MAP + "00"))).isNull();
+        assertThat(QpidMapListCodec.map(data("7fffffff7fffffff"))).isNull();
+        assertThat(QpidMapListCodec.list(data("0000000a00000001aa00000005f07fffffff"))).isNull();
         // A length below -1 and invalid UTF-8 would not survive a round trip.
-        assertThat(TypedBytes.list(data("03ff000000"))).isNull();
-        assertThat(TypedBytes.list(data("0aff00"))).isNull();
-        assertThat(TypedBytes.map(data("7fffffff"))).isNull();
-        assertThat(TypedBytes.map(data("ffffffff"))).isNull();
-        assertThat(TypedBytes.list(data("037fffffff"))).isNull();
-        assertThat(TypedBytes.list(data("0a61"))).isNull();
-        assertThat(TypedBytes.list(data("63"))).isNull();
+        assertThat(QpidJmsBodyCodec.list(data("03ff000000"))).isNull();
+        assertThat(QpidJmsBodyCodec.list(data("0aff00"))).isNull();
+        assertThat(QpidJmsBodyCodec.map(data("7fffffff"))).isNull();
+        assertThat(QpidJmsBodyCodec.map(data("ffffffff"))).isNull();
+        assertThat(QpidJmsBodyCodec.list(data("037fffffff"))).isNull();
+        assertThat(QpidJmsBodyCodec.list(data("0a61"))).isNull();
+        assertThat(QpidJmsBodyCodec.list(data("63"))).isNull();
     }
 
     @Test
     void shouldConvertQpidReplyAddresses() {
-        assertThat(QpidAddress.toPlain("direct://amq.direct//tmp_1?routingkey='tmp_1'")).isEqualTo("tmp_1");
-        assertThat(QpidAddress.toPlain("direct:////answers")).isEqualTo("answers");
-        assertThat(QpidAddress.toPlain("topic://amq.topic//?routingkey='a b'")).isEqualTo("/exchanges/amq.topic/a%20b");
-        assertThat(QpidAddress.toPlain("plain")).isEqualTo("plain");
-        assertThat(QpidAddress.toPlain("http://host/a?b")).isEqualTo("http://host/a?b");
-        assertThat(QpidAddress.fromAddress("/queues/a%2Fb+")).isEqualTo("a/b+");
-        assertThat(QpidAddress.fromAddress("/exchanges/a/b")).isEqualTo("/exchanges/a/b");
-        assertThat(QpidAddress.fromAddress("/queues/%zz")).isEqualTo("/queues/%zz");
+        assertThat(QpidAddressConverter.toPlain("direct://amq.direct//tmp_1?routingkey='tmp_1'")).isEqualTo("tmp_1");
+        assertThat(QpidAddressConverter.toPlain("direct:////answers")).isEqualTo("answers");
+        assertThat(QpidAddressConverter.toPlain("topic://amq.topic//?routingkey='a b'")).isEqualTo("/exchanges/amq.topic/a%20b");
+        assertThat(QpidAddressConverter.toPlain("plain")).isEqualTo("plain");
+        assertThat(QpidAddressConverter.toPlain("http://host/a?b")).isEqualTo("http://host/a?b");
+        assertThat(QpidAddressConverter.fromAddress("/queues/a%2Fb+")).isEqualTo("a/b+");
+        assertThat(QpidAddressConverter.fromAddress("/exchanges/a/b")).isEqualTo("/exchanges/a/b");
+        assertThat(QpidAddressConverter.fromAddress("/queues/%zz")).isEqualTo("/queues/%zz");
     }
 }

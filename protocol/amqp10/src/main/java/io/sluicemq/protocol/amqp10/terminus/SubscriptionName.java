@@ -17,7 +17,7 @@ final class SubscriptionName {
         return delimiter < 0 ? linkName : linkName.substring(0, delimiter);
     }
 
-    static boolean saysGlobal(String linkName) {
+    static boolean isGlobal(String linkName) {
         int delimiter = linkName.lastIndexOf(DELIMITER);
         return delimiter >= 0 && linkName.startsWith("global", delimiter + 1);
     }

@@ -11,7 +11,7 @@ import io.sluicemq.protocol.amqp091.Amqp091Format;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.BasicPropertiesEditor;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;
-import io.sluicemq.protocol.amqp091.conversion.FromPortable;
+import io.sluicemq.protocol.amqp091.conversion.PortableToAmqp091Converter;
 import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.nio.charset.StandardCharsets;
@@ -34,13 +34,13 @@ final class ConversionProperties {
 
     @Provide
     Arbitrary<byte[]> messages() {
-        return Sections.messages();
+        return SectionBuilder.messages();
     }
 
     /** Simulates a 0-9-1 client that receives and republishes the message. */
     static Message to091(Message message) {
-        PortableMessage portable = message.format().portable(message);
-        FromPortable.Content content = FromPortable.of(portable, message.durable(), null);
+        PortableMessage portable = message.format().toPortable(message);
+        PortableToAmqp091Converter.Content content = PortableToAmqp091Converter.of(portable, message.durable(), null);
         PortableMessage.Body.Data body = content.body();
         BasicProperties properties = BasicProperties.of(content.properties().bytes());
         return new Message(
@@ -57,13 +57,13 @@ final class ConversionProperties {
     }
 
     /** Returns the message as an AMQP 1.0 client receives it. */
-    static Message to10(Message message) throws MessageFault {
-        return MessageProperties.read(MessageProperties.sent(message));
+    static Message to10(Message message) throws MalformedMessageException {
+        return MessageCodecProperties.read(MessageCodecProperties.sent(message));
     }
 
     @Property(tries = 500)
-    void shouldConvertEveryMessageTo091(@ForAll("messages") byte[] encoded) throws MessageFault {
-        Message message = MessageProperties.read(encoded);
+    void shouldConvertEveryMessageTo091(@ForAll("messages") byte[] encoded) throws MalformedMessageException {
+        Message message = MessageCodecProperties.read(encoded);
 
         BasicProperties properties = BasicProperties.of(to091(message).header());
 
@@ -72,13 +72,13 @@ final class ConversionProperties {
     }
 
     @Property(tries = 500)
-    void shouldRoundTripAmqp10Messages(@ForAll("messages") byte[] encoded) throws MessageFault {
-        Message message = MessageProperties.read(encoded);
-        PortableMessage before = Amqp10Format.INSTANCE.portable(message);
+    void shouldRoundTripAmqp10Messages(@ForAll("messages") byte[] encoded) throws MalformedMessageException {
+        Message message = MessageCodecProperties.read(encoded);
+        PortableMessage before = Amqp10MessageFormat.INSTANCE.toPortable(message);
 
         Message back = to10(to091(message));
 
-        PortableMessage after = Amqp10Format.INSTANCE.portable(back);
+        PortableMessage after = Amqp10MessageFormat.INSTANCE.toPortable(back);
         for (PortableMessage.Property property : PortableMessage.Property.values()) {
             switch (property) {
                 case TO, EXPIRY_TIME -> assertThat(after.get(property)).isNull();
@@ -120,18 +120,18 @@ final class ConversionProperties {
                 Combinators.combine(Arbitraries.integers(), Arbitraries.integers().between(0, 255))
                         .as((unscaled, scale) -> new BigDecimal(BigInteger.valueOf(unscaled), scale)),
                 Arbitraries.longs().between(0, 1L << 40).map(Timestamp::new),
-                TypedValues.binaries(),
-                TypedValues.texts()));
+                TypedValueArbitraries.binaries(),
+                TypedValueArbitraries.texts()));
         if (depth > 0) {
             kinds.add(Arbitraries.lazy(() -> fields(depth - 1)).list().ofMaxSize(4));
-            kinds.add(TypedValues.map(Arbitraries.lazy(() -> fields(depth - 1))));
+            kinds.add(TypedValueArbitraries.map(Arbitraries.lazy(() -> fields(depth - 1))));
         }
         return Arbitraries.oneOf(kinds.stream().map(kind -> kind.map(value -> (Object) value)).toList());
     }
 
     @Provide
     Arbitrary<BasicProperties> contents() {
-        Arbitrary<String> text = TypedValues.texts()
+        Arbitrary<String> text = TypedValueArbitraries.texts()
                 .filter(each -> each.getBytes(StandardCharsets.UTF_8).length <= 255)
                 .injectNull(0.4);
         Arbitrary<String> type =
@@ -140,7 +140,7 @@ final class ConversionProperties {
         return Combinators.combine(
                 type,
                 text.list().ofSize(5),
-                TypedValues.map(fields(2)),
+                TypedValueArbitraries.map(fields(2)),
                 Arbitraries.integers().between(0, 255).injectNull(0.4),
                 Arbitraries.longs().between(0, 1L << 40).injectNull(0.4))
                 .as((contentType, texts, headers, priority, time) -> {
@@ -171,12 +171,12 @@ final class ConversionProperties {
 
     @Property(tries = 500)
     void shouldRoundTripAmqp091Messages(@ForAll("contents") BasicProperties properties, @ForAll byte[] body)
-            throws MessageFault {
+            throws MalformedMessageException {
         Message message = new Message(
                 Amqp091Format.INSTANCE, "e", "k", List.of(), properties.bytes(), body, true, 0, Message.NO_TTL, null);
 
         Message converted = to10(message);
-        ProtonReader.sections(MessageProperties.sent(converted));
+        ProtonReader.sections(MessageCodecProperties.sent(converted));
         Message back = to091(converted);
 
         BasicProperties after = BasicProperties.of(back.header());
@@ -197,7 +197,7 @@ final class ConversionProperties {
     /** A body labelled as AMQP 1.0 sections may contain arbitrary bytes. */
     @Property(tries = 500)
     void shouldValidateBodyLabelledAsAmqp10(@ForAll byte[] body, @ForAll("messages") byte[] encoded, @ForAll boolean real)
-            throws MessageFault {
+            throws MalformedMessageException {
         BasicPropertiesEditor editor = BasicProperties.EMPTY.edit();
         editor.set(BasicProperty.TYPE, "amqp-1.0");
         Message message = new Message(
@@ -216,18 +216,18 @@ final class ConversionProperties {
     }
 
     @Property(tries = 300)
-    void shouldPreserveJmsMaps(@ForAll("fieldsOfMaps") Map<String, Object> fields) throws MessageFault {
-        byte[] encoded = Sections.none()
+    void shouldPreserveJmsMaps(@ForAll("fieldsOfMaps") Map<String, Object> fields) throws MalformedMessageException {
+        byte[] encoded = SectionBuilder.none()
                 .annotations(Map.of("x-opt-jms-msg-type", (byte) 2))
                 .value(fields)
                 .bytes();
-        Message message = MessageProperties.read(encoded);
+        Message message = MessageCodecProperties.read(encoded);
 
         Message there = to091(message);
         Message back = to10(there);
 
         assertThat(BasicProperties.of(there.header()).contentType()).isEqualTo("amqp/map");
-        assertThat(((PortableMessage.Body.Fields) Amqp10Format.INSTANCE.portable(back).body()).fields())
+        assertThat(((PortableMessage.Body.Fields) Amqp10MessageFormat.INSTANCE.toPortable(back).body()).fields())
                 .isEqualTo(fields);
     }
 
@@ -237,9 +237,9 @@ final class ConversionProperties {
                 Arbitraries.just(null),
                 Arbitraries.of(true, false),
                 Arbitraries.bytes(), Arbitraries.shorts(), Arbitraries.integers(), Arbitraries.longs(),
-                Arbitraries.floats(), Arbitraries.doubles(), TypedValues.texts(), TypedValues.binaries(),
+                Arbitraries.floats(), Arbitraries.doubles(), TypedValueArbitraries.texts(), TypedValueArbitraries.binaries(),
                 Arbitraries.integers().between(0, 255).map(CodePoint::new));
-        return TypedValues.map(
+        return TypedValueArbitraries.map(
                 Arbitraries.oneOf(kinds.stream().map(kind -> kind.map(value -> (Object) value)).toList()));
     }
 }

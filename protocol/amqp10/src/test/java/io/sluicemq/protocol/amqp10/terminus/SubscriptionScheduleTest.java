@@ -2,8 +2,8 @@ package io.sluicemq.protocol.amqp10.terminus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.protocol.amqp10.terminus.Peer.Attached;
-import io.sluicemq.protocol.amqp10.terminus.Peer.Lab;
+import io.sluicemq.protocol.amqp10.terminus.TerminusTestClient.Attached;
+import io.sluicemq.protocol.amqp10.terminus.TerminusTestClient.BrokerFixture;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
@@ -22,15 +22,15 @@ class SubscriptionScheduleTest {
     }
 
     private static void source(
-            Peer peer, String link, Source wanted, List<SourceNode> done, List<TerminusError> refused) {
-        peer.loop.run(() -> peer.termini.source(link, wanted, new Answer<>() {
+            TerminusTestClient peer, String link, Source wanted, List<ResolvedSource> done, List<Amqp10Error> refused) {
+        peer.loop.run(() -> peer.termini.source(link, wanted, new TerminusCallback<>() {
             @Override
-            public void done(SourceNode result) {
+            public void onSuccess(ResolvedSource result) {
                 done.add(result);
             }
 
             @Override
-            public void refused(TerminusError error) {
+            public void onFailure(Amqp10Error error) {
                 refused.add(error);
             }
         }));
@@ -40,18 +40,18 @@ class SubscriptionScheduleTest {
     @MethodSource("seeds")
     void shouldCompleteEachAttachOnceDuringReplacement(int seed) {
         SplittableRandom random = new SplittableRandom(seed);
-        Lab lab = new Lab();
-        List<Peer> peers = List.of(lab.connect(0, "one"), lab.connect(1, "two"));
+        BrokerFixture lab = new BrokerFixture();
+        List<TerminusTestClient> peers = List.of(lab.connect(0, "one"), lab.connect(1, "two"));
         List<String> capabilities = seed % 2 == 0 ? List.of("shared", "global") : List.of("shared", "global", "x");
-        List<SourceNode> done = new ArrayList<>();
-        List<TerminusError> refused = new ArrayList<>();
+        List<ResolvedSource> done = new ArrayList<>();
+        List<Amqp10Error> refused = new ArrayList<>();
         int attaches = 0;
         for (int round = 0; round < 4; round++) {
-            for (Peer peer : peers) {
+            for (TerminusTestClient peer : peers) {
                 for (int i = 0; i < 2; i++) {
                     String topic = "t" + random.nextInt(2);
                     String[] more = capabilities.toArray(String[]::new);
-                    Source wanted = seed % 2 == 0 ? Peer.durable(topic, more) : Peer.volatileOne(topic, more);
+                    Source wanted = seed % 2 == 0 ? TerminusTestClient.durable(topic, more) : TerminusTestClient.nonDurable(topic, more);
                     source(peer, "S|global" + i, wanted, done, refused);
                     attaches++;
                 }
@@ -64,14 +64,14 @@ class SubscriptionScheduleTest {
         lab.settle();
         assertThat(done.size() + refused.size()).isEqualTo(attaches);
         assertThat(done).isNotEmpty();
-        List<Symbol> conditions = refused.stream().map(TerminusError::condition).toList();
+        List<Symbol> conditions = refused.stream().map(Amqp10Error::condition).toList();
         assertThat(conditions).allMatch(List.of(AmqpError.PRECONDITION_FAILED, AmqpError.NOT_FOUND)::contains);
-        assertThat(done.stream().map(SourceNode::queue).distinct()).hasSize(1);
-        Attached<SourceNode> last = peers.getFirst().source(
+        assertThat(done.stream().map(ResolvedSource::queue).distinct()).hasSize(1);
+        Attached<ResolvedSource> last = peers.getFirst().source(
                 "S|global", seed % 2 == 0
-                        ? Peer.durable("t0", "shared", "global")
-                        : Peer.volatileOne("t0", "shared", "global"));
-        Peer.Receiver receiver = peers.getFirst().consume(last.ok());
+                        ? TerminusTestClient.durable("t0", "shared", "global")
+                        : TerminusTestClient.nonDurable("t0", "shared", "global"));
+        TerminusTestClient.Receiver receiver = peers.getFirst().consume(last.ok());
         peers.getLast().publish(peers.getLast().destination("t0", "topic"), null);
         peers.getLast().publish(peers.getLast().destination("t1", "topic"), null);
         assertThat(receiver.received).isEqualTo(1);

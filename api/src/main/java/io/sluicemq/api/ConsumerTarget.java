@@ -1,0 +1,45 @@
+package io.sluicemq.api;
+
+/** Receives a consumer's deliveries on the client's event loop, after {@link BrokerSession#subscribe} has completed. */
+public interface ConsumerTarget {
+
+    /**
+     * Receives a delivery. Unless it is pre-settled, call {@link Delivery#settle} exactly once, even if the client has
+     * disconnected. Report its bytes with {@link ConsumerHandle#written} once they are written.
+     */
+    void deliver(Delivery delivery);
+
+    /** The broker cancelled the consumer, for example because its queue was deleted. No further calls follow. */
+    void onCancelled(String reason);
+
+    /** The broker cancelled the consumer because its user lost read permission. No further calls follow. */
+    default void onAccessRevoked(String reason) {
+        onCancelled(reason);
+    }
+
+    /** The scope that is closed to disconnect a slow consumer. */
+    enum DisconnectScope {
+        /** The channel or link: the smallest scope whose closing all clients handle. */
+        CHANNEL,
+        /** Only the consumer, if the client supports cancel notifications. */
+        CONSUMER
+    }
+
+    /** The error text sent to a slow consumer, where the protocol allows one. */
+    String TOO_SLOW = "Consuming too slow.";
+
+    /**
+     * Asks the protocol to send {@link #TOO_SLOW}, then {@linkplain ConsumerHandle#cancel cancel} the consumer and requeue
+     * its unsettled deliveries. Has no effect on a consumer that is already closing.
+     */
+    void disconnectSlowConsumer(DisconnectScope scope);
+
+    /** Returns the bytes written to the socket, or another value that grows while a large message is sent. */
+    long sentBytes();
+
+    /** A message is waiting for credit. Not repeated until {@link ConsumerHandle#grant} is called. */
+    void onCreditNeeded();
+
+    /** Returns granted credit that was not used. */
+    void onCreditReturned(int messages);
+}

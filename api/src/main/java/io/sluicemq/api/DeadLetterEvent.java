@@ -1,0 +1,54 @@
+package io.sluicemq.api;
+
+import java.util.List;
+
+/**
+ * One entry in a message's dead-letter history ({@code x-death}).
+ *
+ * @param count the number of occurrences for this queue and reason
+ * @param firstTimeMillis the first occurrence, in epoch milliseconds
+ * @param exchange the exchange to which the message was published before it reached the queue
+ * @param originalExpiration the removed time-to-live in milliseconds, as the sender wrote it; null if none
+ * @param senderSupplied whether the entry came from a client that republished the message; such entries are counted and shown,
+ *     but ignored by cycle detection
+ */
+public record DeadLetterEvent(
+        String queue,
+        Reason reason,
+        long count,
+        long firstTimeMillis,
+        String exchange,
+        List<String> routingKeys,
+        String originalExpiration,
+        boolean senderSupplied) {
+
+    /** Creates an entry recorded by this broker. */
+    public DeadLetterEvent(
+            String queue,
+            Reason reason,
+            long count,
+            long firstTimeMillis,
+            String exchange,
+            List<String> routingKeys,
+            String originalExpiration) {
+        this(queue, reason, count, firstTimeMillis, exchange, routingKeys, originalExpiration, false);
+    }
+
+    public enum Reason {
+        REJECTED("rejected"),
+        EXPIRED("expired"),
+        MAX_LENGTH("maxlen"),
+        DELIVERY_LIMIT("delivery_limit");
+
+        private final String label;
+
+        Reason(String label) {
+            this.label = label;
+        }
+
+        /** Returns the name used in the dead-letter history. */
+        public String label() {
+            return label;
+        }
+    }
+}

@@ -1,0 +1,16 @@
+package io.sluicemq.api;
+
+/**
+ * An address's dead-letter configuration, which protocols apply to the queues they auto-create.
+ *
+ * @param maxDeliveryAttempts the delivery limit, or {@link #UNLIMITED}
+ * @param deadLetterAddress the queue for messages that are rejected or exceed the limit; null to drop them
+ * @param expiryAddress the queue for expired messages; null to use the dead-letter address
+ */
+public record DeadLetterSettings(int maxDeliveryAttempts, String deadLetterAddress, String expiryAddress) {
+
+    public static final int UNLIMITED = 0;
+
+    /** Unlimited redelivery; rejected and expired messages are dropped. */
+    public static final DeadLetterSettings NONE = new DeadLetterSettings(UNLIMITED, null, null);
+}

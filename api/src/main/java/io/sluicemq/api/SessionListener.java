@@ -1,0 +1,17 @@
+package io.sluicemq.api;
+
+/** Receives broker-initiated events for one session, on the session's event loop. */
+public interface SessionListener {
+
+    /** Asks the protocol to close the connection and report the reason to the peer. */
+    void onCloseRequested(String reason);
+
+    /** Signals that publishing is blocked by a resource alarm. Not repeated before {@link #onResourceAlarmCleared}. */
+    void onResourceAlarm(String reason);
+
+    void onResourceAlarmCleared();
+
+    default ConnectionDetails details() {
+        return ConnectionDetails.UNKNOWN;
+    }
+}

@@ -1,0 +1,32 @@
+package io.sluicemq.api;
+
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/**
+ * An immutable snapshot of a user's permissions in all virtual hosts.
+ *
+ * @param fallback the permissions in unlisted virtual hosts; null denies access to them
+ */
+public record UserAccess(Map<String, VirtualHostPermissions> byVirtualHost, VirtualHostPermissions fallback) {
+
+    public static final UserAccess ALL = new UserAccess(Map.of(), VirtualHostPermissions.ALL);
+
+    public static final UserAccess NONE = new UserAccess(Map.of(), null);
+
+    public UserAccess {
+        byVirtualHost = Map.copyOf(byVirtualHost);
+    }
+
+    /** Grants all permissions in the given virtual hosts and denies access to all others. */
+    public static UserAccess allIn(Set<String> virtualHosts) {
+        return new UserAccess(virtualHosts.stream().collect(Collectors.toMap(name -> name, name -> VirtualHostPermissions.ALL)),
+                null);
+    }
+
+    /** Returns the permissions in a virtual host, or null if the user has no access to it. */
+    public VirtualHostPermissions permissionsIn(String virtualHost) {
+        return byVirtualHost.getOrDefault(virtualHost, fallback);
+    }
+}

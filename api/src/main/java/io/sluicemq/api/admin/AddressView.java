@@ -1,0 +1,81 @@
+package io.sluicemq.api.admin;
+
+import java.util.List;
+
+/**
+ * A snapshot of an address's usage, its blocked producers and the consumers that could free capacity.
+ *
+ * @param kind {@code queue}, {@code exchange} or {@code virtual host}
+ * @param usedBytes bytes stored or reserved
+ * @param usedMessages messages stored or reserved
+ * @param peakBytes the peak usage since a limit was first set
+ * @param creditBytes the part of {@code usedBytes} reserved for unspent producer credit
+ * @param creditMessages the part of {@code usedMessages} reserved for unspent producer credit
+ * @param droppedMessages messages dropped by the address-full policy
+ * @param rejectedMessages messages rejected by the address-full policy
+ * @param blockedProducers in the order in which they wait at the gate
+ */
+public record AddressView(
+        String virtualHost,
+        String address,
+        String kind,
+        LimitsView limits,
+        long usedBytes,
+        long usedMessages,
+        long peakBytes,
+        long creditBytes,
+        long creditMessages,
+        long droppedMessages,
+        long rejectedMessages,
+        List<BlockedProducer> blockedProducers,
+        List<QueueUsage> queues) {
+
+    /**
+     * A producer that is waiting for capacity.
+     *
+     * @param producer its name within the connection, such as {@code channel 1}
+     * @param limit the limit that blocks it, such as {@code max-size-bytes 1000000}
+     * @param blockedMillis the time its oldest publish has been blocked
+     * @param position its position at the gate, starting at 1
+     * @param parkedMessages 0 if it is waiting for credit and has sent nothing
+     */
+    public record BlockedProducer(
+            String connection, String producer, String limit, long blockedMillis, int position, int parkedMessages,
+            long parkedBytes) {}
+
+    /**
+     * A queue that holds messages of the address.
+     *
+     * @param paused whether an operator paused dispatch, so that no consumer can free capacity
+     * @param rule the slow-consumer rule; null if none is configured
+     */
+    public record QueueUsage(
+            String name, long readyMessages, long delayedMessages, long unsettledMessages, boolean paused,
+            List<ConsumerUsage> consumers, SlowConsumerRule rule) {}
+
+    /**
+     * Slow-consumer thresholds for a {@link ConsumerLag}. Crossing any one marks the consumer as slow; -1 disables it.
+     *
+     * @param policy {@code flow}, {@code delete}, {@code cycle} or {@code notify}
+     */
+    public record SlowConsumerRule(long maxMessages, long maxBytes, long maxAgeMillis, long minPerSecond, String policy) {}
+
+    /**
+     * A consumer that could free capacity.
+     *
+     * @param settledPerSecond the acknowledgement rate during the sampling interval
+     * @param slowMillis the time since it became slow; negative if it is not slow or no rule applies
+     * @param lag null if no slow-consumer rule applies
+     */
+    public record ConsumerUsage(
+            String connection, String tag, long unsettledMessages, double settledPerSecond, long slowMillis,
+            ConsumerLag lag) {}
+
+    /**
+     * A consumer's backlog of pending and unsettled messages.
+     *
+     * @param oldestMillis the age of the oldest message; 0 if the rule has no age threshold
+     * @param perSecond messages consumed per second since the previous check; negative if unknown
+     */
+    public record ConsumerLag(long messages, long bytes, long oldestMillis, double perSecond) {}
+}

@@ -1,0 +1,12 @@
+package io.sluicemq.api.admin;
+
+import io.sluicemq.api.UserPrincipal;
+
+/** The user who requests an admin operation, and the human-readable address that the request came from. */
+public record AdminCaller(UserPrincipal user, String peer) {
+
+    @Override
+    public String toString() {
+        return user.name() + " (" + peer + ")";
+    }
+}

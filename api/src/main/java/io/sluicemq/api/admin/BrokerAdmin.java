@@ -1,0 +1,141 @@
+package io.sluicemq.api.admin;
+
+import io.sluicemq.api.BrokerSession.BindingSpec;
+import io.sluicemq.api.BrokerSession.ExchangeSpec;
+import io.sluicemq.api.BrokerSession.QueueSpec;
+import io.sluicemq.api.BrokerSession.QueueStatus;
+import java.util.Collection;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * The broker's admin API. All methods are thread-safe and non-blocking. Queries run on the event loops in small
+ * batches, so they never stall a loop, and their results are not atomic snapshots.
+ *
+ * <p>Each action runs in a temporary session of the calling user, with the same permissions and limits as a protocol
+ * client. Its future fails with {@link OperationRejectedException} if the broker rejects it; any other failure is a bug. A future may
+ * never complete after the broker has stopped. Synchronous queries throw {@link OperationRejectedException} for an unknown virtual host.
+ * Lists are unordered unless stated otherwise.
+ */
+public interface BrokerAdmin {
+
+    // ---- queries
+
+    CompletableFuture<BrokerOverview> overview();
+
+    /** Collects all metrics. Visits every queue, so call it at most a few times per second. */
+    CompletableFuture<MetricsSnapshot> metrics();
+
+    /** Completes when every event loop has responded. */
+    CompletableFuture<Void> pingLoops();
+
+    /** Returns the virtual host names in configuration order. */
+    List<String> virtualHosts();
+
+    CompletableFuture<Optional<VirtualHostView>> virtualHost(String name);
+
+    List<ExchangeView> exchanges(String virtualHost);
+
+    Optional<ExchangeView> exchange(String virtualHost, String name);
+
+    /** Returns all bindings except those of the default exchange. */
+    List<BindingSpec> bindings(String virtualHost);
+
+    List<BindingSpec> bindingsTo(String virtualHost, String destination, boolean toExchange);
+
+    int queueCount(String virtualHost);
+
+    /** Returns the number of exchanges, including predeclared ones. */
+    int exchangeCount(String virtualHost);
+
+    List<QueueDescriptor> queues(String virtualHost);
+
+    Optional<QueueDescriptor> queue(String virtualHost, String name);
+
+    /** Returns snapshots in the given order, omitting queues that have been deleted. */
+    CompletableFuture<List<QueueView>> describeQueues(Collection<QueueDescriptor> queues);
+
+    /** Returns the consumers of the queues, in the given queue order. */
+    CompletableFuture<List<ConsumerView>> consumers(Collection<QueueDescriptor> queues);
+
+    CompletableFuture<List<ConnectionView>> connections();
+
+    /**
+     * Returns address snapshots. Takes slightly longer than other queries, because it samples consumers twice.
+     *
+     * @param virtualHost null for all virtual hosts
+     * @param name null for all addresses
+     * @param blockedOnly whether to return only addresses with blocked producers
+     */
+    CompletableFuture<List<AddressView>> addresses(String virtualHost, String name, boolean blockedOnly);
+
+    /**
+     * Returns up to {@code max} addresses per virtual host: those with blocked producers, then full ones, fullest
+     * first. Takes as long as {@link #addresses}.
+     */
+    CompletableFuture<BackpressureView> backpressure(int max);
+
+    /** Returns the active memory or disk alarm, if any. */
+    CompletableFuture<Optional<ResourceAlarmView>> resourceAlarm();
+
+    /** Returns a bounded number of recent events of each kind, newest first. */
+    CompletableFuture<List<BrokerEvent>> events();
+
+    void recordEvent(BrokerEvent.Kind kind, String virtualHost, String subject, String text);
+
+    // ---- actions
+
+    CompletableFuture<QueueStatus> declareQueue(AdminCaller caller, String virtualHost, QueueSpec spec);
+
+    /** Deletes a queue; the result is the number of messages deleted with it. */
+    CompletableFuture<Long> deleteQueue(
+            AdminCaller caller, String virtualHost, String name, boolean ifUnused, boolean ifEmpty);
+
+    /** Removes all ready messages from a queue; the result is the number removed. */
+    CompletableFuture<Long> purge(AdminCaller caller, String virtualHost, String queue);
+
+    CompletableFuture<Void> declareExchange(AdminCaller caller, String virtualHost, ExchangeSpec spec);
+
+    CompletableFuture<Void> deleteExchange(AdminCaller caller, String virtualHost, String name, boolean ifUnused);
+
+    CompletableFuture<Void> bind(AdminCaller caller, String virtualHost, BindingSpec binding);
+
+    CompletableFuture<Void> unbind(AdminCaller caller, String virtualHost, BindingSpec binding);
+
+    /**
+     * Publishes a message and completes, with the number of queues, once all have stored it. The publish waits while
+     * the address is full; cancelling the future drops the message.
+     */
+    CompletableFuture<Integer> publish(AdminCaller caller, String virtualHost, AdminPublishRequest publication);
+
+    /** Fetches and settles up to {@code max} (at least 1) messages from a queue's head; fewer if they are large. */
+    CompletableFuture<List<MessageView>> get(
+            AdminCaller caller, String virtualHost, String queue, int max, GetMode mode, int maxBodyBytes);
+
+    /** The outcome applied to fetched messages. */
+    enum GetMode {
+        /** Removes them from the queue. */
+        ACCEPT,
+        /** Returns them to their positions and increments their delivery counts. */
+        REQUEUE,
+        /** Dead-letters them, or drops them if the queue has no dead-letter destination. */
+        REJECT
+    }
+
+    /** Returns up to {@code max} (at least 1) ready messages with truncated bodies, without removing them. */
+    CompletableFuture<List<MessageView>> browse(
+            AdminCaller caller, String virtualHost, String queue, int max, int maxBodyBytes);
+
+    /**
+     * Moves up to {@code max} messages from a queue's head, possibly including ones that arrive meanwhile. Each batch
+     * is one transaction, so no message is lost or duplicated. The future fails only if no message was moved.
+     */
+    CompletableFuture<MessageMoveResult> move(AdminCaller caller, String virtualHost, String queue, long max, MoveTarget to);
+
+    /** Pauses or resumes dispatch. A paused queue still accepts messages. The state does not survive a restart. */
+    CompletableFuture<Void> pause(AdminCaller caller, String virtualHost, String queue, boolean paused);
+
+    /** Closes a connection and sends the reason to its client; the result is false if it does not exist. */
+    CompletableFuture<Boolean> closeConnection(AdminCaller caller, String name, String reason);
+}

@@ -1,0 +1,20 @@
+package io.sluicemq.api.admin;
+
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * Broker-wide statistics.
+ *
+ * @param counters gauges and totals since startup, by name
+ * @param rates the sum over all queues
+ * @param memoryBytes the memory used by messages
+ */
+public record BrokerOverview(
+        Map<String, Long> counters, MessageRates rates, long memoryBytes, long memoryLimitBytes,
+        Optional<ResourceAlarmView> resourceAlarm, List<LoopView> loops) {
+
+    /** One event loop's load. {@code lagNanos} is the time the loop took to respond to this query. */
+    public record LoopView(int index, long queues, long connections, long lagNanos) {}
+}

@@ -1,0 +1,24 @@
+package io.sluicemq.api.admin;
+
+import io.sluicemq.api.ConnectionDetails;
+
+/**
+ * A snapshot of a client connection.
+ *
+ * @param name identifies the connection: {@code 127.0.0.1:50123 -> 127.0.0.1:5672} and any client-provided name
+ * @param protocol such as {@code AMQP 0-9-1}
+ * @param product the product name reported by the client; may be empty
+ * @param identity the client ID; may be empty
+ * @param connectedMillis the time it opened its virtual host, in epoch milliseconds
+ */
+public record ConnectionView(
+        String name,
+        String virtualHost,
+        String user,
+        String protocol,
+        String product,
+        String identity,
+        long connectedMillis,
+        int loop,
+        int consumers,
+        ConnectionDetails details) {}

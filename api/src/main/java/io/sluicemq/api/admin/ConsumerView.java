@@ -1,0 +1,25 @@
+package io.sluicemq.api.admin;
+
+/**
+ * A snapshot of a consumer.
+ *
+ * @param prefetch the maximum number of unsettled deliveries; 0 for no limit
+ * @param credit the credit mode: {@code none}, {@code shared} or {@code limit}
+ * @param settledMessages the total since the consumer was created
+ * @param slowMillis the time since it became slow; negative if it is not slow or no rule applies
+ */
+public record ConsumerView(
+        String virtualHost,
+        String queue,
+        String connection,
+        String user,
+        String tag,
+        boolean autoAck,
+        boolean browseOnly,
+        boolean exclusive,
+        int priority,
+        int prefetch,
+        String credit,
+        long unsettledMessages,
+        long settledMessages,
+        long slowMillis) {}

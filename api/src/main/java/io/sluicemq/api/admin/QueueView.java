@@ -1,0 +1,46 @@
+package io.sluicemq.api.admin;
+
+/**
+ * A snapshot of a queue. Byte counts include headers, bodies and per-message overhead.
+ *
+ * @param readyBytes the size of the messages awaiting dispatch, including paged-out ones
+ * @param delayedMessages messages scheduled for later delivery
+ * @param residentMessages ready messages in memory; the rest are paged out to the journal
+ * @param consumers the number of consumers, including browsers
+ * @param oldestMillis the age of the oldest ready message; -1 if there is none or paging makes it unknown
+ * @param paused whether an operator paused dispatch
+ */
+public record QueueView(
+        QueueDescriptor descriptor,
+        long readyMessages,
+        long readyBytes,
+        long unsettledMessages,
+        long unsettledBytes,
+        long delayedMessages,
+        long delayedBytes,
+        long residentMessages,
+        long residentBytes,
+        int consumers,
+        long oldestMillis,
+        boolean paused,
+        long usedBytes,
+        long usedMessages,
+        LimitsView limits,
+        long droppedMessages,
+        long rejectedMessages,
+        int blockedProducers,
+        MessageRates rates) {
+
+    public String name() {
+        return descriptor.name();
+    }
+
+    public long messages() {
+        return readyMessages + unsettledMessages + delayedMessages;
+    }
+
+    /** Returns {@code running}, {@code paused}, or {@code flow} while a producer is blocked. */
+    public String state() {
+        return paused ? "paused" : blockedProducers > 0 ? "flow" : "running";
+    }
+}

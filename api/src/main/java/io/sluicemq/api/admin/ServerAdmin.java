@@ -1,0 +1,78 @@
+package io.sluicemq.api.admin;
+
+import io.sluicemq.api.Authenticator.Peer;
+import io.sluicemq.api.users.UserDirectory;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+
+/** The admin API of the server process. Methods may block briefly, so do not call them on an event loop. */
+public interface ServerAdmin {
+
+    String version();
+
+    /** Returns the host name. */
+    String nodeName();
+
+    /** Returns the start time in epoch milliseconds. */
+    long startedMillis();
+
+    List<ListenerView> listeners();
+
+    CompletableFuture<ServerMetricsSnapshot> metrics();
+
+    /** Returns the reasons for not accepting messages that are known without querying the event loops. */
+    List<NotReadyReason> notReadyReasons();
+
+    /** Authenticates a user; fails with {@link OperationRejectedException} if the credentials are invalid. */
+    CompletableFuture<AdminLogin> login(String name, String password, Peer peer);
+
+    UserDirectory users();
+
+    /** Returns the effective settings by key, in reference order and without secrets. */
+    Map<String, String> settings();
+
+    /**
+     * Reloads the configuration file.
+     *
+     * @throws IllegalStateException if there is no file, or it cannot be reloaded now
+     * @throws IllegalArgumentException if it is invalid; the message has one line per problem
+     */
+    ReloadView reload(AdminCaller caller);
+
+    /**
+     * Overrides limits for an address pattern until the next reload or restart. Its other settings are unchanged.
+     *
+     * @param limits values by {@code address-settings} key
+     * @throws IllegalArgumentException if a limit is invalid; nothing is changed
+     */
+    void setAddressLimits(AdminCaller caller, String match, Map<String, String> limits);
+
+    /** Returns the values passed to {@link #setAddressLimits} since the last reload, by pattern. */
+    Map<String, Map<String, String>> runtimeLimits();
+
+    /** Returns each virtual host's effective limits, by {@code virtual-host-limits} key. */
+    Map<String, Map<String, Long>> virtualHostLimits();
+
+    /**
+     * Overrides a virtual host limit until the next reload or restart.
+     *
+     * @param limit the configuration key
+     * @param max empty to remove the limit
+     * @throws IllegalArgumentException if the limit or virtual host is unknown, or the value is invalid
+     * @throws IllegalStateException if the change requires a restart
+     */
+    void setVirtualHostLimit(AdminCaller caller, String virtualHost, String limit, Optional<Long> max);
+
+    /** A listening port. The protocol is, for example, {@code amqp}, {@code amqps} or {@code http}. */
+    record ListenerView(String name, String protocol, String host, int port) {}
+
+    /**
+     * The result of a configuration reload.
+     *
+     * @param applied the keys that took effect, and the runtime overrides that were reverted
+     * @param needRestart the keys that take effect after a restart
+     */
+    record ReloadView(String file, List<String> applied, List<String> needRestart) {}
+}

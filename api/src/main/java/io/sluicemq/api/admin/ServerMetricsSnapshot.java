@@ -1,0 +1,53 @@
+package io.sluicemq.api.admin;
+
+import io.sluicemq.base.HistogramData;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * A snapshot of the metrics of the server process that hosts the broker.
+ *
+ * @param loginsRefused failed logins over all protocols and HTTP
+ * @param failedTasks event loop tasks that failed with an internal error
+ * @param networkBytes off-heap memory used by socket buffers
+ * @param readDelays indexed by event loop
+ * @param journal empty for an in-memory broker
+ */
+public record ServerMetricsSnapshot(
+        Map<String, ListenerMetrics> listeners,
+        long loginsRefused,
+        long failedTasks,
+        long networkBytes,
+        List<ReadDelayMetrics> readDelays,
+        Optional<JournalMetrics> journal) {
+
+    /** One listener's connection and byte counts. */
+    public record ListenerMetrics(
+            long open, long unauthenticated, long accepted, long refused, long unknownProtocol, long bytesIn,
+            long bytesOut) {}
+
+    /** The number and total duration of one event loop's read delays. */
+    public record ReadDelayMetrics(long count, long nanos) {}
+
+    /**
+     * Journal and disk statistics.
+     *
+     * @param endPosition the position of the next record
+     * @param syncBytes the bytes made durable by each sync
+     * @param segmentBytes the total size of all segments
+     * @param retainedBytes the bytes in segments that are still live
+     * @param limitBytes the maximum total size of the segments; -1 for no limit
+     */
+    public record JournalMetrics(
+            long endPosition,
+            long durablePosition,
+            HistogramData syncNanos,
+            HistogramData syncBytes,
+            int segments,
+            long segmentBytes,
+            long retainedBytes,
+            long limitBytes,
+            long freeBytes,
+            long diskFreeLimitBytes) {}
+}

@@ -1,0 +1,5 @@
+/**
+ * The admin API behind the HTTP server and the CLI: {@code BrokerAdmin}, {@code ServerAdmin} and the immutable
+ * snapshots they return. No query occupies an event loop for long.
+ */
+package io.sluicemq.api.admin;

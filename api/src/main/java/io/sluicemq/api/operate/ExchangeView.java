@@ -1,6 +1,0 @@
-package io.sluicemq.api.operate;
-
-import io.sluicemq.api.Client.ExchangeSpec;
-
-/** A snapshot of an exchange, with the number of bindings that have it as their source. */
-public record ExchangeView(String virtualHost, ExchangeSpec spec, int bindings) {}

@@ -1,0 +1,18 @@
+package io.sluicemq.base;
+
+import java.util.concurrent.atomic.AtomicInteger;
+
+/** A thread-safe reference count for an object shared between event loops. */
+public final class RefCount {
+
+    private final AtomicInteger count;
+
+    public RefCount(int count) {
+        this.count = new AtomicInteger(count);
+    }
+
+    /** Releases one reference and returns whether it was the last. */
+    public boolean release() {
+        return count.decrementAndGet() == 0;
+    }
+}

@@ -1,0 +1,49 @@
+package io.sluicemq.base;
+
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.LongAdder;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Counts and logs exceptions from event loop tasks, with a rate limit. Such an exception is always a broker bug, never
+ * a client error. The batch and the loop continue. Thread-safe.
+ */
+public final class TaskFailureHandler {
+
+    private static final Logger LOG = LoggerFactory.getLogger(TaskFailureHandler.class);
+
+    private final LogRateLimiter limiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 10);
+    private final LongAdder count = new LongAdder();
+    private volatile Throwable last;
+
+    /** Runs {@code task} and records any exception instead of propagating it. */
+    public void runGuarded(Runnable task) {
+        try {
+            task.run();
+        } catch (RuntimeException | Error e) {
+            record(e);
+        }
+    }
+
+    /** Logs and counts a failure that was caught elsewhere. */
+    public void record(Throwable failure) {
+        last = failure;
+        count.increment();
+        long occurrences = limiter.tryAcquire(System.nanoTime());
+        if (occurrences > 0) {
+            LogEvent.TASK_FAILED.log(LOG, "Event loop task failed with an internal error; the loop continues{}",
+                    occurrences == 1 ? "" : " (" + (occurrences - 1) + " similar lines suppressed)",
+                    failure);
+        }
+    }
+
+    public long count() {
+        return count.sum();
+    }
+
+    /** The latest failure; null while there is none. */
+    public Throwable last() {
+        return last;
+    }
+}

@@ -1,8 +1,0 @@
-package io.sluicemq.base.option;
-
-/**
- * A map from user-chosen names to configuration sections of one type.
- *
- * @param item the schema of each section; its key is a documentation placeholder such as {@code NAME}
- */
-public record NamedSections(String key, String doc, OptionType<String> name, Section item) implements Entry {}

@@ -1,0 +1,530 @@
+package io.sluicemq.broker.journal;
+
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageFormat;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.store.Journal;
+import io.sluicemq.store.JournalListener;
+import io.sluicemq.store.JournalClient;
+import io.sluicemq.store.JournalState;
+import io.sluicemq.store.JournalReadCallback;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Writes one event loop's messages, queue updates and topology changes to the journal, and signals completions when
+ * they are durable.
+ *
+ * <p>Removals and topology changes are never rejected: without capacity they are buffered here and written first.
+ * Appending a message can fail, and the caller must then wait.
+ *
+ * <p>Invariants: waiters are ordered by position, so one event completes all that became durable. A record is released
+ * only after its removal is durable, so recovery never needs a deleted segment.
+ */
+@LoopOwned
+public final class BrokerJournal implements JournalListener {
+
+    /** Position value: the message is not in the journal. */
+    public static final long NONE = -1;
+
+    /** Position value: the message exceeds the maximum record size. */
+    public static final long TOO_LARGE = -2;
+
+    private static final int MAX_BUFFERED_REMOVALS = 32 << 10;
+    private static final int NAME_SLOTS = 64;
+
+    /** Receives journal events on the owning loop. */
+    public interface Listener {
+        /** A failed append may now succeed. */
+        void onCapacity();
+
+        void onStateChanged(JournalState state);
+
+        /** A segment has no live records left. */
+        void onSegmentEmptied();
+    }
+
+    private record PendingRead(long[] positions, int count, JournalReadCallback batch) {}
+
+    private record EncodedNames(MessageFormat format, String exchange, String routingKey, byte[] encoded) {}
+
+    private final Journal journal;
+    private final Loop loop;
+    private final Listener listener;
+    private final JournalClient client;
+    private final DurabilityWaitQueue waits = new DurabilityWaitQueue();
+    private final EncodedNames[] names = new EncodedNames[NAME_SLOTS];
+    private final QueueUpdateRecord updates = new QueueUpdateRecord();
+    private final Runnable flush = this::scheduledFlush;
+    private List<Runnable> beforeFlush = new ArrayList<>();
+    /** Encoded topology changes waiting for capacity. */
+    private final ArrayDeque<byte[]> pending = new ArrayDeque<>();
+    private final ArrayDeque<Completion> barriers = new ArrayDeque<>();
+    /** Reads over the in-flight limit. The completion of an earlier read starts them. */
+    private final ArrayDeque<PendingRead> pendingReads = new ArrayDeque<>();
+    private ReleaseBatch removed = new ReleaseBatch();
+    private ReleaseBatch alreadyRemoved = new ReleaseBatch();
+    private ReleaseBatch spareRemoved;
+    private final long[] pagedFor = new long[1];
+    private int lastLength;
+    private int lastQueues = 1;
+    private boolean flushScheduled;
+    private long watchedEnd = Long.MAX_VALUE;
+    private Runnable endReached;
+
+    public BrokerJournal(Journal journal, Loop loop, Listener listener) {
+        this.journal = journal;
+        this.loop = loop;
+        this.listener = listener;
+        this.client = journal.attach(loop, this);
+    }
+
+    // ---- messages
+
+    /**
+     * Appends a message. Each target queue retains {@link #lastShare} bytes of the record.
+     *
+     * @return the position, or {@link #NONE} if there is no capacity, in which case {@link Listener#onCapacity} follows
+     */
+    public long append(Message message, long[] queueIds) {
+        return append(JournalRecordType.MESSAGE, message, queueIds);
+    }
+
+    /** Appends a message that takes effect only when a commit record references it. */
+    public long appendBody(Message message, long[] queueIds) {
+        return append(JournalRecordType.BODY, message, queueIds);
+    }
+
+    /**
+     * Pages out a message in a record that recovery ignores. Call {@link #releasePaged} once it is paged in or removed.
+     *
+     * @return the position, {@link #TOO_LARGE}, or {@link #NONE}, in which case {@link Listener#onCapacity} follows
+     */
+    public long pageOut(Message message, long queueId) {
+        pagedFor[0] = queueId;
+        byte[] encodedNames = names(message);
+        int length = MessageRecord.length(message, encodedNames, 1);
+        if (length > maxRecordBytes()) {
+            return TOO_LARGE;
+        }
+        // Preserve the message's age; expiry is not computed from this record.
+        long published = message.publishedMillis() == 0 ? loop.currentTimeMillis() : message.publishedMillis();
+        return append(JournalRecordType.PAGED, message, encodedNames, length, pagedFor, published);
+    }
+
+    /** Releases a paged-out record immediately, which is safe because recovery ignores it. */
+    public void releasePaged(long position, int share) {
+        if (journal.release(position, share, 1)) {
+            listener.onSegmentEmptied();
+        }
+    }
+
+    private long append(int type, Message message, long[] queueIds) {
+        byte[] encodedNames = names(message);
+        int length = MessageRecord.length(message, encodedNames, queueIds.length);
+        return append(type, message, encodedNames, length, queueIds, loop.currentTimeMillis());
+    }
+
+    private long append(
+            int type, Message message, byte[] encodedNames, int length, long[] queueIds, long publishedMillis) {
+        int queues = queueIds.length;
+        long position = client.claim(length);
+        if (position == JournalClient.NO_CAPACITY) {
+            return NONE;
+        }
+        boolean complete = false;
+        try {
+            MessageRecord.encode(
+                    client.payload(), message, encodedNames, queueIds, queues, publishedMillis);
+            complete = true;
+        } finally {
+            if (complete) {
+                client.commit(type);
+            } else {
+                client.abort();
+            }
+        }
+        lastLength = length;
+        lastQueues = queues;
+        journal.retain(position, (long) lastShare() * queues, queues);
+        checkEnd(position);
+        return position;
+    }
+
+    /** The payload size of the last message record written. */
+    public int lastLength() {
+        return lastLength;
+    }
+
+    /** The per-queue {@link #share} of the last message record written. */
+    public int lastShare() {
+        return share(lastLength, lastQueues);
+    }
+
+    /** The bytes of a record that each of its queues retains. */
+    public static int share(int payloadBytes, int queues) {
+        return payloadBytes / queues;
+    }
+
+    private byte[] names(Message message) {
+        int hash = message.exchange().hashCode() * 31 + message.routingKey().hashCode();
+        int slot = (hash ^ hash >>> 16) & NAME_SLOTS - 1;
+        EncodedNames known = names[slot];
+        if (known == null
+                || known.format != message.format()
+                || !known.routingKey.equals(message.routingKey())
+                || !known.exchange.equals(message.exchange())) {
+            known = new EncodedNames(message.format(), message.exchange(), message.routingKey(), MessageRecord.names(message));
+            names[slot] = known;
+        }
+        return known.encoded;
+    }
+
+    // ---- durability
+
+    /** Fulfils an existing obligation of {@code completion} when the record at {@code position} is durable. */
+    public void await(long position, Completion completion) {
+        awaitPosition(position, asAction(completion));
+    }
+
+    private Runnable asAction(Completion completion) {
+        return completion.loop() == loop ? completion : () -> completion.succeed(loop);
+    }
+
+    /** Fulfils an existing obligation when all of this loop's changes so far are durable. */
+    public void awaitAll(Completion completion) {
+        if (!flush()) {
+            barriers.add(completion);
+        } else {
+            awaitPosition(journal.end() - 1, asAction(completion));
+        }
+    }
+
+    private void awaitPosition(long position, Runnable action) {
+        boolean first = waits.isEmpty();
+        if (first && !client.await(position)) {
+            action.run();
+            return;
+        }
+        waits.add(position, action);
+    }
+
+    @Override
+    public void onDurable(long position) {
+        long durable = position;
+        do {
+            waits.run(durable);
+            durable = journal.durable();
+        } while (!waits.isEmpty() && !client.await(waits.first()));
+    }
+
+    // ---- queue updates
+
+    /** Records a removal. Once it is durable, releases the message and signals {@code completion}, if not null. */
+    public void removed(long queueId, long position, int share, Completion completion) {
+        updates.removed(queueId, position);
+        removed.add(position, share);
+        if (completion != null) {
+            removed.completions.add(completion);
+        }
+        if (removed.size >= MAX_BUFFERED_REMOVALS) {
+            flush();
+        } else {
+            scheduleFlush();
+        }
+    }
+
+    /** Records that the queue's messages up to and including {@code position} may have been delivered. */
+    public void delivered(long queueId, long position) {
+        updates.delivered(queueId, position);
+        scheduleFlush();
+    }
+
+    /** Records a message's total number of failed deliveries. */
+    public void failed(long queueId, long position, int count) {
+        updates.failed(queueId, position, count);
+        scheduleFlush();
+    }
+
+    /** Like {@code removed}, for a removal already recorded by a commit or a queue deletion. */
+    public void releaseWhenDurable(long position, int share, Completion completion) {
+        if (alreadyRemoved.isEmpty()) {
+            scheduleFlush();
+        }
+        alreadyRemoved.add(position, share);
+        if (completion != null) {
+            alreadyRemoved.completions.add(completion);
+        }
+    }
+
+    /** Runs {@code task} once before the buffered queue updates are written. */
+    public void beforeFlush(Runnable task) {
+        beforeFlush.add(task);
+        scheduleFlush();
+    }
+
+    private void scheduleFlush() {
+        if (!flushScheduled) {
+            flushScheduled = true;
+            loop.atIterationEnd(flush);
+        }
+    }
+
+    private void scheduledFlush() {
+        flushScheduled = false;
+        flush();
+    }
+
+    /** Writes the buffered queue updates. Returns false if they must wait for {@link #onCapacity}. */
+    private boolean flush() {
+        if (!beforeFlush.isEmpty()) {
+            List<Runnable> due = beforeFlush;
+            beforeFlush = new ArrayList<>();
+            due.forEach(Runnable::run);
+        }
+        if (!pending.isEmpty()) {
+            return false;
+        }
+        if (!alreadyRemoved.isEmpty()) {
+            ReleaseBatch done = alreadyRemoved;
+            alreadyRemoved = new ReleaseBatch();
+            awaitPosition(journal.end() - 1, done);
+        }
+        if (updates.isEmpty()) {
+            return true;
+        }
+        long position = client.claimReserved(updates.length());
+        if (position == JournalClient.NO_CAPACITY) {
+            return false;
+        }
+        boolean complete = false;
+        try {
+            updates.writeTo(client.payload());
+            complete = true;
+        } finally {
+            if (complete) {
+                client.commit(JournalRecordType.QUEUE_UPDATE);
+            } else {
+                client.abort();
+            }
+        }
+        updates.clear();
+        checkEnd(position);
+        if (!removed.isEmpty()) {
+            ReleaseBatch done = removed;
+            removed = takeRemoved();
+            awaitPosition(position, done);
+        }
+        return true;
+    }
+
+    private ReleaseBatch takeRemoved() {
+        ReleaseBatch taken = spareRemoved == null ? new ReleaseBatch() : spareRemoved;
+        spareRemoved = null;
+        return taken;
+    }
+
+    /** Records to release once their removal is durable. */
+    private final class ReleaseBatch implements Runnable {
+
+        private static final int MAX_REUSED_CAPACITY = 1024;
+
+        private long[] positions = new long[16];
+        private int[] shares = new int[16];
+        private int size;
+        private final List<Completion> completions = new ArrayList<>(0);
+
+        boolean isEmpty() {
+            return size == 0;
+        }
+
+        void add(long position, int share) {
+            if (size == positions.length) {
+                positions = java.util.Arrays.copyOf(positions, size * 2);
+                shares = java.util.Arrays.copyOf(shares, size * 2);
+            }
+            positions[size] = position;
+            shares[size++] = share;
+        }
+
+        @Override
+        public void run() {
+            boolean emptied = false;
+            for (int i = 0; i < size; i++) {
+                emptied |= journal.release(positions[i], shares[i], 1);
+            }
+            size = 0;
+            if (emptied) {
+                listener.onSegmentEmptied();
+            }
+            for (int i = 0; i < completions.size(); i++) {
+                completions.get(i).succeed(loop);
+            }
+            completions.clear();
+            if (spareRemoved == null && positions.length <= MAX_REUSED_CAPACITY) {
+                spareRemoved = this;
+            }
+        }
+    }
+
+    /** Transfers a queue's share of a record to the copy made by compaction. */
+    public void moved(long from, long to, int share) {
+        journal.retain(to, share, 1);
+        if (journal.release(from, share, 1)) {
+            listener.onSegmentEmptied();
+        }
+    }
+
+    // ---- topology and transactions
+
+    /** Appends a topology change, buffering it if there is no capacity. */
+    public void append(TopologyRecord record) {
+        byte[] next = record.encode();
+        if (!pending.isEmpty() || !write(next)) {
+            pending.add(next);
+        }
+    }
+
+    /** Appends a topology change, or returns false, in which case {@link Listener#onCapacity} follows. */
+    public boolean tryAppend(TopologyRecord record) {
+        return pending.isEmpty() && write(record.encode());
+    }
+
+    private boolean write(byte[] topologyRecord) {
+        long position = client.claimReserved(topologyRecord.length);
+        if (position == JournalClient.NO_CAPACITY) {
+            return false;
+        }
+        client.payload().put(topologyRecord);
+        client.commit(JournalRecordType.TOPOLOGY);
+        checkEnd(position);
+        return true;
+    }
+
+    /**
+     * Appends a commit record. A transaction with only acknowledgements is accepted even when the disk is full.
+     *
+     * @return the position, or {@link #NONE} if there is no capacity
+     */
+    public long commit(List<CommitRecord.Publish> publishes, QueueUpdateRecord settlements) {
+        int length = CommitRecord.length(publishes, settlements);
+        long position = publishes.isEmpty() ? client.claimReserved(length) : client.claim(length);
+        if (position == JournalClient.NO_CAPACITY) {
+            return NONE;
+        }
+        boolean complete = false;
+        try {
+            CommitRecord.encode(client.payload(), publishes, settlements);
+            complete = true;
+        } finally {
+            if (complete) {
+                client.commit(JournalRecordType.COMMIT);
+            } else {
+                client.abort();
+            }
+        }
+        checkEnd(position);
+        return position;
+    }
+
+    /** Whether the commit record is within the maximum record size. */
+    public boolean fits(List<CommitRecord.Publish> publishes, QueueUpdateRecord settlements) {
+        return CommitRecord.length(publishes, settlements) <= maxRecordBytes();
+    }
+
+    public int maxRecordBytes() {
+        return journal.options().maxRecordBytes();
+    }
+
+    /** Releases a transactional message that will never be committed. */
+    public void abandon(long position, int share, int queues) {
+        if (journal.release(position, (long) share * queues, queues)) {
+            listener.onSegmentEmptied();
+        }
+    }
+
+    // ---- reading
+
+    /** Reads records asynchronously, in request order. The callback runs on this loop. */
+    public void read(long[] positions, int count, JournalReadCallback batch) {
+        JournalReadCallback watched = new JournalReadCallback() {
+            @Override
+            public void onRecord(long position, int type, java.nio.ByteBuffer payload) {
+                batch.onRecord(position, type, payload);
+            }
+
+            @Override
+            public void onComplete(int records, java.io.IOException failure) {
+                batch.onComplete(records, failure);
+                startReads();
+            }
+        };
+        pendingReads.add(new PendingRead(positions, count, watched));
+        if (pendingReads.size() == 1) {
+            startReads();
+        }
+    }
+
+    private void startReads() {
+        for (PendingRead next = pendingReads.peek(); next != null; next = pendingReads.peek()) {
+            if (!client.read(next.positions(), 0, next.count(), next.batch())) {
+                return;
+            }
+            pendingReads.poll();
+        }
+    }
+
+    // ---- journal events
+
+    @Override
+    public void onCapacity() {
+        while (!pending.isEmpty()) {
+            if (!write(pending.peek())) {
+                return;
+            }
+            pending.poll();
+        }
+        if (!flush()) {
+            return;
+        }
+        while (!barriers.isEmpty()) {
+            awaitPosition(journal.end() - 1, asAction(barriers.poll()));
+        }
+        listener.onCapacity();
+    }
+
+    @Override
+    public void onStateChanged(JournalState state) {
+        listener.onStateChanged(state);
+    }
+
+    public JournalState state() {
+        return journal.state();
+    }
+
+    /** Advances the end of the journal; returns false if there is no capacity. */
+    public boolean appendPadding() {
+        if (client.claimReserved(0) == JournalClient.NO_CAPACITY) {
+            return false;
+        }
+        client.abort();
+        return true;
+    }
+
+    /** Runs {@code task} once when this loop writes at or after {@code end}, or now if the journal has reached it. */
+    public void watchEnd(long end, Runnable task) {
+        watchedEnd = end;
+        endReached = task;
+        checkEnd(journal.end());
+    }
+
+    private void checkEnd(long position) {
+        if (position >= watchedEnd) {
+            watchedEnd = Long.MAX_VALUE;
+            endReached.run();
+        }
+    }
+}

@@ -1,0 +1,69 @@
+package io.sluicemq.broker.journal;
+
+import java.util.Arrays;
+
+/** A ring buffer of actions waiting for journal positions to become durable. Owned by one event loop. */
+final class DurabilityWaitQueue {
+
+    private static final int MIN_CAPACITY = 64;
+
+    private long[] positions = new long[MIN_CAPACITY];
+    private Runnable[] actions = new Runnable[MIN_CAPACITY];
+    private long head;
+    private long tail;
+
+    boolean isEmpty() {
+        return head == tail;
+    }
+
+    int size() {
+        return (int) (tail - head);
+    }
+
+    long first() {
+        return positions[index(head)];
+    }
+
+    private int index(long at) {
+        return (int) (at & positions.length - 1);
+    }
+
+    void add(long position, Runnable action) {
+        if (tail - head == positions.length) {
+            resize(positions.length * 2);
+        }
+        assert isEmpty() || position >= positions[index(tail - 1)] : "journal positions awaited out of order";
+        positions[index(tail)] = position;
+        actions[index(tail++)] = action;
+    }
+
+    private void resize(int length) {
+        long[] nextPositions = new long[length];
+        Runnable[] nextActions = new Runnable[length];
+        int size = size();
+        for (int i = 0; i < size; i++) {
+            nextPositions[i] = positions[index(head + i)];
+            nextActions[i] = actions[index(head + i)];
+        }
+        positions = nextPositions;
+        actions = nextActions;
+        head = 0;
+        tail = size;
+    }
+
+    /** Runs all actions whose position is below {@code durable}. */
+    void run(long durable) {
+        while (head < tail && positions[index(head)] < durable) {
+            Runnable action = actions[index(head)];
+            actions[index(head++)] = null;
+            action.run();
+        }
+        if (isEmpty() && positions.length > MIN_CAPACITY * 64) {
+            positions = new long[MIN_CAPACITY];
+            actions = new Runnable[MIN_CAPACITY];
+            Arrays.fill(actions, null);
+            head = 0;
+            tail = 0;
+        }
+    }
+}

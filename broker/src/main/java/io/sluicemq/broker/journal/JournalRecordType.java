@@ -1,0 +1,20 @@
+package io.sluicemq.broker.journal;
+
+/** The broker's record types. The values are part of the on-disk format. */
+public final class JournalRecordType {
+
+    /** A {@link MessageRecord} published to the queues it lists. */
+    public static final int MESSAGE = 1;
+    /** A {@link MessageRecord} that takes effect when a {@link #COMMIT} references it. */
+    public static final int BODY = 2;
+    /** A {@link CommitRecord}. */
+    public static final int COMMIT = 3;
+    /** A {@link QueueUpdateRecord}. */
+    public static final int QUEUE_UPDATE = 4;
+    /** A {@link TopologyRecord}. */
+    public static final int TOPOLOGY = 5;
+    /** A paged-out {@link MessageRecord}, ignored by recovery. */
+    public static final int PAGED = 6;
+
+    private JournalRecordType() {}
+}

@@ -1,0 +1,156 @@
+package io.sluicemq.broker.routing;
+
+import io.vavr.collection.HashMap;
+import java.util.Map;
+
+/**
+ * The bindings of a headers exchange, indexed by header name and value. An {@code any} binding is indexed under each
+ * criterion, an {@code all} binding only under the criterion with the fewest entries.
+ */
+final class HeadersBindingIndex<Q> implements BindingIndex<Q> {
+
+    private static final HeadersBindingIndex<?> EMPTY = new HeadersBindingIndex<>(BindingTargets.none(), HashMap.empty());
+
+    /** Targets of the bindings that match every message. */
+    private final BindingTargets<Q> always;
+
+    /** All other bindings, by header name. */
+    private final HashMap<String, Bucket<Q>> buckets;
+
+    private record Entry<Q>(HeaderCriteria criteria, Binding binding, Q queue) {}
+
+    /** The candidate bindings for one header, by presence and by normalized value. */
+    private record Bucket<Q>(
+            HashMap<Binding, Entry<Q>> present, HashMap<Object, HashMap<Binding, Entry<Q>>> byValue) {
+
+        static <Q> Bucket<Q> empty() {
+            return new Bucket<>(HashMap.empty(), HashMap.empty());
+        }
+
+        /** A null value selects the presence-only bindings. */
+        HashMap<Binding, Entry<Q>> get(Object value) {
+            return value == null ? present : byValue.getOrElse(value, HashMap.empty());
+        }
+
+        Bucket<Q> with(Object value, HashMap<Binding, Entry<Q>> entries) {
+            if (value == null) {
+                return new Bucket<>(entries, byValue);
+            }
+            return new Bucket<>(present, entries.isEmpty() ? byValue.remove(value) : byValue.put(value, entries));
+        }
+
+        boolean isEmpty() {
+            return present.isEmpty() && byValue.isEmpty();
+        }
+    }
+
+    private HeadersBindingIndex(BindingTargets<Q> always, HashMap<String, Bucket<Q>> buckets) {
+        this.always = always;
+        this.buckets = buckets;
+    }
+
+    @SuppressWarnings("unchecked") // the instance is empty
+    static <Q> HeadersBindingIndex<Q> empty() {
+        return (HeadersBindingIndex<Q>) EMPTY;
+    }
+
+    @Override
+    public HeadersBindingIndex<Q> with(Binding binding, Q queue) {
+        HeaderCriteria criteria = HeaderCriteria.of(binding.arguments());
+        if (criteria.size() == 0) {
+            return criteria.all() ? new HeadersBindingIndex<>(always.with(binding, queue), buckets) : this;
+        }
+        Entry<Q> entry = new Entry<>(criteria, binding, queue);
+        HashMap<String, Bucket<Q>> changed = buckets;
+        if (criteria.all()) {
+            changed = addedAt(changed, criteria, mostSelective(criteria), entry);
+        } else {
+            for (int i = 0; i < criteria.size(); i++) {
+                changed = addedAt(changed, criteria, i, entry);
+            }
+        }
+        return new HeadersBindingIndex<>(always, changed);
+    }
+
+    @Override
+    public HeadersBindingIndex<Q> without(Binding binding, Q queue) {
+        HeaderCriteria criteria = HeaderCriteria.of(binding.arguments());
+        if (criteria.size() == 0) {
+            return criteria.all() ? new HeadersBindingIndex<>(always.without(binding, queue), buckets) : this;
+        }
+        HashMap<String, Bucket<Q>> changed = buckets;
+        for (int i = 0; i < criteria.size(); i++) {
+            changed = removedAt(changed, criteria, i, binding);
+        }
+        return new HeadersBindingIndex<>(always, changed);
+    }
+
+    private int mostSelective(HeaderCriteria criteria) {
+        int least = 0;
+        int leastSize = Integer.MAX_VALUE;
+        for (int i = 0; i < criteria.size(); i++) {
+            int size = bucket(buckets, criteria.name(i)).get(criteria.value(i)).size();
+            if (size < leastSize) {
+                least = i;
+                leastSize = size;
+            }
+        }
+        return least;
+    }
+
+    private static <Q> Bucket<Q> bucket(HashMap<String, Bucket<Q>> buckets, String name) {
+        return buckets.getOrElse(name, Bucket.empty());
+    }
+
+    private static <Q> HashMap<String, Bucket<Q>> addedAt(
+            HashMap<String, Bucket<Q>> buckets, HeaderCriteria criteria, int index, Entry<Q> entry) {
+        Bucket<Q> bucket = bucket(buckets, criteria.name(index));
+        Object value = criteria.value(index);
+        return buckets.put(
+                criteria.name(index), bucket.with(value, bucket.get(value).put(entry.binding, entry)));
+    }
+
+    private static <Q> HashMap<String, Bucket<Q>> removedAt(
+            HashMap<String, Bucket<Q>> buckets, HeaderCriteria criteria, int index, Binding binding) {
+        Bucket<Q> bucket = bucket(buckets, criteria.name(index));
+        Object value = criteria.value(index);
+        Bucket<Q> rest = bucket.with(value, bucket.get(value).remove(binding));
+        return rest.isEmpty() ? buckets.remove(criteria.name(index)) : buckets.put(criteria.name(index), rest);
+    }
+
+    @Override
+    public boolean match(String routingKey, HeaderSource source, RouteSet<Q> out) {
+        boolean matched = !always.isEmpty();
+        out.addAll(always);
+        if (buckets.isEmpty()) {
+            return matched;
+        }
+        Map<String, Object> headers = source.headers();
+        for (Map.Entry<String, Object> header : headers.entrySet()) {
+            Bucket<Q> bucket = buckets.getOrElse(header.getKey(), null);
+            if (bucket != null) {
+                matched |= matchEntries(bucket.present, headers, out);
+                Object value = RoutingArguments.normalize(header.getValue());
+                if (value != null) {
+                    matched |= matchEntries(bucket.get(value), headers, out);
+                }
+            }
+        }
+        return matched;
+    }
+
+    private static <Q> boolean matchEntries(
+            HashMap<Binding, Entry<Q>> entries, Map<String, Object> headers, RouteSet<Q> out) {
+        boolean matched = false;
+        for (Entry<Q> entry : entries.values()) {
+            if (!entry.criteria.all() || entry.criteria.allMetBy(headers)) {
+                matched = true;
+                switch (entry.binding.kind()) {
+                    case QUEUE -> out.add(entry.queue);
+                    case EXCHANGE -> out.reach(entry.binding.destination());
+                }
+            }
+        }
+        return matched;
+    }
+}

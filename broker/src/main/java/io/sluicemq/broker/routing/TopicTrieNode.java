@@ -1,0 +1,171 @@
+package io.sluicemq.broker.routing;
+
+import io.vavr.collection.HashMap;
+import java.util.Arrays;
+
+/** An immutable trie node with literal, {@code *} and {@code #} edges. Two {@code #} edges are never consecutive. */
+final class TopicTrieNode<Q> {
+
+    /** Up to this many literal children are stored in arrays; more are stored in a map. */
+    static final int MAX_LINEAR = 8;
+
+    private static final TopicWord[] NO_WORDS = {};
+
+    private static final TopicTrieNode<?> EMPTY = new TopicTrieNode<>(BindingTargets.none(), NO_WORDS, null, null, null, null);
+
+    /** Destinations of the patterns that end here. */
+    final BindingTargets<Q> targets;
+
+    /** The {@code *} child, or null. */
+    final TopicTrieNode<Q> star;
+
+    /** The {@code #} child, or null. */
+    final TopicTrieNode<Q> hash;
+
+    /** Parallel to {@link #nodes}; null if {@link #map} is used. */
+    private final TopicWord[] words;
+
+    private final TopicTrieNode<Q>[] nodes;
+
+    private final HashMap<TopicWord, TopicTrieNode<Q>> map;
+
+    private TopicTrieNode(
+            BindingTargets<Q> targets,
+            TopicWord[] words,
+            TopicTrieNode<Q>[] nodes,
+            HashMap<TopicWord, TopicTrieNode<Q>> map,
+            TopicTrieNode<Q> star,
+            TopicTrieNode<Q> hash) {
+        this.targets = targets;
+        this.words = words;
+        this.nodes = nodes;
+        this.map = map;
+        this.star = star;
+        this.hash = hash;
+    }
+
+    @SuppressWarnings("unchecked") // the instance is empty
+    static <Q> TopicTrieNode<Q> empty() {
+        return (TopicTrieNode<Q>) EMPTY;
+    }
+
+    /** Returns the child for a literal word, or null. */
+    TopicTrieNode<Q> child(TopicWord word) {
+        if (words == null) {
+            return map.getOrElse(word, null);
+        }
+        for (int i = 0; i < words.length; i++) {
+            if (words[i].equals(word)) {
+                return nodes[i];
+            }
+        }
+        return null;
+    }
+
+    private boolean isEmpty() {
+        return targets.isEmpty() && words != null && words.length == 0 && star == null && hash == null;
+    }
+
+    /** Returns the child for a literal or wildcard, or an empty node. */
+    TopicTrieNode<Q> step(String word) {
+        TopicTrieNode<Q> next = switch (word) {
+            case "*" -> star;
+            case "#" -> hash;
+            default -> child(TopicWord.of(word));
+        };
+        return next != null ? next : empty();
+    }
+
+    TopicTrieNode<Q> withTargets(BindingTargets<Q> changed) {
+        return new TopicTrieNode<>(changed, words, nodes, map, star, hash);
+    }
+
+    /** Returns a copy with the child replaced, pruning it if it is empty. */
+    TopicTrieNode<Q> withStep(String word, TopicTrieNode<Q> child) {
+        TopicTrieNode<Q> kept = child.isEmpty() ? null : child;
+        return switch (word) {
+            case "*" -> new TopicTrieNode<>(targets, words, nodes, map, kept, hash);
+            case "#" -> new TopicTrieNode<>(targets, words, nodes, map, star, kept);
+            default -> kept == null ? withoutChild(TopicWord.of(word)) : withChild(TopicWord.of(word), kept);
+        };
+    }
+
+    private TopicTrieNode<Q> withChild(TopicWord word, TopicTrieNode<Q> child) {
+        if (words == null) {
+            return withMap(map.put(word, child));
+        }
+        int at = indexOf(word);
+        if (at >= 0) {
+            TopicTrieNode<Q>[] changed = nodes.clone();
+            changed[at] = child;
+            return withArray(words, changed);
+        }
+        if (words.length == MAX_LINEAR) {
+            HashMap<TopicWord, TopicTrieNode<Q>> all = HashMap.empty();
+            for (int i = 0; i < words.length; i++) {
+                all = all.put(words[i], nodes[i]);
+            }
+            return withMap(all.put(word, child));
+        }
+        TopicWord[] moreWords = Arrays.copyOf(words, words.length + 1);
+        moreWords[words.length] = word;
+        TopicTrieNode<Q>[] moreNodes = nodes == null ? array(1) : Arrays.copyOf(nodes, words.length + 1);
+        moreNodes[words.length] = child;
+        return withArray(moreWords, moreNodes);
+    }
+
+    private TopicTrieNode<Q> withoutChild(TopicWord word) {
+        if (words == null) {
+            HashMap<TopicWord, TopicTrieNode<Q>> rest = map.remove(word);
+            if (rest.size() > MAX_LINEAR / 2) {
+                return withMap(rest);
+            }
+            // Convert back only at half the threshold, to avoid switching on every update.
+            TopicWord[] restWords = new TopicWord[rest.size()];
+            TopicTrieNode<Q>[] restNodes = array(rest.size());
+            int i = 0;
+            for (var entry : rest) {
+                restWords[i] = entry._1();
+                restNodes[i++] = entry._2();
+            }
+            return withArray(restWords, restNodes);
+        }
+        int at = indexOf(word);
+        if (at < 0) {
+            return this;
+        }
+        int last = words.length - 1;
+        if (last == 0) {
+            return withArray(NO_WORDS, null);
+        }
+        TopicWord[] fewerWords = Arrays.copyOf(words, last);
+        TopicTrieNode<Q>[] fewerNodes = Arrays.copyOf(nodes, last);
+        if (at < last) {
+            fewerWords[at] = words[last];
+            fewerNodes[at] = nodes[last];
+        }
+        return withArray(fewerWords, fewerNodes);
+    }
+
+    private int indexOf(TopicWord word) {
+        for (int i = 0; i < words.length; i++) {
+            if (words[i].equals(word)) {
+                return i;
+            }
+        }
+        return -1;
+    }
+
+    private TopicTrieNode<Q> withArray(TopicWord[] changedWords, TopicTrieNode<Q>[] changedNodes) {
+        return new TopicTrieNode<>(targets, changedWords, changedNodes, null, star, hash);
+    }
+
+    private TopicTrieNode<Q> withMap(HashMap<TopicWord, TopicTrieNode<Q>> changed) {
+        return new TopicTrieNode<>(targets, null, null, changed, star, hash);
+    }
+
+    @SuppressWarnings({"unchecked", "rawtypes"}) // generic array creation
+    private static <Q> TopicTrieNode<Q>[] array(int length) {
+        return new TopicTrieNode[length];
+    }
+}

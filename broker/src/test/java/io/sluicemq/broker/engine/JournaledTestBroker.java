@@ -1,0 +1,232 @@
+package io.sluicemq.broker.engine;
+
+import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageFilter;
+import io.sluicemq.broker.flow.AddressSettings;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.store.Journal;
+import io.sluicemq.store.JournalOptions;
+import io.sluicemq.store.JournalState;
+import io.sluicemq.store.sim.ManualWorkerScheduler;
+import io.sluicemq.store.sim.SimulatedDisk;
+import io.sluicemq.store.sim.SimulatedDisk.Loss;
+import io.sluicemq.testkit.ManualLoopGroup;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+import java.util.random.RandomGenerator;
+
+/**
+ * The real engine and journal on manually driven loops and workers, with a simulated disk. After {@link #pauseDisk},
+ * {@link #settle} drives only the loops.
+ */
+final class JournaledTestBroker extends TestBroker {
+
+    static final JournalOptions SMALL = JournalOptions.defaults()
+            .withSegmentBytes(64 << 10)
+            .withBuffers(8, 16 << 10)
+            .withMaxRecordBytes(256 << 10)
+            .withReads(1, 4, 64 << 10, 16 << 10)
+            .withCompaction(0, 1 << 30);
+    private static final long STEP_NANOS = 5_000_000;
+
+    record Setup(int loops, BrokerConfig config, JournalOptions options) {
+
+        Setup(int loops) {
+            this(loops, SMALL);
+        }
+
+        Setup(int loops, JournalOptions options) {
+            this(loops, config(List.of("/"), 1L << 40), options);
+        }
+
+        Setup withMemory(long budgetBytes) {
+            return new Setup(loops, config(config.virtualHosts(), budgetBytes), options);
+        }
+
+        Setup withHosts(List<String> hosts) {
+            return new Setup(loops, config(hosts, config.memoryBudgetBytes()), options);
+        }
+
+        Setup withAddressSettings(AddressSettings settings) {
+            return new Setup(loops, config.withAddressSettings(settings), options);
+        }
+
+        Setup withWitness(CompletionParticipant witness) {
+            return new Setup(loops, config.withParticipant(witness), options);
+        }
+
+        Setup withFilters(Function<String, MessageFilter> filters) {
+            return new Setup(loops, config.withFilters(filters), options);
+        }
+
+        private static BrokerConfig config(List<String> hosts, long memoryBudgetBytes) {
+            int[] names = new int[1];
+            return new BrokerConfig(hosts, memoryBudgetBytes, () -> "name-" + names[0]++)
+                    .withFormats(List.of(TestFormat.INSTANCE));
+        }
+    }
+
+    final Setup setup;
+    final SimulatedDisk disk;
+    final ManualWorkerScheduler workers;
+    final BrokerStore store;
+    final List<JournalState> states;
+    private boolean diskPaused;
+
+    private record Parts(
+            Setup setup, SimulatedDisk disk, ManualLoopGroup loops, ManualWorkerScheduler workers, BrokerStore store,
+            List<JournalState> states) {}
+
+    private JournaledTestBroker(Parts parts) {
+        super(parts.loops, parts.setup.config, parts.store, parts.states::add);
+        setup = parts.setup;
+        disk = parts.disk;
+        workers = parts.workers;
+        store = parts.store;
+        states = parts.states;
+        settle();
+    }
+
+    static JournaledTestBroker fresh(int loops) {
+        return open(new Setup(loops));
+    }
+
+    static JournaledTestBroker open(Setup setup) {
+        return open(setup, new SimulatedDisk(), 0);
+    }
+
+    private static JournaledTestBroker open(Setup setup, SimulatedDisk disk, long sinceNanos) {
+        ManualLoopGroup loops = new ManualLoopGroup(setup.loops);
+        loops.advance(Math.max(0, sinceNanos - loops.nanoTime()));
+        ManualWorkerScheduler workers = new ManualWorkerScheduler(loops::nanoTime);
+        try {
+            BrokerStore store = BrokerStore.open(disk, setup.options, workers);
+            return new JournaledTestBroker(new Parts(setup, disk, loops, workers, store, new ArrayList<>()));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /** Simulates a power failure, losing unsynced data, and restarts. */
+    JournaledTestBroker crashAndReopen() {
+        return crashAndReopen(new SplittableRandom(1), Loss.ALL);
+    }
+
+    JournaledTestBroker crashAndReopen(RandomGenerator random, Loss loss) {
+        disk.crash(random, loss);
+        return open(setup, disk, loops.nanoTime());
+    }
+
+    /** Shuts down gracefully and restarts. */
+    JournaledTestBroker stopAndReopen() {
+        return stopAndReopen(setup);
+    }
+
+    JournaledTestBroker stopAndReopen(Setup next) {
+        checkpoint();
+        store.close();
+        return open(next, disk, loops.nanoTime());
+    }
+
+    void checkpoint() {
+        CompletableFuture<Void> done = engine.finalCheckpoint();
+        settle();
+        if (!done.isDone()) {
+            throw new AssertionError("no checkpoint was written");
+        }
+    }
+
+    Journal log() {
+        return store.journal();
+    }
+
+    /** Suspends all disk I/O except explicit steps. */
+    void pauseDisk() {
+        diskPaused = true;
+    }
+
+    void resumeDisk() {
+        diskPaused = false;
+        settle();
+    }
+
+    /** Performs one write or sync and notifies the loops. */
+    void stepWriter() {
+        workers.step("journal-writer");
+        settle();
+    }
+
+    @Override
+    void settle() {
+        if (workers == null || diskPaused) {
+            super.settle();
+            return;
+        }
+        if (schedule == null) {
+            do {
+                super.settle();
+            } while (workers.runAll());
+            return;
+        }
+        while (stepRandomly()) {}
+    }
+
+    /** Runs one random loop iteration or worker step; returns false if all are idle. */
+    boolean stepRandomly() {
+        int ready = 0;
+        for (int i = 0; i < loops.size(); i++) {
+            ready += loops.get(i).isReady() ? 1 : 0;
+        }
+        if ((ready == 0 || schedule.nextInt(4) == 0) && workers.step(schedule)) {
+            return true;
+        }
+        if (ready == 0) {
+            return false;
+        }
+        int chosen = schedule.nextInt(ready);
+        for (int i = 0;; i++) {
+            if (loops.get(i).isReady() && chosen-- == 0) {
+                loops.get(i).runIteration();
+                return true;
+            }
+        }
+    }
+
+    /** Advances the clocks of loops and workers. */
+    void advanceMillis(long millis) {
+        for (long left = millis * 1_000_000; left > 0; left -= STEP_NANOS) {
+            loops.advance(Math.min(left, STEP_NANOS));
+            settle();
+        }
+    }
+
+    /** Returns the number of retained message records, counted once per queue. */
+    long retainedRecords() {
+        return log().segmentUsage().stream().mapToLong(Journal.SegmentUsage::retainedRecords).sum();
+    }
+
+    /** Returns the message memory in use, including indexes. */
+    long messageBytes() {
+        return counters().messageBytes();
+    }
+
+    Queue queue(String name) {
+        for (int i = 0; i < loops.size(); i++) {
+            for (Queue queue : engine.context(i).queues) {
+                if (queue.name().equals(name)) {
+                    return queue;
+                }
+            }
+        }
+        throw new AssertionError("no queue '" + name + "'");
+    }
+
+    static Message persistent(String queue, String text) {
+        return persistent("", queue, text);
+    }
+}

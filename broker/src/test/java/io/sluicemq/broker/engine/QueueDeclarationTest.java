@@ -1,0 +1,147 @@
+package io.sluicemq.broker.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.UserAccess;
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerSession.BindingStatus;
+import io.sluicemq.api.BrokerSession.ExchangeSpec;
+import io.sluicemq.api.BrokerSession.QueueSpec;
+import io.sluicemq.api.BrokerSession.QueueStatus;
+import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
+import io.sluicemq.broker.engine.TestBroker.TestClient;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+/** Declaring queues with an initial binding, queue quotas and redeclaration. */
+class QueueDeclarationTest {
+
+    private static final QueueSpec QUEUE = new QueueSpec("q", true, false, false, Map.of("x-topic", "t"));
+
+    private JournaledTestBroker broker = JournaledTestBroker.fresh(2);
+    private TestClient client = broker.connect(0);
+
+    private RecordingCallback<QueueStatus> declare(QueueSpec queue, String exchange, String key) {
+        return client.asks(reply -> client.client.declareBoundQueue(queue, exchange, key, reply));
+    }
+
+    private BindingStatus bound(String key) {
+        return client.<BindingStatus>asks(reply -> client.client.isBound("amq.topic", "q", key, reply)).result();
+    }
+
+    @Test
+    void shouldBindAQueueInTheChangeThatDeclaresIt() {
+        assertThat(declare(QUEUE, "amq.topic", "a.#").result()).isEqualTo(new QueueStatus("q", 0, 0));
+        assertThat(bound("a.#")).isEqualTo(BindingStatus.YES);
+        // An existing queue is bound too and keeps its other bindings.
+        assertThat(declare(QUEUE, "amq.topic", "b").result()).isEqualTo(new QueueStatus("q", 0, 0));
+        assertThat(declare(QUEUE, "amq.topic", "b").result()).isEqualTo(new QueueStatus("q", 0, 0));
+        assertThat(bound("a.#")).isEqualTo(BindingStatus.YES);
+        assertThat(bound("b")).isEqualTo(BindingStatus.YES);
+        assertThat(broker.counters().bindings()).isEqualTo(2);
+    }
+
+    @Test
+    void shouldKeepTheBindingAsLongAsTheQueue() {
+        declare(QUEUE, "amq.topic", "a");
+        declare(QUEUE, "amq.topic", "b");
+        broker = broker.crashAndReopen();
+        client = broker.connect(1);
+        assertThat(bound("a")).isEqualTo(BindingStatus.YES);
+        assertThat(bound("b")).isEqualTo(BindingStatus.YES);
+    }
+
+    @Test
+    void shouldDeclareAndBindNothingIfItCannotDoBoth() {
+        assertThat(declare(QUEUE, "none", "a").error).isEqualTo(
+                new BrokerError.NotFound(BrokerError.Kind.EXCHANGE, "none", "/"));
+        RecordingCallback<QueueSpec> none = client.asks(reply -> client.client.describeQueue("q", reply));
+        assertThat(none.error).isEqualTo(new BrokerError.NotFound(BrokerError.Kind.QUEUE, "q", "/"));
+        declare(QUEUE, "amq.topic", "a");
+        QueueSpec other = new QueueSpec("q", true, false, false, Map.of("x-topic", "u"));
+        assertThat(declare(other, "amq.topic", "b").error).isInstanceOf(BrokerError.Inequivalent.class);
+        assertThat(bound("b")).isEqualTo(BindingStatus.QUEUE_NOT_BOUND_WITH_KEY);
+    }
+
+    // ---- user quotas
+
+    private static UserPrincipal user(String name, long mostQueues) {
+        UserPrincipal user = UserPrincipal.named(name, UserAccess.ALL);
+        user.usage().queues().limit(mostQueues);
+        return user;
+    }
+
+    private static RecordingCallback<QueueStatus> declare(TestClient by, String name) {
+        QueueSpec spec = new QueueSpec(name, true, false, false, Map.of());
+        return by.asks(reply -> by.client.declareQueue(spec, reply));
+    }
+
+    /** Redeclaring a queue does not count. */
+    @Test
+    void shouldCountAUsersQueuesAcrossRestarts() {
+        TestClient anns = broker.connect(1, user("ann", 2));
+        declare(anns, "a").result();
+        declare(anns, "b").result();
+        declare(client, "others").result();
+        BrokerError refusal = new BrokerError.LimitReached("queues", "ann", "/", 2);
+        assertThat(declare(anns, "c").error).isEqualTo(refusal);
+        declare(anns, "a").result();
+        declare(anns, "others").result();
+
+        broker = broker.crashAndReopen();
+        anns = broker.connect(1, user("ann", 2));
+        client = broker.connect(0);
+        assertThat(declare(anns, "c").error).as("read from the log").isEqualTo(refusal);
+        client.<Long>asks(reply -> client.client.deleteQueue("a", false, false, reply)).result();
+        declare(anns, "c").result();
+
+        broker = broker.stopAndReopen();
+        anns = broker.connect(1, user("ann", 2));
+        assertThat(declare(anns, "d").error).as("read from a checkpoint").isEqualTo(refusal);
+        assertThat(broker.counters().refusedByUserLimit()).isEqualTo(1);
+        assertThat(broker.counters().queues()).isEqualTo(3);
+        declare(broker.connect(1, user("ann", 3)), "d").result();
+        declare(broker.connect(1, user("bob", 1)), "bobs").result();
+    }
+
+    @Test
+    void shouldDescribeWhatWasDeclared() {
+        declare(QUEUE, "amq.topic", "a");
+        QueueSpec exclusive = new QueueSpec("mine", false, true, false, Map.of());
+        client.<QueueStatus>asks(reply -> client.client.declareQueue(exclusive, reply));
+        ExchangeSpec exchange = new ExchangeSpec("ex", "headers", false, true, true, Map.of("k", "v"));
+        client.<Void>asks(reply -> client.client.declareExchange(exchange, reply));
+        assertThat(client.<QueueSpec>asks(reply -> client.client.describeQueue("q", reply)).result()).isEqualTo(QUEUE);
+        TestClient second = broker.connect(1);
+        assertThat(second.<QueueSpec>asks(reply -> second.client.describeQueue("mine", reply)).result())
+                .isEqualTo(exclusive);
+        assertThat(second.<ExchangeSpec>asks(reply -> second.client.describeExchange("ex", reply)).result())
+                .isEqualTo(exchange);
+        RecordingCallback<ExchangeSpec> none = second.asks(reply -> second.client.describeExchange("none", reply));
+        assertThat(none.error).isEqualTo(new BrokerError.NotFound(BrokerError.Kind.EXCHANGE, "none", "/"));
+    }
+
+    private RecordingCallback<QueueStatus> declares(boolean durable, Map<String, Object> arguments) {
+        return client.asks(
+                reply -> client.client.declareQueue(new QueueSpec("q", durable, false, false, arguments), reply));
+    }
+
+    /** No client chose the arguments of an auto-created queue. */
+    @Test
+    void shouldIgnoreExtraArgumentsOfAnAutoCreatedQueue() {
+        declares(true, Map.of("x-max-priority", 9, QueueSpec.AUTO_CREATED, true)).result();
+        declares(true, Map.of()).result();
+        declares(true, Map.of("x-max-priority", 9L)).result();
+        assertThat(declares(true, Map.of("x-max-priority", 5)).error()).isInstanceOf(BrokerError.Inequivalent.class);
+        assertThat(declares(true, Map.of("x-message-ttl", 5)).error()).isInstanceOf(BrokerError.Inequivalent.class);
+        assertThat(declares(false, Map.of()).error()).isInstanceOf(BrokerError.Inequivalent.class);
+    }
+
+    @Test
+    void shouldUseADeclaredQueueInsteadOfAutoCreating() {
+        declares(true, Map.of("x-message-ttl", 5000)).result();
+        declares(true, Map.of("x-max-priority", 9, QueueSpec.AUTO_CREATED, true)).result();
+        assertThat(declares(true, Map.of()).error()).isInstanceOf(BrokerError.Inequivalent.class);
+    }
+}

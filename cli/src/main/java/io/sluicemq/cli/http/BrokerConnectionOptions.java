@@ -1,0 +1,99 @@
+package io.sluicemq.cli.http;
+
+import io.sluicemq.cli.text.TerminalEscaper;
+import java.io.Console;
+import java.io.PrintWriter;
+import java.nio.file.Path;
+import java.util.function.ToIntFunction;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
+import picocli.CommandLine.Spec.Target;
+
+/** A picocli mixin with the connection options and error reporting shared by the HTTP commands. */
+public final class BrokerConnectionOptions {
+
+    public static final int EXIT_FAILED = 1;
+
+    public static final int EXIT_UNREACHABLE = 3;
+
+    /** These options are identified by their {@code order} range. */
+    private static final int FIRST_ORDER = 100;
+
+    private static final int OPTION_COUNT = 6;
+
+    @Spec(Target.MIXEE)
+    private CommandSpec spec;
+
+    @Option(names = "--url", paramLabel = "URL", order = FIRST_ORDER,
+            description = "HTTP API URL (default: SLUICEMQ_URL, or " + HttpClientConfigResolver.DEFAULT_URL + ").")
+    private String url;
+
+    @Option(names = "--user", paramLabel = "NAME", order = FIRST_ORDER + 1,
+            description = "User name (default: SLUICEMQ_USER, or guest).")
+    private String user;
+
+    @Option(names = "--password-file", paramLabel = "FILE", order = FIRST_ORDER + 2,
+            description = "File containing the password (default: SLUICEMQ_PASSWORD, or a prompt).")
+    private Path passwordFile;
+
+    @Option(names = "--vhost", paramLabel = "VHOST", order = FIRST_ORDER + 3,
+            description = "Virtual host (default: SLUICEMQ_VHOST, or /).")
+    private String virtualHost;
+
+    @Option(names = "--ca", paramLabel = "FILE", order = FIRST_ORDER + 4,
+            description = "PEM file of trusted CA certificates (default: SLUICEMQ_CA, or the JVM trust store).")
+    private Path ca;
+
+    @Option(names = "--context", paramLabel = "FILE", order = FIRST_ORDER + 5,
+            description = {"File with connection settings (default:", "~/.config/sluicemq/cli.yaml)."})
+    private Path context;
+
+    /** Returns whether the option belongs to this mixin. */
+    public static boolean includes(OptionSpec option) {
+        return option.order() >= FIRST_ORDER && option.order() < FIRST_ORDER + OPTION_COUNT;
+    }
+
+    /** Returns whether the command line selects a broker. */
+    public boolean isSpecified() {
+        return url != null || context != null;
+    }
+
+    /** Runs {@code work} with a client, reports any failure, and returns the exit code. */
+    public int run(ToIntFunction<HttpApiClient> work) {
+        PrintWriter err = spec.commandLine().getErr();
+        try (HttpApiClient api = new HttpApiClient(config())) {
+            return work.applyAsInt(api);
+        } catch (RequestFailedException e) {
+            err.println(spec.qualifiedName() + ": " + TerminalEscaper.escape(e.getMessage()));
+            return EXIT_FAILED;
+        } catch (BrokerUnreachableException e) {
+            err.println(spec.qualifiedName() + ": " + TerminalEscaper.escape(e.getMessage()));
+            e.hints().forEach(hint -> err.println("  " + hint));
+            return EXIT_UNREACHABLE;
+        } finally {
+            spec.commandLine().getOut().flush();
+            err.flush();
+        }
+    }
+
+    private HttpClientConfig config() {
+        try {
+            return new HttpClientConfigResolver(System::getenv, BrokerConnectionOptions::promptPassword)
+                    .resolve(new HttpClientConfigResolver.Arguments(url, user, passwordFile, virtualHost, context, ca));
+        } catch (InvalidClientConfigException e) {
+            throw new ParameterException(spec.commandLine(), e.getMessage());
+        }
+    }
+
+    private static String promptPassword(String name) {
+        Console console = System.console();
+        if (console == null || !console.isTerminal()) {
+            return null;
+        }
+        char[] password = console.readPassword("Password for %s: ", TerminalEscaper.escape(name));
+        return password == null ? null : new String(password);
+    }
+}

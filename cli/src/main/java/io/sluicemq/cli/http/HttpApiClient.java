@@ -1,0 +1,268 @@
+package io.sluicemq.cli.http;
+
+import io.sluicemq.cli.text.JsonYamlCodec;
+import java.io.IOException;
+import java.net.ConnectException;
+import java.net.URI;
+import java.net.URLEncoder;
+import java.net.http.HttpClient;
+import java.net.http.HttpConnectTimeoutException;
+import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse;
+import java.net.http.HttpResponse.BodyHandlers;
+import java.net.http.HttpTimeoutException;
+import java.nio.channels.UnresolvedAddressException;
+import java.nio.charset.StandardCharsets;
+import java.security.cert.CertPathBuilderException;
+import java.security.cert.CertPathValidatorException;
+import java.security.cert.CertificateException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import javax.net.ssl.SSLException;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+
+/**
+ * A blocking client for the HTTP API. Requests throw {@link RequestFailedException} on an error response and {@link BrokerUnreachableException}
+ * on an I/O failure. Not thread-safe.
+ */
+public final class HttpApiClient implements AutoCloseable {
+
+    private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(5);
+    /** Longer than the broker's own response timeout. */
+    private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(75);
+    private static final int CREATED = 201;
+
+    private static final int MAX_PAGE_SIZE = 500;
+
+    private final HttpClientConfig config;
+    private final String authorization;
+    private final HttpClient client;
+
+    public HttpApiClient(HttpClientConfig config) {
+        this.config = config;
+        HttpClient.Builder builder = HttpClient.newBuilder()
+                .version(HttpClient.Version.HTTP_1_1)
+                .followRedirects(HttpClient.Redirect.NEVER) // a redirect could leak the password
+                .connectTimeout(CONNECT_TIMEOUT);
+        this.client = (config.trust() == null ? builder : builder.sslContext(config.trust())).build();
+        this.authorization = "Basic " + Base64.getEncoder().encodeToString(
+                (config.user() + ":" + config.password()).getBytes(StandardCharsets.UTF_8));
+    }
+
+    public HttpClientConfig config() {
+        return config;
+    }
+
+    public String virtualHost() {
+        return config.virtualHost();
+    }
+
+    /** Builds a path under {@code /api}, percent-encoding each segment. */
+    public static String path(String... names) {
+        StringBuilder path = new StringBuilder("/api");
+        for (String name : names) {
+            path.append('/').append(encoded(name));
+        }
+        return path.toString();
+    }
+
+    private static String encoded(String text) {
+        return URLEncoder.encode(text, StandardCharsets.UTF_8).replace("+", "%20");
+    }
+
+    public JsonNode get(String path) {
+        return get(path, Map.of());
+    }
+
+    public JsonNode get(String path, Map<String, String> query) {
+        return send("GET", path + query(query), null, Map.of());
+    }
+
+    /** Returns the JSON body of a health check with status 200 or 503; otherwise empty. */
+    public Optional<JsonNode> health(String path) {
+        HttpResponse<byte[]> response = exchange(request("GET", path, null, Map.of()));
+        try {
+            return response.statusCode() == 200 || response.statusCode() == 503
+                    ? Optional.of(JsonYamlCodec.read(response.body()))
+                    : Optional.empty();
+        } catch (JacksonException e) {
+            return Optional.empty();
+        }
+    }
+
+    public JsonNode put(String path, JsonNode body) {
+        return send("PUT", path, body, Map.of());
+    }
+
+    /** Sends a PUT and returns whether it created the resource. */
+    public boolean create(String path, JsonNode body) {
+        HttpResponse<byte[]> response = exchange(request("PUT", path, body, Map.of()));
+        parse(response);
+        return response.statusCode() == CREATED;
+    }
+
+    public JsonNode post(String path, JsonNode body) {
+        return send("POST", path, body, Map.of());
+    }
+
+    public JsonNode delete(String path, Map<String, String> query, Map<String, String> headers) {
+        return send("DELETE", path + query(query), null, headers);
+    }
+
+    private static String query(Map<String, String> query) {
+        StringBuilder text = new StringBuilder();
+        query.forEach((name, value) -> text.append(text.isEmpty() ? '?' : '&').append(encoded(name)).append('=')
+                .append(encoded(value)));
+        return text.toString();
+    }
+
+    /** Fetches up to {@code max} items of a paginated list. */
+    public ListResult list(String path, Map<String, String> query, long max) {
+        List<JsonNode> found = new ArrayList<>();
+        long filtered = 0;
+        for (long page = 1, pages = 1; page <= pages && found.size() < max; page++) {
+            // The page size must stay constant, or pages would overlap.
+            long size = Math.min(MAX_PAGE_SIZE, max);
+            Map<String, String> all = new java.util.LinkedHashMap<>(query);
+            all.put("page", Long.toString(page));
+            all.put("page_size", Long.toString(size));
+            JsonNode response;
+            try {
+                response = get(path, all);
+            } catch (RequestFailedException e) {
+                if (page > 1 && e.status() == 400 && e.getMessage().contains("out of range")) {
+                    break; // the list shrank between requests
+                }
+                throw e;
+            }
+            pages = response.path("page_count").asLong(1);
+            filtered = response.path("filtered_count").asLong(0);
+            response.path("items").forEach(each -> {
+                if (found.size() < max) {
+                    found.add(each);
+                }
+            });
+        }
+        return new ListResult(found, Math.max(filtered, found.size()));
+    }
+
+    /** @param total the number of matching items, including those not fetched */
+    public record ListResult(List<JsonNode> items, long total) {}
+
+    private JsonNode send(String method, String path, JsonNode body, Map<String, String> headers) {
+        return parse(exchange(request(method, path, body, headers)));
+    }
+
+    private HttpRequest request(String method, String path, JsonNode body, Map<String, String> headers) {
+        HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(config.url() + path))
+                .timeout(RESPONSE_TIMEOUT)
+                .header("Authorization", authorization)
+                .header("Accept", "application/json");
+        if (body == null) {
+            request.method(method, BodyPublishers.noBody());
+        } else {
+            request.header("Content-Type", "application/json")
+                    .method(method, BodyPublishers.ofByteArray(JsonYamlCodec.bytes(body)));
+        }
+        headers.forEach(request::header);
+        return request.build();
+    }
+
+    private HttpResponse<byte[]> exchange(HttpRequest request) {
+        try {
+            return client.send(request, BodyHandlers.ofByteArray());
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new BrokerUnreachableException("interrupted during a request to " + config.url(), List.of());
+        } catch (IOException e) {
+            throw unreachable(e);
+        }
+    }
+
+    private BrokerUnreachableException unreachable(IOException failure) {
+        String prefix = "cannot reach the broker at " + config.url();
+        String urlHint = "set the URL with --url, SLUICEMQ_URL or the context file";
+        String runningHint = "check that the broker is running; 'sluicemq serve' prints its HTTP URL at startup";
+        if (failure instanceof HttpConnectTimeoutException) {
+            return new BrokerUnreachableException(
+                    prefix + ": connect timeout after " + CONNECT_TIMEOUT.toSeconds() + " s",
+                    List.of("check the host name and firewall rules", urlHint));
+        }
+        if (failure instanceof HttpTimeoutException) {
+            return new BrokerUnreachableException(
+                    prefix + ": response timeout after " + RESPONSE_TIMEOUT.toSeconds() + " s",
+                    List.of("check that the port belongs to the broker, and see the broker log"));
+        }
+        for (Throwable each = failure; each != null; each = each.getCause()) {
+            if (each instanceof UnresolvedAddressException) {
+                return new BrokerUnreachableException(prefix + ": unknown host " + config.url().getHost(), List.of(urlHint));
+            }
+            if (each instanceof CertPathBuilderException
+                    || each instanceof CertPathValidatorException && each.getCause() == null) {
+                return new BrokerUnreachableException(prefix + ": certificate is not trusted", config.untrustedCertificateHints());
+            }
+            if (each instanceof CertificateException && each.getCause() == null) {
+                return new BrokerUnreachableException(
+                        prefix + ": certificate is not valid for this host or date: " + each.getMessage(),
+                        List.of("use a host name listed in the certificate", urlHint));
+            }
+            if (each instanceof SSLException && each.getCause() == null) {
+                return new BrokerUnreachableException(
+                        prefix + ": TLS handshake failed",
+                        List.of("if the broker does not use TLS, try " + withScheme("http")));
+            }
+        }
+        if (failure instanceof ConnectException) {
+            return new BrokerUnreachableException(
+                    prefix + ": connection refused",
+                    List.of(runningHint, "check the settings http.enabled, http.host and http.port", urlHint));
+        }
+        List<String> hints = new ArrayList<>();
+        if ("http".equals(config.url().getScheme())) {
+            hints.add("if the broker uses TLS, try " + withScheme("https"));
+        }
+        hints.add("use the HTTP port (default 15672), not the AMQP port (default 5672)");
+        hints.add(urlHint);
+        return new BrokerUnreachableException(prefix + ": invalid HTTP response or connection closed", hints);
+    }
+
+    private String withScheme(String scheme) {
+        String url = config.url().toString();
+        return scheme + url.substring(url.indexOf(':'));
+    }
+
+    private JsonNode parse(HttpResponse<byte[]> response) {
+        int status = response.statusCode();
+        if (status == 204 || response.body().length == 0 && status < 300) {
+            return JsonYamlCodec.object();
+        }
+        JsonNode json;
+        try {
+            json = JsonYamlCodec.read(response.body());
+        } catch (JacksonException e) {
+            throw new RequestFailedException(status, "the server at " + config.url() + " is not SluiceMQ: HTTP " + status
+                    + " response is not JSON");
+        }
+        if (status < 300) {
+            return json;
+        }
+        String reason = json.path("reason").asString(json.path("error").asString("HTTP " + status));
+        throw new RequestFailedException(status, switch (status) {
+            case 401 -> "authentication failed for user '" + config.user() + "' at " + config.url() + " (" + reason
+                    + "): check --user and the password (SLUICEMQ_PASSWORD, --password-file)";
+            case 403 -> "permission denied: " + reason;
+            default -> reason;
+        });
+    }
+
+    @Override
+    public void close() {
+        client.shutdownNow();
+    }
+}

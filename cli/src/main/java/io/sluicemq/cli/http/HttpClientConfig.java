@@ -1,0 +1,32 @@
+package io.sluicemq.cli.http;
+
+import java.net.URI;
+import java.util.List;
+import javax.net.ssl.SSLContext;
+
+/**
+ * The URL and credentials of a broker's HTTP API.
+ *
+ * @param url the base URL, without a trailing slash
+ * @param virtualHost the default virtual host for commands
+ * @param trust the TLS context; null to use the JVM trust store
+ */
+public record HttpClientConfig(URI url, String user, String password, String virtualHost, SSLContext trust) {
+
+    /** Omits the password. */
+    @Override
+    public String toString() {
+        return user + " at " + url;
+    }
+
+    public List<String> untrustedCertificateHints() {
+        return trust == null
+                ? List.of(
+                        "for a self-signed certificate or a private CA, pass its PEM file with --ca FILE"
+                                + " (or SLUICEMQ_CA, or ca in the context file)",
+                        "obtain the certificate from the broker's administrator, not from this connection")
+                : List.of(
+                        "the issuer is not in the --ca file (SLUICEMQ_CA, or ca in the context file): check that"
+                                + " the file is current and belongs to this broker");
+    }
+}

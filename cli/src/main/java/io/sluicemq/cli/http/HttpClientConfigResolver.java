@@ -1,0 +1,137 @@
+package io.sluicemq.cli.http;
+
+import io.sluicemq.cli.text.FileErrorFormatter;
+import java.io.IOException;
+import java.net.URI;
+import java.net.URISyntaxException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.function.Function;
+import javax.net.ssl.SSLContext;
+
+/**
+ * Resolves connection settings from the command line, the environment, the context file and the defaults, in that
+ * order. Passwords are never accepted as arguments, which all local users can see.
+ *
+ * @param environment returns a variable's value; null if unset
+ * @param prompt prompts for a user's password; returns null without a terminal
+ */
+record HttpClientConfigResolver(Function<String, String> environment, Function<String, String> prompt) {
+
+    static final String DEFAULT_URL = "http://127.0.0.1:15672";
+    private static final String GUEST = "guest";
+
+    /** Command-line values; each may be null. */
+    record Arguments(String url, String user, Path passwordFile, String virtualHost, Path context, Path ca) {}
+
+    HttpClientConfig resolve(Arguments args) throws InvalidClientConfigException {
+        Map<String, String> context = context(args);
+        URI url = url(first(args.url(), environment.apply("SLUICEMQ_URL"), context.get("url"), DEFAULT_URL));
+        String user = first(args.user(), environment.apply("SLUICEMQ_USER"), context.get("user"), GUEST);
+        if (user.indexOf(':') >= 0) {
+            throw new InvalidClientConfigException("user name '" + user + "' contains a colon, which HTTP Basic does not allow");
+        }
+        String host = first(args.virtualHost(), environment.apply("SLUICEMQ_VHOST"), context.get("vhost"), "/");
+        SSLContext trust = trust(args, context);
+        return new HttpClientConfig(url, user, password(args, context, user, url), host, trust);
+    }
+
+    private SSLContext trust(Arguments args, Map<String, String> context) throws InvalidClientConfigException {
+        if (args.ca() != null) {
+            return TrustStoreLoader.load(args.ca());
+        }
+        String caFile = environment.apply("SLUICEMQ_CA");
+        if (caFile == null || caFile.isEmpty()) {
+            caFile = context.get("ca");
+        }
+        return caFile == null ? null : TrustStoreLoader.load(Path.of(caFile));
+    }
+
+    private static String first(String... all) {
+        for (String each : all) {
+            if (each != null && !each.isEmpty()) {
+                return each;
+            }
+        }
+        throw new IllegalArgumentException("connection setting has no default value");
+    }
+
+    private Map<String, String> context(Arguments args) throws InvalidClientConfigException {
+        if (args.context() != null) {
+            return CliConfigFile.read(args.context());
+        }
+        Path file = defaultContextFile();
+        return file != null && Files.exists(file) ? CliConfigFile.read(file) : Map.of();
+    }
+
+    /** Returns null if no home directory is set. */
+    private Path defaultContextFile() {
+        String configured = environment.apply("XDG_CONFIG_HOME");
+        String home = environment.apply("HOME");
+        if (configured != null && configured.startsWith("/")) {
+            return Path.of(configured, "sluicemq", "cli.yaml");
+        }
+        return home == null || home.isEmpty() ? null : Path.of(home, ".config", "sluicemq", "cli.yaml");
+    }
+
+    private static URI url(String text) throws InvalidClientConfigException {
+        String error = "invalid broker URL '" + text + "': expected a URL such as " + DEFAULT_URL;
+        try {
+            URI url = new URI(text.endsWith("/") ? text.substring(0, text.length() - 1) : text);
+            if (url.getUserInfo() != null) {
+                throw new InvalidClientConfigException("credentials in a URL are visible to other local users;"
+                        + " use --user with SLUICEMQ_PASSWORD or --password-file");
+            }
+            if (url.getHost() == null || !"http".equals(url.getScheme()) && !"https".equals(url.getScheme())
+                    || url.getQuery() != null || url.getFragment() != null) {
+                throw new InvalidClientConfigException(error);
+            }
+            return url;
+        } catch (URISyntaxException e) {
+            throw new InvalidClientConfigException(error);
+        }
+    }
+
+    private String password(Arguments args, Map<String, String> context, String user, URI url) throws InvalidClientConfigException {
+        if (args.passwordFile() != null) {
+            return read(args.passwordFile());
+        }
+        String fromEnvironment = environment.apply("SLUICEMQ_PASSWORD");
+        if (fromEnvironment != null) {
+            return fromEnvironment;
+        }
+        // Use the file's password only for the user and URL in the same file.
+        if (user.equals(context.getOrDefault("user", GUEST))
+                && url.equals(url(context.getOrDefault("url", DEFAULT_URL)))) {
+            if (context.containsKey("password")) {
+                return context.get("password");
+            }
+            if (context.containsKey("password-file")) {
+                return read(Path.of(context.get("password-file")));
+            }
+        }
+        if (user.equals(GUEST) && isLoopback(url.getHost())) {
+            return GUEST;
+        }
+        String typed = prompt.apply(user);
+        if (typed != null) {
+            return typed;
+        }
+        throw new InvalidClientConfigException("no password for user '" + user + "': set SLUICEMQ_PASSWORD, use --password-file,"
+                + " or run in a terminal to be prompted");
+    }
+
+    private static boolean isLoopback(String host) {
+        return host.equals("localhost") || host.startsWith("127.") || host.equals("[::1]");
+    }
+
+    private static String read(Path file) throws InvalidClientConfigException {
+        CliConfigFile.requireOwnerOnly(file);
+        try {
+            return Files.readString(file).stripTrailing();
+        } catch (IOException e) {
+            throw new InvalidClientConfigException("cannot read " + file + ": " + FileErrorFormatter.describe(e));
+        }
+    }
+}

@@ -1,0 +1,26 @@
+package io.sluicemq.cli.text;
+
+import java.io.IOException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.FileSystemException;
+import java.nio.file.FileSystemLoopException;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.NotDirectoryException;
+
+/** Formats file system exceptions for the user. */
+public final class FileErrorFormatter {
+
+    private FileErrorFormatter() {}
+
+    public static String describe(IOException failure) {
+        return switch (failure) {
+            case NoSuchFileException missing -> "no such file: " + missing.getFile();
+            case AccessDeniedException denied -> "permission denied: " + denied.getFile();
+            case NotDirectoryException file -> "not a directory: " + file.getFile();
+            case FileSystemLoopException loop -> "symbolic link loop: " + loop.getFile();
+            case FileSystemException other when other.getReason() != null ->
+                other.getFile() + ": " + other.getReason();
+            default -> failure.getMessage() == null ? "unknown I/O error" : failure.getMessage();
+        };
+    }
+}

@@ -1,0 +1,137 @@
+package io.sluicemq.cli.http;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.sluicemq.cli.http.HttpClientConfigResolver.Arguments;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.HashMap;
+import java.util.Map;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class HttpClientConfigResolverTest {
+
+    private static final Arguments NOTHING = new Arguments(null, null, null, null, null, null);
+
+    @TempDir
+    Path home;
+
+    private final Map<String, String> environment = new HashMap<>();
+    private String typed;
+    private final HttpClientConfigResolver source = new HttpClientConfigResolver(environment::get, name -> typed);
+
+    @BeforeEach
+    void setHome() {
+        environment.put("HOME", home.toString());
+    }
+
+    private Path privateFile(String name, String text) throws IOException {
+        Path file = home.resolve(name);
+        Files.createDirectories(file.getParent());
+        Files.writeString(file, text);
+        return Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-------"));
+    }
+
+    @Test
+    void shouldDefaultToGuestOnLocalhost() throws Exception {
+        HttpClientConfig access = source.resolve(NOTHING);
+
+        assertThat(access.url()).hasToString("http://127.0.0.1:15672");
+        assertThat(access.user()).isEqualTo("guest");
+        assertThat(access.password()).isEqualTo("guest");
+        assertThat(access.virtualHost()).isEqualTo("/");
+        assertThat(access).hasToString("guest at http://127.0.0.1:15672");
+    }
+
+    @Test
+    void shouldPreferArgumentsThenEnvironmentThenFile() throws Exception {
+        privateFile(".config/sluicemq/cli.yaml", "url: http://c:1/\nuser: carl\npassword: sugar\nvhost: c\n");
+        assertThat(source.resolve(NOTHING))
+                .isEqualTo(new HttpClientConfig(java.net.URI.create("http://c:1"), "carl", "sugar", "c", null));
+
+        environment.putAll(Map.of("SLUICEMQ_URL", "http://e:2", "SLUICEMQ_USER", "eve", "SLUICEMQ_PASSWORD", "milk",
+                "SLUICEMQ_VHOST", "e"));
+        assertThat(source.resolve(NOTHING))
+                .isEqualTo(new HttpClientConfig(java.net.URI.create("http://e:2"), "eve", "milk", "e", null));
+
+        Path secret = privateFile("secret", "espresso\n");
+        assertThat(source.resolve(new Arguments("http://a:3", "ann", secret, "a", null, null)))
+                .isEqualTo(new HttpClientConfig(java.net.URI.create("http://a:3"), "ann", "espresso", "a", null));
+    }
+
+    @Test
+    void shouldUseStoredPasswordOnlyForItsUserAndUrl() throws Exception {
+        Path file = privateFile("c.yaml", "url: http://c:1\nuser: carl\npassword: sugar\n");
+
+        assertThatThrownBy(() -> source.resolve(new Arguments("http://evil:1", null, null, null, file, null)))
+                .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining("no password for user 'carl'");
+        assertThatThrownBy(() -> source.resolve(new Arguments(null, "eve", null, null, file, null)))
+                .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining("no password for user 'eve'");
+        assertThat(source.resolve(new Arguments("http://c:1", "carl", null, null, file, null)).password()).isEqualTo("sugar");
+    }
+
+    @Test
+    void shouldReadPasswordFileFromContext() throws Exception {
+        Path secret = privateFile("secret", "sugar\n");
+        Path file = privateFile("c.yaml", "user: carl\npassword-file: " + secret + "\n");
+
+        assertThat(source.resolve(new Arguments(null, null, null, null, file, null)).password()).isEqualTo("sugar");
+    }
+
+    @Test
+    void shouldPromptForMissingPassword() throws Exception {
+        typed = "typed";
+        assertThat(source.resolve(new Arguments(null, "ann", null, null, null, null)).password()).isEqualTo("typed");
+        assertThat(source.resolve(new Arguments("http://elsewhere", "guest", null, null, null, null)).password())
+                .isEqualTo("typed");
+    }
+
+    @Test
+    void shouldRejectFilesReadableByOthers() throws Exception {
+        Path file = privateFile("c.yaml", "user: carl\n");
+        Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw----r--"));
+
+        assertThatThrownBy(() -> source.resolve(new Arguments(null, null, null, null, file, null)))
+                .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining("chmod 600 " + file);
+        assertThatThrownBy(() -> source.resolve(new Arguments(null, null, file, null, null, null)))
+                .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining("chmod 600 " + file);
+        assertThatThrownBy(() -> source.resolve(new Arguments(null, null, home.resolve("none"), null, null, null)))
+                .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining("cannot read");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"- a", "a", "uri: x", "url: [x]", "url: {a: b}", "user:", "a: b: c"})
+    void shouldRejectInvalidContextFile(String text) throws Exception {
+        Path file = privateFile("c.yaml", text);
+
+        assertThatThrownBy(() -> source.resolve(new Arguments(null, null, null, null, file, null)))
+                .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining(file.toString());
+    }
+
+    @Test
+    void shouldRejectColonInUserName() {
+        assertThatThrownBy(() -> source.resolve(new Arguments(null, "a:b", null, null, null, null)))
+                .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining("colon");
+    }
+
+    @Test
+    void shouldRejectInvalidCaFile() throws Exception {
+        Path text = privateFile("text", "no certificate");
+
+        assertThatThrownBy(() -> source.resolve(new Arguments(null, null, null, null, null, text)))
+                .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining(text + " is not a valid").hasMessageContaining("PEM");
+        Path file = privateFile("c.yaml", "ca: /nowhere\n");
+        assertThatThrownBy(() -> source.resolve(new Arguments(null, null, null, null, file, null)))
+                .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining("file not found: /nowhere");
+        environment.put("SLUICEMQ_CA", home.resolve("gone").toString());
+        assertThatThrownBy(() -> source.resolve(new Arguments(null, null, null, null, file, null)))
+                .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining("gone");
+    }
+}

@@ -1,0 +1,113 @@
+package io.sluicemq.dist;
+
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.lang.management.ManagementFactory;
+import java.net.URISyntaxException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Spec;
+
+/**
+ * {@code sluicemq aot-cache}: runs a temporary broker to record an AOT cache (JEP 483 and 514), which halves the
+ * startup time of {@code bin/sluicemq}.
+ */
+@Command(
+        name = "prepare",
+        mixinStandardHelpOptions = true,
+        description = "Create a JVM ahead-of-time cache for faster startup.",
+        footer = {
+            "",
+            "Starts a temporary broker and writes lib/sluicemq.aot (about 40 MB). Run it again after upgrading",
+            "SluiceMQ or Java: the JVM ignores a stale cache. Delete the file to disable the cache.",
+            "Exit codes: 0 success, 1 failure."
+        })
+final class AotCacheCommand implements Callable<Integer> {
+
+    /** {@code bin/sluicemq} looks for this file in {@code lib}. */
+    private static final String CACHE = "sluicemq.aot";
+
+    private static final long TIMEOUT_SECONDS = 120;
+
+    @Spec
+    private CommandSpec spec;
+
+    @Override
+    public Integer call() throws IOException, InterruptedException, URISyntaxException {
+        Path jar = Path.of(Main.class.getProtectionDomain().getCodeSource().getLocation().toURI());
+        if (!Files.isRegularFile(jar)) {
+            return fail("not running from an installed distribution: " + jar + " is not a file");
+        }
+        Path cache = jar.resolveSibling(CACHE);
+        Path dir = Files.createTempDirectory("sluicemq-prepare");
+        try {
+            Path temp = Files.createTempFile(jar.getParent(), CACHE, ".new");
+            try {
+                return create(jar, temp, cache, dir);
+            } finally {
+                Files.deleteIfExists(temp);
+            }
+        } catch (AccessDeniedException e) {
+            return fail("no write permission for " + jar.getParent());
+        } finally {
+            delete(dir);
+        }
+    }
+
+    private int create(Path jar, Path temp, Path cache, Path dir) throws IOException, InterruptedException {
+        Path log = dir.resolve("log");
+        Process process = new ProcessBuilder(command(jar, temp, dir)).redirectError(log.toFile()).start();
+        try (BufferedReader out = process.inputReader()) {
+            String ready = out.readLine();
+            process.toHandle().destroy();
+            if (ready == null || !process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS) || Files.size(temp) == 0) {
+                return fail("the temporary broker did not produce an AOT cache; its log:\n" + Files.readString(log));
+            }
+        } finally {
+            process.destroyForcibly();
+        }
+        Files.setPosixFilePermissions(temp, Files.getPosixFilePermissions(jar));
+        Files.move(temp, cache, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+        PrintWriter out = spec.commandLine().getOut();
+        out.println("Created " + cache + " (" + (Files.size(cache) >> 20) + " MiB) for Java " + Runtime.version());
+        return 0;
+    }
+
+    /** Reuses this JVM's options, because a cache is valid only with compatible options. */
+    private static List<String> command(Path jar, Path temp, Path dir) {
+        List<String> command = new ArrayList<>();
+        command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
+        command.add("-XX:AOTCacheOutput=" + temp);
+        ManagementFactory.getRuntimeMXBean().getInputArguments().stream()
+                .filter(argument -> !argument.startsWith("-XX:AOT"))
+                .forEach(command::add);
+        command.addAll(
+                List.of("-jar", jar.toString(), "serve", "--port", "0", "--set", "http.port=0", "--data",
+                        dir.resolve("data").toString()));
+        return command;
+    }
+
+    private int fail(String reason) {
+        spec.commandLine().getErr().println(spec.qualifiedName() + ": " + reason);
+        return 1;
+    }
+
+    private static void delete(Path dir) throws IOException {
+        try (Stream<Path> files = Files.walk(dir)) {
+            for (Path each : files.sorted(Comparator.reverseOrder()).toList()) {
+                Files.delete(each);
+            }
+        }
+    }
+}

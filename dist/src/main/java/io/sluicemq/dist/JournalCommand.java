@@ -1,0 +1,98 @@
+package io.sluicemq.dist;
+
+import io.sluicemq.server.DataDirectoryInspector;
+import java.nio.file.Path;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+import picocli.CommandLine.TypeConversionException;
+
+/** {@code sluicemq journal verify} and {@code dump}: read-only inspection of a stopped broker's journal. */
+@Command(
+        name = "log",
+        mixinStandardHelpOptions = true,
+        description = "Inspect the journal of a stopped broker.",
+        synopsisSubcommandLabel = "COMMAND",
+        footer = {
+            "",
+            "DIR is the broker's data directory or a directory of .log segment files.",
+            "The directory is not modified. A broker cannot start on it while the command runs.",
+            "",
+            "  sluicemq log verify data",
+            "  sluicemq log dump data --from 0x4000000",
+            "",
+            "'sluicemq log COMMAND --help' lists the options of a command; docs/storage.md explains the files."
+        })
+final class JournalCommand implements Runnable {
+
+    @Spec
+    private CommandSpec spec;
+
+    @Override
+    public void run() {
+        throw new ParameterException(spec.commandLine(), "missing command: verify or dump");
+    }
+
+    @Command(
+            name = "verify",
+            mixinStandardHelpOptions = true,
+            description = "Check every record and every checkpoint.",
+            footer = {
+                "",
+                "Prints one line per file, and the file and offset of any corruption.",
+                "Exit codes: 0 intact, 1 corrupt or missing data, 2 no readable journal.",
+                "",
+                "  sluicemq log verify data"
+            })
+    int verify(@Parameters(paramLabel = "DIR", description = "Data or segment directory.") Path dir) {
+        return DataDirectoryInspector.verify(
+                dir, spec.commandLine().getOut(), spec.commandLine().getErr());
+    }
+
+    @Command(
+            name = "dump",
+            mixinStandardHelpOptions = true,
+            sortOptions = false,
+            description = "Print the position, type and length of each record.",
+            footer = {
+                "",
+                "A position is a byte offset in the journal; segments are named by their first, in hexadecimal.",
+                "After corruption the dump continues with the next segment. Exit codes are as for verify.",
+                "",
+                "  sluicemq log dump data",
+                "  sluicemq log dump data --from 0x4000000 --payload"
+            })
+    int dump(
+            @Parameters(paramLabel = "DIR", description = "Data or segment directory.") Path dir,
+            @Option(
+                    names = "--from",
+                    paramLabel = "POSITION",
+                    defaultValue = "0",
+                    converter = PositionConverter.class,
+                    description = "Start position; decimal, or hexadecimal with 0x (default: 0).") long from,
+            @Option(names = "--payload",
+                    description = "Also print each record's payload in hexadecimal.") boolean payload) {
+        return DataDirectoryInspector.dump(
+                dir, from, payload, spec.commandLine().getOut(), spec.commandLine().getErr());
+    }
+
+    /** Does not treat a leading zero as octal, because segment names are zero-padded. */
+    static final class PositionConverter implements ITypeConverter<Long> {
+
+        @Override
+        public Long convert(String text) {
+            if (text.matches("0x[0-9a-fA-F]{1,15}")) {
+                return Long.parseLong(text.substring(2), 16);
+            }
+            if (text.matches("\\d{1,18}")) {
+                return Long.parseLong(text);
+            }
+            throw new TypeConversionException(
+                    "invalid position '" + text + "': expected a decimal number, or hexadecimal with 0x");
+        }
+    }
+}

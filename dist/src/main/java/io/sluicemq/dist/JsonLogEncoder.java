@@ -1,0 +1,26 @@
+package io.sluicemq.dist;
+
+import ch.qos.logback.classic.encoder.JsonEncoder;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.encoder.JsonEscapeUtil;
+import java.util.List;
+import org.slf4j.Marker;
+
+/**
+ * Encodes log lines as JSON, with the event id in the {@value #EVENT} field. Library and DEBUG lines have no id and
+ * omit the field. Referenced by {@code log-json.xml}.
+ */
+public final class JsonLogEncoder extends JsonEncoder {
+
+    static final String EVENT = "event";
+
+    /** Replaces Logback's marker array: a line has at most one marker, its event id. */
+    @Override
+    protected void appendMarkers(StringBuilder line, ILoggingEvent event) {
+        List<Marker> markers = event.getMarkerList();
+        if (markers != null && !markers.isEmpty()) {
+            line.append(VALUE_SEPARATOR);
+            appenderMember(line, EVENT, JsonEscapeUtil.jsonEscapeString(markers.getFirst().getName()));
+        }
+    }
+}

@@ -1,0 +1,98 @@
+package io.sluicemq.dist;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.server.SluiceMQ;
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class AdminSocketCommandsTest {
+
+    @TempDir
+    Path dir;
+
+    private final StringWriter out = new StringWriter();
+    private final StringWriter err = new StringWriter();
+    private Path file;
+    private SluiceMQ broker;
+
+    @BeforeEach
+    void start() throws Exception {
+        file = Files.writeString(dir.resolve("broker.yaml"), "loops: 1\n");
+        broker = SluiceMQ.builder().config(file).port(0).data(dir.resolve("d")).start();
+    }
+
+    @AfterEach
+    void stop() {
+        broker.stop();
+    }
+
+    @Test
+    void shouldReportBlockedProducers() {
+        assertThat(run("why")).isZero();
+        assertThat(run("why", "orders")).isZero();
+
+        assertThat(out.toString().lines()).containsExactly(
+                "No producer is blocked and no address is full.",
+                "No address or blocked connection matches 'orders'.");
+    }
+
+    @Test
+    void shouldListAddresses() {
+        assertThat(run("addresses", "-o", "json")).isZero();
+
+        assertThat(out.toString()).contains("\"addresses\"");
+    }
+
+    @Test
+    void shouldReload() throws Exception {
+        Files.writeString(file, """
+                loops: 2
+                address-settings:
+                  - match: "orders.#"
+                    max-size-bytes: 10MiB
+                    address-full-policy: block
+                """);
+
+        assertThat(run("reload")).isZero();
+
+        assertThat(out.toString().lines())
+                .containsExactly("Reloaded " + file + ": changed address-settings.", "Restart required for: loops.");
+    }
+
+    @Test
+    void shouldRejectReloadOfInvalidFile() throws Exception {
+        Files.writeString(file, "address-settings: [{match: 'a..b'}]");
+
+        assertThat(run("reload")).isEqualTo(2);
+
+        assertThat(out.toString()).isEmpty();
+        assertThat(err.toString().lines()).containsExactly(
+                file + ":1:28: address-settings[0].match 'a..b' has an empty word: expected dot-separated words,"
+                        + " such as orders.*",
+                "sluicemq reload: invalid configuration; no changes were applied");
+    }
+
+    @Test
+    void shouldReportMissingBroker() {
+        broker.stop();
+
+        assertThat(run("why")).isEqualTo(1);
+
+        assertThat(err.toString())
+                .startsWith("sluicemq why: no broker is running: " + dir.resolve("d/admin.sock") + " not found");
+    }
+
+    private int run(String... arguments) {
+        String[] all = java.util.Arrays.copyOf(arguments, arguments.length + 2);
+        all[arguments.length] = "--data";
+        all[arguments.length + 1] = dir.resolve("d").toString();
+        return Main.run(new PrintWriter(out, true), new PrintWriter(err, true), all);
+    }
+}

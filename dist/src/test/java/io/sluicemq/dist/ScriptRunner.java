@@ -1,0 +1,55 @@
+package io.sluicemq.dist;
+
+import java.io.File;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+
+/** Runs the launcher script of an unpacked archive in a clean environment. */
+final class ScriptRunner {
+    private static final long TIMEOUT_SECONDS = 60;
+
+    record Result(int exitCode, List<String> out, List<String> err) {}
+
+    private ScriptRunner() {}
+
+    /** The directory is both the working directory and {@code HOME}; {@code PATH} has only system tools. */
+    static ProcessBuilder builder(Path dir, Map<String, String> environment, String... command) {
+        ProcessBuilder builder = new ProcessBuilder(command).directory(dir.toFile());
+        builder.environment().clear();
+        builder.environment().put("PATH", "/usr/bin" + File.pathSeparator + "/bin");
+        builder.environment().put("HOME", dir.toString());
+        builder.environment().putAll(environment);
+        return builder;
+    }
+
+    /** Runs a command to completion. */
+    static Result run(Path dir, Map<String, String> environment, String... command)
+            throws IOException, InterruptedException {
+        Path out = Files.createTempFile(dir, "out", ".txt");
+        Path err = Files.createTempFile(dir, "err", ".txt");
+        Process process = builder(dir, environment, command)
+                .redirectOutput(out.toFile())
+                .redirectError(err.toFile())
+                .start();
+        try {
+            if (!process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
+                throw new IllegalStateException("still running after " + TIMEOUT_SECONDS + " s: " + List.of(command));
+            }
+        } finally {
+            process.destroyForcibly();
+        }
+        return new Result(process.exitValue(), lines(out), lines(err));
+    }
+
+    private static List<String> lines(Path file) throws IOException {
+        try (Stream<String> lines = Files.lines(file, StandardCharsets.UTF_8)) {
+            return lines.toList();
+        }
+    }
+}

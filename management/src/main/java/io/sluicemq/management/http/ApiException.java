@@ -1,0 +1,100 @@
+package io.sluicemq.management.http;
+
+import io.sluicemq.api.BrokerError;
+
+/** Aborts an API request with an HTTP error status and reason. */
+public final class ApiException extends RuntimeException {
+
+    private static final long serialVersionUID = 1L;
+
+    private final int status;
+    private final String error;
+    private final String header;
+    private final String value;
+
+    /** @param error a machine-readable code, such as {@code bad_request} */
+    public ApiException(int status, String error, String reason) {
+        this(status, error, reason, null, null);
+    }
+
+    private ApiException(int status, String error, String reason, String header, String value) {
+        super(reason, null, false, false);
+        this.status = status;
+        this.error = error;
+        this.header = header;
+        this.value = value;
+    }
+
+    ApiException withHeader(String name, String text) {
+        return new ApiException(status, error, getMessage(), name, text);
+    }
+
+    public static ApiException badRequest(String reason) {
+        return new ApiException(400, "bad_request", reason);
+    }
+
+    public static ApiException notFound(String reason) {
+        return new ApiException(404, "not_found", reason);
+    }
+
+    public static ApiException forbidden(String reason) {
+        return new ApiException(403, "forbidden", reason);
+    }
+
+    /** Uses the same error text as AMQP 0-9-1. */
+    static void rejectReservedName(BrokerError.Kind kind, String name) {
+        if (name.startsWith("amq.")) {
+            throw forbidden(kind.label() + " name '" + name + "' contains reserved prefix 'amq.*'");
+        }
+    }
+
+    static ApiException of(BrokerError error) {
+        return switch (error) {
+            case BrokerError.NotFound e ->
+                notFound("no " + e.kind().label() + " '" + e.name() + "'"
+                        + (e.kind() == BrokerError.Kind.VIRTUAL_HOST ? "" : in(e.virtualHost())));
+            case BrokerError.Inequivalent e ->
+                badRequest("inequivalent arg '" + e.property() + "' for " + e.kind().label() + " '" + e.name() + "'"
+                        + in(e.virtualHost()) + ": received " + e.received() + " but current is " + e.current());
+            case BrokerError.Locked e ->
+                badRequest("queue '" + e.queue() + "'" + in(e.virtualHost())
+                        + " is exclusive: only the connection that declared it may use it");
+            case BrokerError.ExclusiveUse e ->
+                badRequest("queue '" + e.queue() + "'" + in(e.virtualHost()) + " is in exclusive use");
+            case BrokerError.InUse e ->
+                badRequest(e.kind().label() + " '" + e.name() + "'" + in(e.virtualHost()) + " is in use");
+            case BrokerError.NotEmpty e ->
+                badRequest("queue '" + e.queue() + "'" + in(e.virtualHost()) + " is not empty");
+            case BrokerError.InvalidArgument e ->
+                badRequest("invalid arg '" + e.argument() + "' for " + e.kind().label() + " '" + e.name() + "'"
+                        + in(e.virtualHost()) + ": " + e.reason());
+            case BrokerError.UnknownExchangeType e -> badRequest("unknown exchange type '" + e.type() + "'");
+            case BrokerError.NotAllowed e ->
+                badRequest(e.kind().label() + " '" + e.name() + "'" + in(e.virtualHost()) + ": " + e.reason());
+            case BrokerError.AccessRefused e -> forbidden(e.reason());
+            case BrokerError.LoginRefused e -> new ApiException(401, "not_authorised", e.reason());
+            case BrokerError.IdentityInUse e ->
+                new ApiException(409, "conflict", "'" + e.identity() + "' is in use" + in(e.virtualHost()));
+            case BrokerError.LimitReached e ->
+                new ApiException(409, "limit_reached", e.resource() + " of '" + e.name() + "'" + in(e.virtualHost())
+                        + ": the limit is " + e.limit());
+            case BrokerError.AddressFull e ->
+                new ApiException(409, "address_full",
+                        "'" + e.address() + "'" + in(e.virtualHost()) + ": " + e.reason());
+            case BrokerError.Unavailable e -> new ApiException(503, "unavailable", e.reason());
+        };
+    }
+
+    private static String in(String virtualHost) {
+        return " in vhost '" + virtualHost + "'";
+    }
+
+    int status() {
+        return status;
+    }
+
+    ApiResponse toResponse() {
+        ApiResponse response = ApiResponse.error(status, error, getMessage());
+        return header == null ? response : response.withHeader(header, value);
+    }
+}

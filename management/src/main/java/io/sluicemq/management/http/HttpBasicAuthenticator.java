@@ -1,0 +1,134 @@
+package io.sluicemq.management.http;
+
+import io.sluicemq.api.Authenticator.Peer;
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.AdminLogin;
+import io.sluicemq.api.admin.OperationRejectedException;
+import io.sluicemq.api.admin.ServerAdmin;
+import java.nio.charset.StandardCharsets;
+import java.security.GeneralSecurityException;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.Base64;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import javax.crypto.Mac;
+import javax.crypto.spec.SecretKeySpec;
+
+/**
+ * HTTP Basic authentication (RFC 7617). Password verification is slow and every request repeats the password, so
+ * successful logins are cached under an HMAC with a random per-instance key. Thread-safe.
+ */
+final class HttpBasicAuthenticator {
+
+    private static final int MAX_CACHED = 1000;
+    private static final int MAX_HEADER_LENGTH = 4096;
+    private static final String SCHEME = "basic ";
+
+    private record CachedLogin(AdminLogin login, long expiryNanos) {}
+
+    private final ServerAdmin server;
+    private final long ttlNanos;
+    private final Duration timeout;
+    private final SecretKeySpec key;
+    private final Map<String, CachedLogin> cache = new LinkedHashMap<>() {
+        private static final long serialVersionUID = 1L;
+
+        @Override
+        protected boolean removeEldestEntry(Map.Entry<String, CachedLogin> eldest) {
+            return size() > MAX_CACHED;
+        }
+    };
+
+    HttpBasicAuthenticator(ServerAdmin server, Duration ttl, Duration timeout) {
+        this.server = server;
+        this.ttlNanos = ttl.toNanos();
+        this.timeout = timeout;
+        byte[] secret = new byte[32];
+        new SecureRandom().nextBytes(secret);
+        this.key = new SecretKeySpec(secret, "HmacSHA256");
+    }
+
+    synchronized void clearCache() {
+        cache.clear();
+    }
+
+    /**
+     * @param authorization the Authorization header, or null
+     * @throws ApiException 401 if authentication fails
+     */
+    AdminLogin authenticate(String authorization, Peer peer) {
+        if (authorization == null) {
+            throw new ApiException(401, "not_authorised", "HTTP Basic authentication is required");
+        }
+        String cacheKey = cacheKey(authorization + (peer.loopback() ? " local" : " remote"));
+        synchronized (this) {
+            CachedLogin found = cache.get(cacheKey);
+            if (found != null && found.expiryNanos() - System.nanoTime() > 0) {
+                return found.login();
+            }
+        }
+        AdminLogin login = verify(credentials(authorization), peer);
+        synchronized (this) {
+            cache.remove(cacheKey);
+            cache.put(cacheKey, new CachedLogin(login, System.nanoTime() + ttlNanos));
+        }
+        return login;
+    }
+
+    private String cacheKey(String text) {
+        try {
+            Mac mac = Mac.getInstance(key.getAlgorithm());
+            mac.init(key);
+            return Base64.getEncoder().encodeToString(mac.doFinal(text.getBytes(StandardCharsets.UTF_8)));
+        } catch (GeneralSecurityException e) {
+            throw new IllegalStateException("HmacSHA256 is not available in this JVM", e);
+        }
+    }
+
+    private record Credentials(String name, String password) {}
+
+    private static Credentials credentials(String authorization) {
+        if (authorization.length() <= MAX_HEADER_LENGTH
+                && authorization.regionMatches(true, 0, SCHEME, 0, SCHEME.length())) {
+            try {
+                String both = new String(
+                        Base64.getDecoder().decode(authorization.substring(SCHEME.length()).strip()),
+                        StandardCharsets.UTF_8);
+                int colon = both.indexOf(':');
+                if (colon > 0) {
+                    return new Credentials(both.substring(0, colon), both.substring(colon + 1));
+                }
+            } catch (IllegalArgumentException e) {
+                throw malformed();
+            }
+        }
+        throw malformed();
+    }
+
+    private static ApiException malformed() {
+        return new ApiException(401, "not_authorised", "malformed HTTP Basic Authorization header");
+    }
+
+    private AdminLogin verify(Credentials credentials, Peer peer) {
+        try {
+            return server.login(credentials.name(), credentials.password(), peer)
+                    .get(timeout.toMillis(), TimeUnit.MILLISECONDS);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new ApiException(503, "unavailable", "the server is shutting down");
+        } catch (TimeoutException e) {
+            throw new ApiException(503, "timeout", "authentication timeout");
+        } catch (ExecutionException e) {
+            if (e.getCause() instanceof OperationRejectedException refused) {
+                throw refused.error() instanceof BrokerError.LoginRefused
+                        ? new ApiException(401, "not_authorised", "Login failed")
+                        : ApiException.of(refused.error());
+            }
+            throw new IllegalStateException("internal error during authentication", e.getCause());
+        }
+    }
+}

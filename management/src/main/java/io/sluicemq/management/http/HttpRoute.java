@@ -1,0 +1,79 @@
+package io.sluicemq.management.http;
+
+import io.sluicemq.api.users.AdminRole;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * An HTTP endpoint and its OpenAPI description.
+ *
+ * @param method {@code GET} (which also serves {@code HEAD}), {@code PUT}, {@code POST} or {@code DELETE}
+ * @param path a template: {@code {name}} matches one decoded segment, and {@code {name*}} the rest of the path
+ * @param role the required role; null if no authentication is required
+ * @param body a description of the request body; null if there is none
+ */
+public record HttpRoute(
+        String method, String path, AdminRole role, String summary, List<Parameter> query, String body, Handler handler) {
+
+    public HttpRoute {
+        query = List.copyOf(query);
+    }
+
+    /** A query parameter. */
+    public record Parameter(String name, String type, String summary) {}
+
+    /** Handles a request; may block. */
+    public interface Handler {
+
+        /** @throws ApiException to send an error response */
+        ApiResponse handle(ApiRequest call);
+    }
+
+    /** Creates a GET route that requires no authentication. */
+    public static HttpRoute open(String path, String summary, Handler handler) {
+        return new HttpRoute("GET", path, null, summary, List.of(), null, handler);
+    }
+
+    public static HttpRoute get(String path, AdminRole role, String summary, Handler handler) {
+        return new HttpRoute("GET", path, role, summary, List.of(), null, handler);
+    }
+
+    public static HttpRoute put(String path, AdminRole role, String summary, String body, Handler handler) {
+        return new HttpRoute("PUT", path, role, summary, List.of(), body, handler);
+    }
+
+    public static HttpRoute post(String path, AdminRole role, String summary, String body, Handler handler) {
+        return new HttpRoute("POST", path, role, summary, List.of(), body, handler);
+    }
+
+    public static HttpRoute delete(String path, AdminRole role, String summary, Handler handler) {
+        return new HttpRoute("DELETE", path, role, summary, List.of(), null, handler);
+    }
+
+    /** Returns a copy with an additional query parameter. */
+    public HttpRoute with(String name, String type, String description) {
+        List<Parameter> more = new ArrayList<>(query);
+        more.add(new Parameter(name, type, description));
+        return new HttpRoute(method, path, role, summary, more, body, handler);
+    }
+
+    /** Returns a copy with the standard list parameters. */
+    HttpRoute paged() {
+        return with("page", "integer", "page number, from 1; omit to return all items")
+                .with("page_size", "integer", "items per page, 1 to 500 (default 100)")
+                .with("name", "string", "return only items whose name contains this text")
+                .with("use_regex", "boolean", "treat `name` as a regular expression (RE2 syntax)")
+                .with("sort", "string", "the column to sort by")
+                .with("sort_reverse", "boolean", "sort in descending order")
+                .with("columns", "string", "comma-separated columns to return");
+    }
+
+    /** Returns whether the route is accessible without authentication. */
+    public boolean isOpen() {
+        return role == null;
+    }
+
+    List<String> segments() {
+        return List.of(path.substring(1).split("/", -1));
+    }
+}

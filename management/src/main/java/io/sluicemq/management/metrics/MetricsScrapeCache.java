@@ -1,0 +1,69 @@
+package io.sluicemq.management.metrics;
+
+import io.sluicemq.api.admin.MetricsSnapshot.AddressMetrics;
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.QueueView;
+import io.sluicemq.api.admin.ServerAdmin;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+
+/** Collects metrics and caches them for one second, so concurrent scrapes query the loops once. Thread-safe. */
+final class MetricsScrapeCache {
+
+    private static final long MAX_AGE_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    private record SeriesKey(String virtualHost, String kind, String name) {}
+
+    private final BrokerAdmin broker;
+    private final ServerAdmin server;
+    private final MetricsOptions options;
+    private final MonotonicCounterAggregator<QueueView> otherQueues = new MonotonicCounterAggregator<>(
+            3, queue -> new SeriesKey(queue.descriptor().virtualHost(), "queue", queue.name()),
+            queue -> new long[] {queue.rates().in(), queue.rates().out(), queue.rates().acknowledged()});
+    private final MonotonicCounterAggregator<AddressMetrics> otherAddresses = new MonotonicCounterAggregator<>(
+            2, address -> new SeriesKey(address.virtualHost(), address.kind(), address.address()),
+            address -> new long[] {address.droppedMessages(), address.rejectedMessages()});
+    private CompletableFuture<MetricsScrapeData> latest;
+    private long latestNanos;
+
+    MetricsScrapeCache(BrokerAdmin broker, ServerAdmin server, MetricsOptions options) {
+        this.broker = broker;
+        this.server = server;
+        this.options = options;
+    }
+
+    synchronized CompletableFuture<MetricsScrapeData> get() {
+        long now = System.nanoTime();
+        boolean stale = latest == null || latest.isCompletedExceptionally()
+                || latest.isDone() && now - latestNanos > MAX_AGE_NANOS;
+        if (stale) {
+            latestNanos = now;
+            latest = broker.metrics().thenCombine(server.metrics(), (metrics, process) -> {
+                synchronized (this) {
+                    TopNSelection<QueueView> queues = TopNSelection.of(
+                            metrics.queues(), options.queues(),
+                            Comparator.comparing((QueueView queue) -> queue.descriptor().virtualHost())
+                                    .thenComparing(QueueView::name),
+                            List.of(
+                                    QueueView::blockedProducers, QueueView::messages,
+                                    queue -> queue.rates().inRate() + queue.rates().outRate()));
+                    TopNSelection<AddressMetrics> addresses = TopNSelection.of(
+                            metrics.addresses(), options.addresses(),
+                            Comparator.comparing(AddressMetrics::virtualHost)
+                                    .thenComparing(AddressMetrics::kind)
+                                    .thenComparing(AddressMetrics::address),
+                            List.of(
+                                    AddressMetrics::blockedProducers, AddressMetrics::usedBytes,
+                                    address -> address.droppedMessages() + address.rejectedMessages()));
+                    return new MetricsScrapeData(
+                            server.version(), server.startedMillis(), metrics, process, queues,
+                            otherQueues.update(queues), addresses, otherAddresses.update(addresses),
+                            System.nanoTime() - now);
+                }
+            });
+        }
+        return latest.copy(); // cancelling the copy does not affect other scrapes
+    }
+}

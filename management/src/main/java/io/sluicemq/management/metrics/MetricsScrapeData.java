@@ -1,0 +1,33 @@
+package io.sluicemq.management.metrics;
+
+import io.sluicemq.api.admin.MetricsSnapshot;
+import io.sluicemq.api.admin.MetricsSnapshot.AddressMetrics;
+import io.sluicemq.api.admin.QueueView;
+import io.sluicemq.api.admin.ServerMetricsSnapshot;
+
+/**
+ * The immutable data for one metrics scrape.
+ *
+ * @param queueSums the counters of the aggregated queues; see {@link MetricsScrapeCache} for their order
+ * @param addressSums the counters of the aggregated addresses
+ * @param nanos the collection time
+ */
+record MetricsScrapeData(
+        String version,
+        long startedMillis,
+        MetricsSnapshot broker,
+        ServerMetricsSnapshot server,
+        TopNSelection<QueueView> queues,
+        long[] queueSums,
+        TopNSelection<AddressMetrics> addresses,
+        long[] addressSums,
+        long nanos) {
+
+    long counter(String name) {
+        Long value = broker.counters().get(name);
+        if (value == null) {
+            throw new IllegalArgumentException("unknown broker counter: " + name);
+        }
+        return value;
+    }
+}

@@ -1,0 +1,585 @@
+package io.sluicemq.protocol.amqp091;
+
+import io.netty.buffer.ByteBuf;
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.ConnectionDetails;
+import io.sluicemq.api.ConsumerTarget;
+import io.sluicemq.api.BlockedReason;
+import io.sluicemq.api.Producer;
+import io.sluicemq.api.Callback;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.amqp091.codec.BasicProperties;
+import io.sluicemq.protocol.amqp091.codec.ChannelMethod;
+import io.sluicemq.protocol.amqp091.codec.FrameEncoder;
+import io.sluicemq.protocol.amqp091.codec.ProtocolFault;
+import io.sluicemq.protocol.amqp091.codec.ReplyCode;
+import io.sluicemq.protocol.amqp091.codec.ShortString;
+import java.util.ArrayDeque;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+
+/**
+ * One AMQP 0-9-1 channel. Dispatches frames to its handlers in order, one broker request at a time.
+ *
+ * <p>While a request is pending or publishers are blocked, later frames are parked, so a pipelining client sees the
+ * same results as a synchronous one. Only acknowledgements may overtake blocked publishes, because a resource alarm
+ * must never stop consumers.
+ *
+ * <p>Invariant: frames are parked only while the channel is waiting. After {@link Phase#OPEN} the only broker requests
+ * are for cleanup, and {@link Amqp091Connection#channelReleased} is called once when they have completed.
+ */
+@LoopOwned
+final class Amqp091Channel {
+
+    private enum Phase {
+        OPEN,
+        /** Closed by the broker after an error; frames are ignored until the client's close-ok. */
+        FAILED,
+        /** Closed by the client; close-ok is sent once all resources are released. */
+        CLOSING,
+        /** Closed on both sides, or together with the connection. */
+        CLOSED
+    }
+
+    private final Amqp091Connection connection;
+    private final int number;
+    private final ChannelPublishHandler publishHandler;
+    private final ChannelConsumeHandler consumeHandler;
+    private final ChannelTopologyHandler topology;
+    private final ArrayDeque<ParkedFrame> parked = new ArrayDeque<>(0);
+    private Phase phase = Phase.OPEN;
+    private ChannelTransaction transaction;
+    private int pendingRequests;
+    private boolean draining;
+    private boolean peerClosedToo;
+    /** Whether close-ok waits until parked publishes are stored and confirmed. Counts as one pending request. */
+    private boolean closeDeferred;
+
+    Amqp091Channel(Amqp091Connection connection, int number) {
+        this.connection = connection;
+        this.number = number;
+        this.publishHandler = new ChannelPublishHandler(this, connection);
+        this.consumeHandler = new ChannelConsumeHandler(this, connection);
+        this.topology = new ChannelTopologyHandler(this, connection);
+    }
+
+    int number() {
+        return number;
+    }
+
+    boolean isOpen() {
+        return phase == Phase.OPEN;
+    }
+
+    ConnectionDetails.Channel details() {
+        Producer producer = publishHandler.producer();
+        BlockedReason reason = producer.blockedReason();
+        return new ConnectionDetails.Channel(
+                number,
+                consumeHandler.consumerCount(),
+                consumeHandler.unackedCount(),
+                consumeHandler.prefetch(),
+                consumeHandler.sharedPrefetch(),
+                publishHandler.confirms(),
+                transaction != null,
+                producer.parkedMessages(),
+                producer.parkedBytes(),
+                reason == null ? "" : "capacity in '" + reason.address() + "' (" + reason.limit() + ")",
+                List.of(),
+                publishHandler.targets());
+    }
+
+    /** Confirms are still sent during an orderly close, but not after a channel error. */
+    boolean sendsConfirms() {
+        return phase == Phase.OPEN || phase == Phase.CLOSING;
+    }
+
+    /** Returns the current transaction, or null if the channel is not transactional. */
+    ChannelTransaction transaction() {
+        return transaction;
+    }
+
+    /** Returns the direct reply-to address, or null if there is none. */
+    String replyAddress() {
+        return consumeHandler.replyAddress();
+    }
+
+    /** Whether all frames received so far have been processed. */
+    boolean isIdle() {
+        return phase != Phase.OPEN || pendingRequests == 0 && parked.isEmpty();
+    }
+
+    /**
+     * Whether the client may reuse the channel number: both sides closed it simultaneously, or the client may have
+     * stopped waiting for a deferred close-ok (the RabbitMQ Java client does after 10 s).
+     */
+    boolean mayBeReplaced() {
+        return phase == Phase.FAILED && peerClosedToo || closeDeferred;
+    }
+
+    /** A new channel has taken this number, so a deferred close-ok must not be sent. */
+    void onReplaced() {
+        if (closeDeferred) {
+            phase = Phase.CLOSED;
+            stopWaitingForParked();
+        }
+    }
+
+    /** Whether the channel has consumers or unacknowledged deliveries. */
+    boolean consumes() {
+        return phase == Phase.OPEN && !consumeHandler.isIdle();
+    }
+
+    /** Whether pausing reads would delay only publishes on this channel. */
+    boolean onlyPublishes() {
+        return phase == Phase.OPEN && pendingRequests == 0 && transaction == null && consumeHandler.isIdle();
+    }
+
+    // ---- incoming frames
+
+    void onMethod(ChannelMethod method) {
+        switch (phase) {
+            case OPEN -> {
+                if (mustWait()) {
+                    park(new ParkedFrame.Method(method, connection.payloadBytes()));
+                } else {
+                    process(method);
+                }
+            }
+            case FAILED -> processCloseOnly(method);
+            case CLOSING, CLOSED -> {}
+        }
+    }
+
+    private void processCloseOnly(ChannelMethod method) {
+        if (method instanceof ChannelMethod.ChannelCloseOk) {
+            onCloseOk();
+        } else if (method instanceof ChannelMethod.ChannelClose) {
+            // Simultaneous close (spec, channel.close). Only some clients go on to send their own close-ok.
+            peerClosedToo = true;
+            FrameEncoder.channelCloseOk(connection.out(), number);
+        }
+    }
+
+    void onPublish(ShortString exchange, ShortString routingKey, boolean mandatory, boolean immediate) {
+        if (phase != Phase.OPEN) {
+            return;
+        }
+        if (mustWait() || connection.blocksPublishes()) {
+            park(new ParkedFrame.Publish(exchange, routingKey, mandatory, immediate));
+        } else {
+            processPublish(exchange, routingKey, mandatory, immediate);
+        }
+    }
+
+    void onHeader(long bodySize, BasicProperties properties) {
+        if (phase != Phase.OPEN) {
+            return;
+        }
+        if (mustWait()) {
+            park(new ParkedFrame.Header(bodySize, properties));
+        } else {
+            publishHandler.onHeader(bodySize, properties);
+        }
+    }
+
+    void onBody(ByteBuf in, int index, int length) {
+        if (phase != Phase.OPEN) {
+            return;
+        }
+        if (mustWait()) {
+            byte[] bytes = new byte[length];
+            in.getBytes(index, bytes);
+            park(new ParkedFrame.Body(bytes));
+        } else {
+            publishHandler.onBody(in, index, length);
+        }
+    }
+
+    void onSettle(ParkedFrame.SettleKind kind, long deliveryTag, boolean multiple, boolean requeue) {
+        if (phase != Phase.OPEN) {
+            return;
+        }
+        boolean overtakes = pendingRequests == 0 && transaction == null && connection.blocksPublishes();
+        if (mustWait() && !overtakes) {
+            park(new ParkedFrame.Settle(kind, deliveryTag, multiple, requeue));
+        } else {
+            processSettle(kind, deliveryTag, multiple, requeue);
+        }
+    }
+
+    // ---- parking
+
+    private boolean mustWait() {
+        return pendingRequests > 0 || !parked.isEmpty();
+    }
+
+    private void park(ParkedFrame frame) {
+        parked.add(frame);
+        connection.onFrameParked(frame.sizeBytes());
+    }
+
+    /** Processes parked frames until the channel has to wait again. */
+    void drain() {
+        if (draining) {
+            return;
+        }
+        draining = true;
+        while (phase == Phase.OPEN && pendingRequests == 0 && !parked.isEmpty() && !connection.isOutputBlocked()) {
+            if (parked.peek() instanceof ParkedFrame.Publish && connection.blocksPublishes()) {
+                break;
+            }
+            ParkedFrame frame = parked.poll();
+            connection.onFrameUnparked(frame.sizeBytes());
+            process(frame);
+        }
+        draining = false;
+        connection.onChannelDrained();
+    }
+
+    private void process(ParkedFrame frame) {
+        switch (frame) {
+            case ParkedFrame.Method f -> process(f.method());
+            case ParkedFrame.Publish f ->
+                processPublish(f.exchange(), f.routingKey(), f.mandatory(), f.immediate());
+            case ParkedFrame.Header f -> publishHandler.onHeader(f.bodySize(), f.properties());
+            case ParkedFrame.Body f -> publishHandler.onBody(f.bytes());
+            case ParkedFrame.Settle f ->
+                processSettle(f.kind(), f.deliveryTag(), f.multiple(), f.requeue());
+        }
+    }
+
+    // ---- processing
+
+    private void processPublish(ShortString exchange, ShortString routingKey, boolean mandatory, boolean immediate) {
+        if (publishHandler.betweenMessages()) {
+            publishHandler.onMethod(exchange, routingKey, mandatory, immediate);
+        }
+    }
+
+    private void processSettle(ParkedFrame.SettleKind kind, long deliveryTag, boolean multiple, boolean requeue) {
+        if (!publishHandler.betweenMessages()) {
+            return;
+        }
+        switch (kind) {
+            case ACK -> consumeHandler.ack(deliveryTag, multiple);
+            case NACK -> consumeHandler.nack(deliveryTag, multiple, requeue);
+            case REJECT -> consumeHandler.reject(deliveryTag, requeue);
+        }
+    }
+
+    private void process(ChannelMethod method) {
+        if (!publishHandler.betweenMessages()) {
+            return;
+        }
+        switch (method) {
+            case ChannelMethod.ChannelOpen m ->
+                failConnection(ReplyCode.CHANNEL_ERROR, m.id(), "second 'channel.open' seen");
+            case ChannelMethod.ChannelFlow m -> consumeHandler.flow(m.active());
+            // The broker never waits for these two responses.
+            case ChannelMethod.ChannelFlowOk m -> {}
+            case ChannelMethod.BasicCancelOk m -> {}
+            case ChannelMethod.ChannelClose m -> onPeerClose();
+            case ChannelMethod.ChannelCloseOk m ->
+                failConnection(ReplyCode.COMMAND_INVALID, m.id(), "received channel.close-ok on an open channel");
+            case ChannelMethod.AccessRequest m -> FrameEncoder.accessRequestOk(connection.out(), number, 1);
+            case ChannelMethod.ExchangeDeclare m -> topology.declareExchange(m);
+            case ChannelMethod.ExchangeDelete m -> topology.deleteExchange(m);
+            case ChannelMethod.ExchangeBound m -> topology.bound(m);
+            case ChannelMethod.ExchangeBind m -> topology.bindExchange(m);
+            case ChannelMethod.ExchangeUnbind m -> topology.unbindExchange(m);
+            case ChannelMethod.QueueDeclare m -> topology.declareQueue(m);
+            case ChannelMethod.QueueBind m -> topology.bindQueue(m);
+            case ChannelMethod.QueuePurge m -> topology.purgeQueue(m);
+            case ChannelMethod.QueueDelete m -> topology.deleteQueue(m);
+            case ChannelMethod.QueueUnbind m -> topology.unbindQueue(m);
+            case ChannelMethod.BasicQos m -> consumeHandler.qos(m);
+            case ChannelMethod.BasicConsume m -> {
+                String queue = topology.resolveQueue(m.queue(), m.id());
+                if (queue != null) {
+                    consumeHandler.consume(m, queue);
+                }
+            }
+            case ChannelMethod.BasicCancel m -> consumeHandler.cancel(m);
+            case ChannelMethod.BasicGet m -> {
+                String queue = topology.resolveQueue(m.queue(), m.id());
+                if (queue != null) {
+                    consumeHandler.get(m, queue);
+                }
+            }
+            case ChannelMethod.BasicRecoverAsync m -> consumeHandler.recover(m.id(), m.requeue());
+            case ChannelMethod.BasicRecover m -> consumeHandler.recover(m.id(), m.requeue());
+            case ChannelMethod.ConfirmSelect m -> selectConfirms(m);
+            case ChannelMethod.TxSelect m -> selectTransactions(m);
+            case ChannelMethod.TxCommit m -> commit(m);
+            case ChannelMethod.TxRollback m -> rollback(m);
+        }
+    }
+
+    private void selectConfirms(ChannelMethod.ConfirmSelect method) {
+        if (transaction != null) {
+            fail(ReplyCode.PRECONDITION_FAILED, method.id(), "cannot switch from tx to confirm mode");
+            return;
+        }
+        publishHandler.startConfirms();
+        if (!method.noWait()) {
+            FrameEncoder.confirmSelectOk(connection.out(), number);
+        }
+    }
+
+    private void selectTransactions(ChannelMethod.TxSelect method) {
+        if (publishHandler.confirming()) {
+            fail(ReplyCode.PRECONDITION_FAILED, method.id(), "cannot switch from confirm to tx mode");
+            return;
+        }
+        if (transaction == null) {
+            transaction = new ChannelTransaction(connection.session());
+        }
+        FrameEncoder.txSelectOk(connection.out(), number);
+    }
+
+    private void commit(ChannelMethod.TxCommit method) {
+        if (transactional(method.id())) {
+            transaction.commit(this.<Void>request(method.id(), done -> {
+                transaction.takeUnroutable().forEach(publishHandler::writeReturn);
+                FrameEncoder.txCommitOk(connection.out(), number);
+                consumeHandler.committed(transaction);
+            })
+                    .onFailure(error -> {
+                        transaction.onCommitFailed();
+                        return false;
+                    })
+                    .onLateFailure(() -> {
+                        transaction.onCommitFailed();
+                        consumeHandler.requeueAll(transaction);
+                    }));
+        }
+    }
+
+    private void rollback(ChannelMethod.TxRollback method) {
+        if (transactional(method.id())) {
+            consumeHandler.rolledBack(transaction);
+            FrameEncoder.txRollbackOk(connection.out(), number);
+        }
+    }
+
+    private boolean transactional(int method) {
+        if (transaction == null) {
+            fail(ReplyCode.PRECONDITION_FAILED, method, "channel is not transactional");
+        }
+        return transaction != null;
+    }
+
+    // ---- requests to the broker
+
+    /** Starts a broker request for {@code method}; {@code done} gets the result if the channel is still open. */
+    <T> Request<T> request(int method, Consumer<T> done) {
+        return new Request<>(this, method, done);
+    }
+
+    /** The callback of a broker request. Later frames on the channel are parked until it completes. */
+    static final class Request<T> implements Callback<T> {
+
+        private final Amqp091Channel channel;
+        private final int method;
+        private final Consumer<T> done;
+        private Consumer<T> lateHandler = result -> {};
+        private Predicate<BrokerError> failureHandler = error -> false;
+        private Runnable lateFailureHandler = () -> {};
+
+        private Request(Amqp091Channel channel, int method, Consumer<T> done) {
+            this.channel = channel;
+            this.method = method;
+            this.done = done;
+            channel.pendingRequests++;
+        }
+
+        /** Sets the handler for a result that arrives after the channel has closed. */
+        Request<T> onLateResult(Consumer<T> action) {
+            lateHandler = action;
+            return this;
+        }
+
+        /** Sets the failure handler. Unless the handler returns true, the failure closes the channel. */
+        Request<T> onFailure(Predicate<BrokerError> action) {
+            failureHandler = action;
+            return this;
+        }
+
+        /** Sets the handler for a failure that arrives after the channel has closed. */
+        Request<T> onLateFailure(Runnable action) {
+            lateFailureHandler = action;
+            return this;
+        }
+
+        @Override
+        public void onSuccess(T result) {
+            (channel.isOpen() ? done : lateHandler).accept(result);
+            channel.endRequest();
+        }
+
+        @Override
+        public void onFailure(BrokerError error) {
+            if (!channel.isOpen()) {
+                lateFailureHandler.run();
+            } else if (!failureHandler.test(error)) {
+                channel.failRequest(error, method);
+            }
+            channel.endRequest();
+        }
+    }
+
+    /** Parks later frames until {@link #endRequest} is called. */
+    void beginRequest() {
+        pendingRequests++;
+    }
+
+    /** Abandons a pending request while the channel is being released. */
+    void cancelRequest() {
+        pendingRequests--;
+    }
+
+    void endRequest() {
+        pendingRequests--;
+        if (phase == Phase.OPEN) {
+            drain();
+        } else {
+            finishReleaseIfDone();
+        }
+    }
+
+    // ---- closing
+
+    /** Closes the channel because of a client error (spec, channel.close). */
+    void fail(ReplyCode code, int method, String text) {
+        fail(ProtocolFault.at(method, code, text));
+    }
+
+    void fail(ProtocolFault fault) {
+        if (phase != Phase.OPEN) {
+            return;
+        }
+        phase = Phase.FAILED;
+        connection.logChannelFault(this, fault);
+        FrameEncoder.channelClose(
+                connection.out(),
+                number,
+                fault.code().code(),
+                Amqp091ErrorMapper.replyText(fault),
+                fault.classId() << 16 | fault.methodId());
+        release();
+    }
+
+    /** Clients match on the reply text, so it is sent without the code prefix. No method caused the close. */
+    void closeForSlowConsumer() {
+        if (phase != Phase.OPEN) {
+            return;
+        }
+        phase = Phase.FAILED;
+        connection.logChannelFault(this, ProtocolFault.at(0, ReplyCode.RESOURCE_ERROR, ConsumerTarget.TOO_SLOW));
+        FrameEncoder.channelClose(
+                connection.out(), number, ReplyCode.RESOURCE_ERROR.code(), ConsumerTarget.TOO_SLOW, 0);
+        release();
+    }
+
+    private void failRequest(BrokerError error, int method) {
+        ProtocolFault fault = Amqp091ErrorMapper.of(error, method);
+        if (Amqp091ErrorMapper.closesConnection(error)) {
+            connection.fail(fault);
+        } else {
+            fail(fault);
+        }
+    }
+
+    /** Closes the connection because of a client error (spec, connection.close). */
+    void failConnection(ReplyCode code, int method, String text) {
+        connection.fail(ProtocolFault.at(method, code, text));
+    }
+
+    private void onPeerClose() {
+        phase = Phase.CLOSING;
+        if (publishHandler.hasParked()) {
+            closeDeferred = true;
+            pendingRequests++;
+        }
+        release();
+    }
+
+    /** Continues a deferred close in a later task, so that the confirms are written first. */
+    void onParkedDrained() {
+        if (closeDeferred) {
+            connection.loop().execute(this::closeIfStored);
+        }
+    }
+
+    void onConfirmsSent() {
+        onParkedDrained();
+        connection.onConfirmsSent();
+    }
+
+    boolean hasPendingConfirms() {
+        return sendsConfirms() && publishHandler.hasPendingConfirms();
+    }
+
+    private void closeIfStored() {
+        if (!publishHandler.hasParked() && !publishHandler.hasPendingConfirms()) {
+            stopWaitingForParked();
+        }
+    }
+
+    private void stopWaitingForParked() {
+        if (closeDeferred) {
+            closeDeferred = false;
+            pendingRequests--;
+            finishReleaseIfDone();
+        }
+    }
+
+    /**
+     * Stops the channel without sending a frame, because its connection is closing.
+     *
+     * @return whether the caller must call {@link #release} after stopping all channels
+     */
+    boolean stop() {
+        if (phase == Phase.OPEN) {
+            phase = Phase.CLOSED;
+            return true;
+        }
+        if (phase == Phase.CLOSING) {
+            phase = Phase.CLOSED;
+            // The broker drops parked publishes when their connection closes.
+            stopWaitingForParked();
+        }
+        return false;
+    }
+
+    /** Releases parked frames, incomplete content, consumers and unacknowledged deliveries. */
+    void release() {
+        pendingRequests++;
+        for (ParkedFrame frame : parked) {
+            connection.onFrameUnparked(frame.sizeBytes());
+        }
+        parked.clear();
+        publishHandler.release();
+        consumeHandler.release(transaction);
+        pendingRequests--;
+        finishReleaseIfDone();
+    }
+
+    private void finishReleaseIfDone() {
+        if (pendingRequests > 0) {
+            return;
+        }
+        if (phase == Phase.CLOSING) {
+            connection.channelClosed(this);
+            phase = Phase.CLOSED;
+        }
+        connection.channelReleased();
+    }
+
+    private void onCloseOk() {
+        phase = Phase.CLOSED;
+        connection.removeChannel(this);
+    }
+}

@@ -1,0 +1,45 @@
+package io.sluicemq.protocol.amqp091;
+
+import java.util.Locale;
+import java.util.Map;
+
+/**
+ * The client properties from connection.start-ok that affect how the broker treats the client.
+ *
+ * @param product the product name and version; empty if unknown
+ * @param connectionName the application's name for the connection; empty if none
+ * @param capabilities RabbitMQ's capabilities table
+ * @param qpidJms whether the client is Qpid JMS for AMQP 0-x, which uses absolute expirations and channel-wide qos
+ * @param supportsFlow whether the client is known to stop publishing on channel.flow
+ */
+record Amqp091ClientCapabilities(
+        String product, String connectionName, Map<?, ?> capabilities, boolean qpidJms, boolean supportsFlow) {
+
+    /** Used until connection.start-ok has been received. */
+    static final Amqp091ClientCapabilities UNKNOWN = new Amqp091ClientCapabilities("", "", Map.of(), false, false);
+
+    static Amqp091ClientCapabilities of(Map<String, Object> properties) {
+        String product = text(properties, "product");
+        String version = text(properties, "version");
+        boolean qpid = product.toLowerCase(Locale.ROOT).contains("qpid")
+                || properties.containsKey("qpid.client_process")
+                || properties.containsKey("qpid.client_pid");
+        String platform = text(properties, "platform");
+        boolean rabbit = product.equals("RabbitMQ") && (platform.startsWith("Java") || platform.startsWith(".NET"));
+        Map<?, ?> capabilities = properties.get("capabilities") instanceof Map<?, ?> map ? map : Map.of();
+        return new Amqp091ClientCapabilities(
+                version.isEmpty() ? product : product + " " + version,
+                text(properties, "connection_name"),
+                capabilities,
+                qpid,
+                qpid || rabbit);
+    }
+
+    private static String text(Map<String, Object> properties, String name) {
+        return properties.get(name) instanceof String text ? text : "";
+    }
+
+    boolean supports(String capability) {
+        return Boolean.TRUE.equals(capabilities.get(capability));
+    }
+}

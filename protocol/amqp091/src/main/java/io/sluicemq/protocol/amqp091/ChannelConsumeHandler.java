@@ -1,0 +1,594 @@
+package io.sluicemq.protocol.amqp091;
+
+import io.sluicemq.api.ConsumerHandle;
+import io.sluicemq.api.ConsumerTarget;
+import io.sluicemq.api.ConsumerSpec;
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.connection.OutputFlushListener;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.amqp091.codec.ChannelMethod;
+import io.sluicemq.protocol.amqp091.codec.FrameEncoder;
+import io.sluicemq.protocol.amqp091.codec.MethodId;
+import io.sluicemq.protocol.amqp091.codec.ReplyCode;
+import io.sluicemq.protocol.amqp091.codec.ShortString;
+import java.util.LinkedHashMap;
+import java.util.Map;
+
+/**
+ * The consuming side of a channel: consumers, deliveries, acknowledgements, basic.get, basic.qos and channel.flow.
+ *
+ * <p>Invariant: every unsettled delivery is unacknowledged, pending in the limiter, part of the transaction, or being
+ * returned to its queue.
+ */
+@LoopOwned
+final class ChannelConsumeHandler {
+
+    private final Amqp091Channel channel;
+    private final Amqp091Connection connection;
+    private final Map<String, ChannelConsumer> consumers = new LinkedHashMap<>(0);
+    private final ChannelDeliveryLimiter limiter = new ChannelDeliveryLimiter(consumers.values(), new LimiterOutput());
+    private final UnackedDeliveries unacked = new UnackedDeliveries();
+    private final UnackedDeliveries.Visitor accept =
+            (tag, delivery, consumer) -> settle(delivery, consumer, Outcome.ACCEPTED);
+    private final UnackedDeliveries.Visitor reject =
+            (tag, delivery, consumer) -> settle(delivery, consumer, Outcome.REJECTED);
+    private final UnackedDeliveries.Visitor requeue =
+            (tag, delivery, consumer) -> settle(delivery, consumer, Outcome.REQUEUED);
+    private final UnackedDeliveries.Visitor addToTransaction = this::addToTransaction;
+    private final UnackedDeliveries.Visitor resend = this::resend;
+    private DirectReplyToConsumer replies;
+    private int prefetch;
+    private long lastDeliveryTag;
+    private long lastConsumerNumber;
+    /** Tags up to this one may have been revoked from a slow consumer; the client can still acknowledge them. */
+    private long maxRevokedTag;
+
+    ChannelConsumeHandler(Amqp091Channel channel, Amqp091Connection connection) {
+        this.channel = channel;
+        this.connection = connection;
+    }
+
+    /** Whether there are no consumers and no unacknowledged deliveries. */
+    boolean isIdle() {
+        return consumers.isEmpty() && replies == null && unacked.size() == 0;
+    }
+
+    int consumerCount() {
+        return consumers.size();
+    }
+
+    int unackedCount() {
+        return unacked.size();
+    }
+
+    /** Returns the prefetch limit for each new consumer; 0 means unlimited. */
+    int prefetch() {
+        return prefetch;
+    }
+
+    /** Returns the prefetch limit shared by all consumers; 0 means unlimited. */
+    int sharedPrefetch() {
+        return limiter.limit();
+    }
+
+    // ---- consumers
+
+    void consume(ChannelMethod.BasicConsume method, String queue) {
+        String tag = method.consumerTag();
+        if (consumers.containsKey(tag) || replies != null && replies.tag().value().equals(tag)) {
+            failConnection(MethodId.BASIC_CONSUME, "attempt to reuse consumer tag '" + tag + "'");
+            return;
+        }
+        int limit = connection.options().maxConsumersPerChannel();
+        if (consumers.size() >= limit) {
+            failConnection(MethodId.BASIC_CONSUME, "reached maximum (" + limit + ") of consumers per channel");
+            return;
+        }
+        ShortString name = ShortString.of(tag.isEmpty() ? generatedTag() : tag);
+        if (queue.equals(DirectReplyToConsumer.PSEUDO_QUEUE)) {
+            consumeReplies(method, name);
+        } else {
+            subscribe(method, queue, name);
+        }
+    }
+
+    private String generatedTag() {
+        String tag;
+        do {
+            tag = "amq.ctag-" + channel.number() + "." + ++lastConsumerNumber;
+        } while (consumers.containsKey(tag));
+        return tag;
+    }
+
+    private void consumeReplies(ChannelMethod.BasicConsume method, ShortString tag) {
+        if (!method.noAck()) {
+            precondition(MethodId.BASIC_CONSUME, "reply consumer cannot acknowledge");
+        } else if (replies != null) {
+            precondition(MethodId.BASIC_CONSUME, "reply consumer already set");
+        } else {
+            replies = new DirectReplyToConsumer(this, connection.session(), tag);
+            if (!method.noWait()) {
+                FrameEncoder.basicConsumeOk(connection.out(), channel.number(), tag.value());
+            }
+        }
+    }
+
+    private void subscribe(ChannelMethod.BasicConsume method, String queue, ShortString tag) {
+        ConsumerArguments arguments;
+        try {
+            arguments = ConsumerArguments.of(method.arguments());
+        } catch (ConsumerArguments.InvalidArgumentException e) {
+            channel.fail(e.code(), MethodId.BASIC_CONSUME, e.getMessage());
+            return;
+        }
+        boolean settled = method.noAck();
+        ChannelConsumer consumer =
+                new ChannelConsumer(this, tag, !settled && (limiter.limited() || connection.peer().qpidJms()));
+        ConsumerSpec spec = new ConsumerSpec(
+                queue,
+                tag.value(),
+                settled,
+                method.exclusive(),
+                method.noLocal() || arguments.noLocal(),
+                settled ? 0 : prefetch,
+                consumer.sharedCredit(),
+                arguments.priority(),
+                method.arguments());
+        consumers.put(tag.value(), consumer);
+        connection
+                .session()
+                .subscribe(
+                        spec,
+                        consumer,
+                        channel.<ConsumerHandle>request(
+                                MethodId.BASIC_CONSUME, handle -> subscribed(consumer, handle, method.noWait()))
+                                .onFailure(error -> {
+                                    consumers.remove(tag.value());
+                                    return false;
+                                })
+                                .onLateResult(handle -> {
+                                    consumer.onSubscribed(handle);
+                                    cancelAtRelease(consumer);
+                                }));
+    }
+
+    private void subscribed(ChannelConsumer consumer, ConsumerHandle handle, boolean noWait) {
+        consumer.onSubscribed(handle);
+        if (!noWait) {
+            FrameEncoder.basicConsumeOk(
+                    connection.out(), channel.number(), consumer.tag().value());
+        }
+        limiter.dispatch();
+    }
+
+    void cancel(ChannelMethod.BasicCancel method) {
+        String tag = method.consumerTag();
+        ChannelConsumer consumer = consumers.get(tag);
+        if (consumer != null) {
+            consumer.handle()
+                    .cancel(channel.<Void>request(MethodId.BASIC_CANCEL, done -> {
+                        end(consumer);
+                        cancelOk(method);
+                    }));
+            return;
+        }
+        if (replies != null && replies.tag().value().equals(tag)) {
+            endReplies();
+        }
+        cancelOk(method);
+    }
+
+    private void cancelOk(ChannelMethod.BasicCancel method) {
+        if (!method.noWait()) {
+            FrameEncoder.basicCancelOk(connection.out(), channel.number(), method.consumerTag());
+        }
+    }
+
+    /** Handles cancellation by the broker (RabbitMQ's consumer cancel notification). */
+    void cancelled(ChannelConsumer consumer, String reason) {
+        if (consumer.ended()) {
+            return;
+        }
+        end(consumer);
+        if (channel.isOpen()) {
+            notifyCancelled(consumer.tag());
+        }
+    }
+
+    /**
+     * Cancels a slow consumer and requeues its deliveries. Closes the channel instead if the scope requires it or the
+     * client does not support cancel notifications.
+     */
+    void onSlowConsumer(ChannelConsumer consumer, ConsumerTarget.DisconnectScope scope) {
+        if (consumer.ended() || !channel.isOpen()) {
+            return;
+        }
+        if (scope == ConsumerTarget.DisconnectScope.CHANNEL || !connection.peer().supports("consumer_cancel_notify")) {
+            channel.closeForSlowConsumer();
+            return;
+        }
+        connection.log().log(LogEvent.CONSUMER_CANCELLED,
+                "Cancelled slow consumer '{}' on channel {}: {}", consumer.tag(), channel.number(),
+                ConsumerTarget.TOO_SLOW);
+        end(consumer);
+        notifyCancelled(consumer.tag());
+        cancelAtRelease(consumer);
+        maxRevokedTag = lastDeliveryTag;
+        unacked.removeByConsumer(consumer, requeue);
+        limiter.dispatch();
+    }
+
+    long sentBytes() {
+        return connection.sentBytes();
+    }
+
+    private void end(ChannelConsumer consumer) {
+        consumer.end();
+        consumers.remove(consumer.tag().value(), consumer);
+        limiter.removeConsumer(consumer, connection);
+    }
+
+    private void notifyCancelled(ShortString tag) {
+        if (connection.peer().supports("consumer_cancel_notify")) {
+            FrameEncoder.basicCancel(connection.out(), channel.number(), tag.value());
+        }
+    }
+
+    // ---- direct replies
+
+    /** Returns the direct reply-to address, or null if the channel has no reply consumer. */
+    String replyAddress() {
+        return replies == null ? null : replies.address();
+    }
+
+    private void endReplies() {
+        replies.close();
+        replies = null;
+    }
+
+    void repliesEnded() {
+        if (replies != null) {
+            ShortString tag = replies.tag();
+            replies = null;
+            if (channel.isOpen()) {
+                notifyCancelled(tag);
+            }
+        }
+    }
+
+    /** @param windowOwner the window to release after the flush, or null if that is already scheduled */
+    void deliverReply(ShortString tag, Delivery delivery, OutputFlushListener windowOwner) {
+        if (channel.isOpen()) {
+            if (windowOwner != null) {
+                connection.deferWindowRelease(windowOwner);
+            }
+            send(tag, null, delivery);
+        }
+    }
+
+    // ---- qos, flow
+
+    void qos(ChannelMethod.BasicQos method) {
+        if (method.prefetchSize() != 0) {
+            channel.failConnection(
+                    ReplyCode.NOT_IMPLEMENTED,
+                    MethodId.BASIC_QOS,
+                    "prefetch_size!=0 (" + method.prefetchSize() + ")");
+            return;
+        }
+        if (method.global() || connection.peer().qpidJms()) {
+            limiter.limit(method.prefetchCount());
+        } else {
+            prefetch = method.prefetchCount();
+        }
+        FrameEncoder.basicQosOk(connection.out(), channel.number());
+    }
+
+    void flow(boolean active) {
+        FrameEncoder.channelFlowOk(connection.out(), channel.number(), active);
+        limiter.flow(active);
+    }
+
+    void creditWanted(ChannelConsumer consumer) {
+        if (channel.isOpen()) {
+            limiter.creditWanted(consumer);
+        }
+    }
+
+    void creditReturned(ChannelConsumer consumer, int messages) {
+        if (channel.isOpen()) {
+            limiter.creditReturned(consumer, messages);
+        }
+    }
+
+    // ---- deliveries
+
+    void deliver(ChannelConsumer consumer, Delivery delivery) {
+        if (channel.isOpen() && !consumer.ended()) {
+            limiter.offer(consumer, delivery);
+        } else if (!delivery.settled()) {
+            connection.settleLater(delivery, Outcome.RELEASED);
+        }
+    }
+
+    boolean isWritable() {
+        return connection.isWritable();
+    }
+
+    void whenWritable(Runnable resume) {
+        connection.whenWritable(resume);
+    }
+
+    private final class LimiterOutput implements ChannelDeliveryLimiter.Output {
+
+        @Override
+        public void write(ChannelConsumer consumer, Delivery delivery) {
+            ChannelConsumeHandler.this.write(consumer, delivery);
+        }
+
+        @Override
+        public boolean isWritable() {
+            return connection.isWritable();
+        }
+
+        @Override
+        public void whenWritable(Runnable resume) {
+            connection.whenWritable(resume);
+        }
+    }
+
+    private void write(ChannelConsumer consumer, Delivery delivery) {
+        if (consumer.addBuffered(delivery.windowBytes())) {
+            connection.deferWindowRelease(consumer);
+        }
+        send(consumer.tag(), consumer, delivery);
+    }
+
+    private void send(ShortString tag, ChannelConsumer consumer, Delivery delivery) {
+        Message message = delivery.message();
+        ConvertedMessageContent converted = converted(delivery);
+        byte[] header = converted == null ? DeliveryHeaderEncoder.of(delivery) : converted.header();
+        if (rejectIfOversized(header, delivery)) {
+            // Nothing was written, but a flush must still be scheduled to release the consumer's window.
+            connection.out();
+            return;
+        }
+        long deliveryTag = ++lastDeliveryTag;
+        if (!delivery.settled()) {
+            unacked.add(deliveryTag, delivery, consumer);
+            if (consumer != null) {
+                limiter.onSent();
+            }
+        }
+        FrameEncoder.basicDeliver(
+                connection.out(),
+                channel.number(),
+                tag,
+                deliveryTag,
+                delivery.redelivered(),
+                connection.strings().of(message.exchange()),
+                connection.strings().of(routingKey(message, converted)));
+        writeContent(header, message, converted);
+    }
+
+    /** Converts a message from another protocol; returns null if no conversion is needed. */
+    private ConvertedMessageContent converted(Delivery delivery) {
+        return delivery.message().format() == Amqp091Format.INSTANCE
+                ? null
+                : ConvertedMessageContent.of(delivery, connection.peer().qpidJms());
+    }
+
+    private static String routingKey(Message message, ConvertedMessageContent converted) {
+        return converted == null ? message.routingKey() : ConvertedMessageContent.truncate(message.routingKey());
+    }
+
+    private void writeContent(byte[] header, Message message, ConvertedMessageContent converted) {
+        if (converted == null) {
+            ContentFrameWriter.write(connection, channel.number(), header, message.body());
+        } else {
+            converted.write(connection, channel.number());
+        }
+    }
+
+    /** A header frame cannot be split, so a message whose header exceeds frame-max is undeliverable. */
+    private boolean rejectIfOversized(byte[] header, Delivery delivery) {
+        int length = ContentFrameWriter.headerFrameLength(header);
+        if (length <= connection.frameMax()) {
+            return false;
+        }
+        connection.log().log(LogEvent.MESSAGE_UNDELIVERABLE,
+                "Cannot deliver message from queue '{}': header frame of {} bytes exceeds the frame-max of {}",
+                delivery.queue(),
+                length,
+                connection.frameMax());
+        if (!delivery.settled()) {
+            connection.settleLater(delivery, Outcome.UNDELIVERABLE);
+        }
+        return true;
+    }
+
+    void get(ChannelMethod.BasicGet method, String queue) {
+        connection
+                .session()
+                .get(
+                        queue,
+                        method.noAck(),
+                        channel.<Delivery>request(MethodId.BASIC_GET, this::onGetResult).onLateResult(delivery -> {
+                            if (delivery != null && !delivery.settled()) {
+                                delivery.settle(Outcome.RELEASED);
+                            }
+                        }));
+    }
+
+    private void onGetResult(Delivery delivery) {
+        if (delivery == null) {
+            FrameEncoder.basicGetEmpty(connection.out(), channel.number());
+            return;
+        }
+        ConvertedMessageContent converted = converted(delivery);
+        byte[] header = converted == null ? DeliveryHeaderEncoder.of(delivery) : converted.header();
+        if (rejectIfOversized(header, delivery)) {
+            FrameEncoder.basicGetEmpty(connection.out(), channel.number());
+            return;
+        }
+        Message message = delivery.message();
+        long deliveryTag = ++lastDeliveryTag;
+        if (!delivery.settled()) {
+            unacked.add(deliveryTag, delivery, null);
+        }
+        FrameEncoder.basicGetOk(
+                connection.out(),
+                channel.number(),
+                deliveryTag,
+                delivery.redelivered(),
+                connection.strings().of(message.exchange()),
+                connection.strings().of(routingKey(message, converted)),
+                delivery.remaining());
+        writeContent(header, message, converted);
+        connection.onLargeResponse();
+    }
+
+    // ---- settlements
+
+    void ack(long deliveryTag, boolean multiple) {
+        settle(MethodId.BASIC_ACK, deliveryTag, multiple, Outcome.ACCEPTED);
+    }
+
+    void nack(long deliveryTag, boolean multiple, boolean requeues) {
+        settle(MethodId.BASIC_NACK, deliveryTag, multiple, requeues ? Outcome.REQUEUED : Outcome.REJECTED);
+    }
+
+    void reject(long deliveryTag, boolean requeues) {
+        settle(MethodId.BASIC_REJECT, deliveryTag, false, requeues ? Outcome.REQUEUED : Outcome.REJECTED);
+    }
+
+    private void settle(int method, long deliveryTag, boolean multiple, Outcome outcome) {
+        boolean all = multiple && deliveryTag == 0;
+        if (!all && !unacked.contains(deliveryTag)) {
+            if (deliveryTag <= 0 || deliveryTag > maxRevokedTag) {
+                precondition(method, "unknown delivery tag " + Long.toUnsignedString(deliveryTag));
+                return;
+            }
+            if (!multiple) {
+                return;
+            }
+        }
+        ChannelTransaction transaction = transactionFor(outcome);
+        UnackedDeliveries.Visitor visitor = transaction != null ? addToTransaction : visitor(outcome);
+        if (!multiple) {
+            unacked.remove(deliveryTag, visitor);
+        } else {
+            unacked.removeUpTo(all ? lastDeliveryTag : deliveryTag, visitor);
+        }
+        if (transaction != null) {
+            transaction.settle(outcome);
+        } else {
+            limiter.dispatchAfterAck();
+        }
+    }
+
+    /** Qpid JMS rejects prefetched messages before a rollback and expects that to bypass the transaction. */
+    private ChannelTransaction transactionFor(Outcome outcome) {
+        return outcome != Outcome.ACCEPTED && connection.peer().qpidJms() ? null : channel.transaction();
+    }
+
+    private UnackedDeliveries.Visitor visitor(Outcome outcome) {
+        return switch (outcome) {
+            case ACCEPTED -> accept;
+            case REJECTED -> reject;
+            case REQUEUED -> requeue;
+            case RELEASED, RETURNED, UNDELIVERABLE, REQUEUED_ELSEWHERE, RELEASED_ELSEWHERE, RETURNED_ELSEWHERE ->
+                throw new IllegalArgumentException("outcome is not available in AMQP 0-9-1: " + outcome);
+        };
+    }
+
+    private void settle(Delivery delivery, ChannelConsumer consumer, Outcome outcome) {
+        if (consumer != null) {
+            limiter.onSettled();
+        }
+        delivery.settle(outcome);
+    }
+
+    private void addToTransaction(long tag, Delivery delivery, ChannelConsumer consumer) {
+        channel.transaction().addAck(tag, delivery, consumer);
+    }
+
+    void committed(ChannelTransaction transaction) {
+        transaction.onCommitted(limiter);
+        limiter.dispatch();
+    }
+
+    /**
+     * After a rollback, acknowledged deliveries become unacknowledged again, as in RabbitMQ. Qpid JMS acknowledges only
+     * just before a commit and expects redelivery instead.
+     */
+    void rolledBack(ChannelTransaction transaction) {
+        UnackedDeliveries taken = transaction.rollback();
+        if (connection.peer().qpidJms()) {
+            taken.removeUpTo(lastDeliveryTag, requeue);
+            limiter.dispatchAfterAck();
+        } else {
+            unacked.restore(taken);
+        }
+    }
+
+    /** Handles basic.recover: requeues unacknowledged deliveries, or resends them to their original consumers. */
+    void recover(int method, boolean requeues) {
+        if (method == MethodId.BASIC_RECOVER) {
+            FrameEncoder.basicRecoverOk(connection.out(), channel.number());
+        }
+        unacked.removeUpTo(lastDeliveryTag, requeues ? requeue : resend);
+        limiter.dispatch();
+    }
+
+    private void resend(long tag, Delivery delivery, ChannelConsumer consumer) {
+        if (consumer == null || consumer.ended()) {
+            settle(delivery, consumer, Outcome.REQUEUED);
+        } else {
+            limiter.onSettled();
+            limiter.offerAgain(consumer, ResentDelivery.of(delivery));
+        }
+    }
+
+    // ---- closing
+
+    /** Cancels all consumers and requeues their deliveries, oldest first because redelivery can be immediate. */
+    void release(ChannelTransaction transaction) {
+        for (ChannelConsumer consumer : consumers.values()) {
+            consumer.end();
+            if (consumer.handle() != null) {
+                cancelAtRelease(consumer);
+            }
+        }
+        consumers.clear();
+        if (replies != null) {
+            endReplies();
+        }
+        requeueAll(transaction);
+        limiter.release(connection);
+    }
+
+    /** Requeues all unacknowledged deliveries, including those acknowledged in the uncommitted transaction. */
+    void requeueAll(ChannelTransaction transaction) {
+        if (transaction != null) {
+            unacked.restore(transaction.discard());
+        }
+        unacked.removeUpTo(lastDeliveryTag, requeue);
+    }
+
+    private void cancelAtRelease(ChannelConsumer consumer) {
+        consumer.end();
+        consumer.handle().cancel(channel.<Void>request(MethodId.BASIC_CANCEL, done -> {}));
+    }
+
+    private void failConnection(int method, String text) {
+        channel.failConnection(ReplyCode.NOT_ALLOWED, method, text);
+    }
+
+    private void precondition(int method, String text) {
+        channel.fail(ReplyCode.PRECONDITION_FAILED, method, text);
+    }
+}

@@ -1,0 +1,218 @@
+package io.sluicemq.protocol.amqp091;
+
+import io.sluicemq.api.ConsumerHandle;
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.base.LoopOwned;
+import java.util.ArrayDeque;
+import java.util.Collection;
+import java.util.Iterator;
+
+/**
+ * Limits a channel's deliveries by the shared prefetch limit (global basic.qos, with RabbitMQ's semantics) and by the
+ * client's channel.flow.
+ *
+ * <p>Consumers that subscribed under a limit request credit and are served round-robin. A delivery that cannot be sent
+ * is queued in order. This happens if its consumer predates the limit, the limit was lowered, the flow was stopped
+ * while it was in flight, or the connection is unwritable.
+ *
+ * <p>Invariant: {@code unacked} grows only below the limit; a permitted delivery waits only for writability.
+ */
+@LoopOwned
+final class ChannelDeliveryLimiter {
+
+    /** The credit granted at a time when there is no limit, in messages. */
+    private static final int UNLIMITED_GRANT = 1000;
+
+    interface Output {
+        void write(ChannelConsumer consumer, Delivery delivery);
+
+        boolean isWritable();
+
+        /** Runs {@code resume} once, when the connection becomes writable. */
+        void whenWritable(Runnable resume);
+    }
+
+    private record PendingDelivery(ChannelConsumer consumer, Delivery delivery) {}
+
+    private final Collection<ChannelConsumer> consumers;
+    private final Output output;
+    private final Runnable resume = this::resume;
+    private final ArrayDeque<ChannelConsumer> awaitingCredit = new ArrayDeque<>(0);
+    private final ArrayDeque<PendingDelivery> pending = new ArrayDeque<>(0);
+    private final ArrayDeque<PendingDelivery> pendingSettled = new ArrayDeque<>(0);
+    private int limit;
+    private boolean flowing = true;
+    private boolean awaitsWritable;
+    private int unacked;
+    private int granted;
+
+    /** @param consumers a live view of the channel's consumers */
+    ChannelDeliveryLimiter(Collection<ChannelConsumer> consumers, Output output) {
+        this.consumers = consumers;
+        this.output = output;
+    }
+
+    boolean limited() {
+        return limit > 0;
+    }
+
+    int limit() {
+        return limit;
+    }
+
+    /** Sets the shared limit; 0 means unlimited. */
+    void limit(int messages) {
+        limit = messages;
+        dispatch();
+    }
+
+    /** Applies the client's channel.flow. */
+    void flow(boolean active) {
+        flowing = active;
+        dispatch();
+    }
+
+    // ---- deliveries
+
+    void offer(ChannelConsumer consumer, Delivery delivery) {
+        if (consumer.sharedCredit()) {
+            granted -= consumer.consumeCredit(1);
+        }
+        offerAgain(consumer, delivery);
+    }
+
+    /** Sends or queues a delivery without consuming credit. */
+    void offerAgain(ChannelConsumer consumer, Delivery delivery) {
+        boolean settled = delivery.settled();
+        boolean sendNow = flowing
+                && (settled ? pendingSettled.isEmpty() : pending.isEmpty() && belowLimit())
+                && output.isWritable();
+        if (sendNow) {
+            send(consumer, delivery);
+        } else {
+            (settled ? pendingSettled : pending).add(new PendingDelivery(consumer, delivery));
+            if (flowing) {
+                awaitWritable();
+            }
+        }
+        if (limit > 0 && !settled) {
+            pauseConsumers();
+        }
+    }
+
+    private void awaitWritable() {
+        if (!awaitsWritable && !output.isWritable()) {
+            awaitsWritable = true;
+            output.whenWritable(resume);
+        }
+    }
+
+    private void resume() {
+        awaitsWritable = false;
+        dispatch();
+    }
+
+    private boolean belowLimit() {
+        return limit == 0 || unacked < limit;
+    }
+
+    private void send(ChannelConsumer consumer, Delivery delivery) {
+        output.write(consumer, delivery);
+    }
+
+    void onSent() {
+        unacked++;
+    }
+
+    /** The caller must call {@link #dispatch} after the last acknowledgement of a batch. */
+    void onSettled() {
+        unacked--;
+    }
+
+    /** Sends pending deliveries, grants credit, and pauses or resumes consumers. */
+    void dispatch() {
+        while (flowing && !pendingSettled.isEmpty() && output.isWritable()) {
+            PendingDelivery next = pendingSettled.poll();
+            send(next.consumer, next.delivery);
+        }
+        while (flowing && !pending.isEmpty() && belowLimit() && output.isWritable()) {
+            PendingDelivery next = pending.poll();
+            send(next.consumer, next.delivery);
+        }
+        if (flowing && (!pendingSettled.isEmpty() || !pending.isEmpty() && belowLimit())) {
+            awaitWritable();
+        }
+        grant();
+        pauseConsumers();
+    }
+
+    /** Hot-path variant of {@link #dispatch} that skips the work when nothing can have changed. */
+    void dispatchAfterAck() {
+        if (limit > 0 || !pending.isEmpty() || !awaitingCredit.isEmpty()) {
+            dispatch();
+        }
+    }
+
+    private void pauseConsumers() {
+        boolean full = limit > 0 && unacked + pending.size() >= limit;
+        for (ChannelConsumer consumer : consumers) {
+            consumer.pause(!flowing
+                    ? ConsumerHandle.PauseReason.REQUESTED
+                    : full && !consumer.sharedCredit() ? ConsumerHandle.PauseReason.FULL : ConsumerHandle.PauseReason.NONE);
+        }
+    }
+
+    // ---- credit
+
+    void creditWanted(ChannelConsumer consumer) {
+        awaitingCredit.add(consumer);
+        grant();
+    }
+
+    void creditReturned(ChannelConsumer consumer, int messages) {
+        granted -= consumer.consumeCredit(messages);
+        grant();
+    }
+
+    private void grant() {
+        while (flowing && !awaitingCredit.isEmpty()) {
+            int messages = UNLIMITED_GRANT;
+            if (limit > 0) {
+                int free = limit - unacked - pending.size() - granted;
+                if (free <= 0) {
+                    return;
+                }
+                messages = Math.max(1, free / awaitingCredit.size());
+            }
+            granted += messages;
+            awaitingCredit.poll().grant(messages);
+        }
+    }
+
+    // ---- closing
+
+    /** Returns the consumer's pending deliveries to their queue and redistributes its credit. */
+    void removeConsumer(ChannelConsumer consumer, Amqp091Connection connection) {
+        granted -= consumer.consumeCredit(Integer.MAX_VALUE);
+        awaitingCredit.remove(consumer);
+        pendingSettled.removeIf(each -> each.consumer == consumer);
+        for (Iterator<PendingDelivery> each = pending.iterator(); each.hasNext();) {
+            PendingDelivery next = each.next();
+            if (next.consumer == consumer) {
+                each.remove();
+                connection.settleLater(next.delivery, Outcome.RELEASED);
+            }
+        }
+        dispatch();
+    }
+
+    /** Returns all pending deliveries to their queues when the channel closes. */
+    void release(Amqp091Connection connection) {
+        awaitingCredit.clear();
+        pendingSettled.clear();
+        while (!pending.isEmpty()) {
+            connection.settleLater(pending.poll().delivery, Outcome.RELEASED);
+        }
+    }
+}

@@ -1,0 +1,54 @@
+package io.sluicemq.protocol.amqp091;
+
+import io.netty.buffer.ByteBuf;
+import io.sluicemq.protocol.amqp091.codec.FrameEncoder;
+import io.sluicemq.protocol.amqp091.codec.FrameFormat;
+import io.sluicemq.protocol.amqp091.codec.MethodId;
+
+/** Writes the content header and body frames that follow basic.deliver, basic.get-ok or basic.return. */
+final class ContentFrameWriter {
+
+    /** Class, weight and body size, in bytes. */
+    private static final int HEADER_FIXED = 12;
+
+    private static final int BASIC_CLASS = MethodId.classOf(MethodId.BASIC_DELIVER);
+
+    /** Bodies of at least this size are copied only as the socket becomes writable. */
+    private static final int MIN_CHUNKED_BYTES = 256 * 1024;
+
+    private ContentFrameWriter() {}
+
+    static int headerFrameLength(byte[] properties) {
+        return FrameFormat.OVERHEAD + HEADER_FIXED + properties.length;
+    }
+
+    static void write(Amqp091Connection connection, int channel, byte[] properties, byte[] body) {
+        write(connection, channel, properties, body, 0, body.length);
+    }
+
+    /** Writes a header frame and the frames for {@code body[from, from + bodyLength)}. */
+    static void write(
+            Amqp091Connection connection, int channel, byte[] properties, byte[] body, int from, int bodyLength) {
+        int chunk = Math.min(FrameEncoder.bodyChunk(connection.frameMax()), Math.max(1, bodyLength));
+        boolean chunked = bodyLength >= MIN_CHUNKED_BYTES;
+        ByteBuf out = connection.out();
+        out.ensureWritable(headerFrameLength(properties) + (chunked ? 0 : FrameFormat.OVERHEAD + chunk));
+        out.writeByte(FrameFormat.HEADER).writeShort(channel).writeInt(HEADER_FIXED + properties.length);
+        out.writeInt(BASIC_CLASS << 16).writeLong(bodyLength);
+        out.writeBytes(properties);
+        out.writeByte(FrameFormat.END);
+        if (chunked) {
+            connection.write(new ChunkedBodyFrames(channel, body, from, bodyLength, chunk));
+            return;
+        }
+        for (int at = 0; at < bodyLength; at += chunk) {
+            int length = Math.min(chunk, bodyLength - at);
+            FrameEncoder.bodyFrameStart(out, channel, length);
+            out.writeBytes(body, from + at, length);
+            out.writeByte(FrameFormat.END);
+            if (bodyLength > chunk) {
+                out = connection.out();
+            }
+        }
+    }
+}

@@ -1,0 +1,49 @@
+package io.sluicemq.protocol.amqp091;
+
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.PortableMessage;
+import io.sluicemq.protocol.amqp091.codec.ShortString;
+import io.sluicemq.protocol.amqp091.conversion.PortableToAmqp091Converter;
+import java.nio.charset.StandardCharsets;
+
+/** The AMQP 0-9-1 property bytes and body of a message from another protocol, converted for each delivery. */
+record ConvertedMessageContent(byte[] header, PortableMessage.Body.Data body) {
+
+    /** @param absoluteExpiry whether the client treats the expiration as an absolute time (Qpid JMS) */
+    static ConvertedMessageContent of(Delivery delivery, boolean absoluteExpiry) {
+        Message message = delivery.message();
+        PortableMessage portable = message.format().toPortable(message);
+        PortableToAmqp091Converter.Content content = PortableToAmqp091Converter.of(portable, message.durable(), expiration(delivery, absoluteExpiry));
+        return new ConvertedMessageContent(
+                DeliveryHeaderEncoder.of(content.properties(), portable.deaths(), delivery), content.body());
+    }
+
+    private static String expiration(Delivery delivery, boolean absoluteExpiry) {
+        long ttl = delivery.message().ttlMillis();
+        if (ttl == Message.NO_TTL) {
+            return null;
+        }
+        if (!absoluteExpiry) {
+            return Long.toString(ttl);
+        }
+        return delivery.expiresAtMillis() == Delivery.NEVER ? null : Long.toString(delivery.expiresAtMillis());
+    }
+
+    /** Truncates a name to fit a short string; other protocols allow longer names. */
+    static String truncate(String name) {
+        if (name.getBytes(StandardCharsets.UTF_8).length <= ShortString.MAX_BYTES) {
+            return name;
+        }
+        int end = Math.min(name.length(), ShortString.MAX_BYTES);
+        while (name.substring(0, end).getBytes(StandardCharsets.UTF_8).length > ShortString.MAX_BYTES
+                || Character.isHighSurrogate(name.charAt(end - 1))) {
+            end--;
+        }
+        return name.substring(0, end);
+    }
+
+    void write(Amqp091Connection connection, int channel) {
+        ContentFrameWriter.write(connection, channel, header, body.bytes(), body.from(), body.length());
+    }
+}

@@ -1,0 +1,111 @@
+package io.sluicemq.protocol.amqp091;
+
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.ConsumerTarget;
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.connection.OutputFlushListener;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.amqp091.codec.ShortString;
+import java.util.ArrayDeque;
+
+/** A channel's direct reply-to consumer (RabbitMQ extension), which receives replies without a queue. */
+@LoopOwned
+final class DirectReplyToConsumer implements ConsumerTarget, OutputFlushListener {
+
+    /** The name that clients consume from and set as reply-to; also the prefix of generated reply addresses. */
+    static final String PSEUDO_QUEUE = "amq.rabbitmq.reply-to";
+
+    private final ChannelConsumeHandler consumeHandler;
+    private final ShortString tag;
+    private final BrokerSession.ReplyAddress address;
+    private boolean closed;
+    /** Replies received while the connection was unwritable; bounded by the broker. */
+    private final ArrayDeque<Delivery> waiting = new ArrayDeque<>(0);
+
+    private boolean awaitsWritable;
+    private long bufferedBytes;
+
+    DirectReplyToConsumer(ChannelConsumeHandler consumeHandler, BrokerSession session, ShortString tag) {
+        this.consumeHandler = consumeHandler;
+        this.tag = tag;
+        this.address = session.openReplyAddress(this);
+    }
+
+    static boolean isReplyName(String queue) {
+        return queue.startsWith(PSEUDO_QUEUE);
+    }
+
+    ShortString tag() {
+        return tag;
+    }
+
+    String address() {
+        return address.name();
+    }
+
+    void close() {
+        if (!closed) {
+            closed = true;
+            address.close();
+        }
+    }
+
+    @Override
+    public void deliver(Delivery delivery) {
+        if (!closed) {
+            waiting.add(delivery);
+            deliverWaiting();
+        }
+    }
+
+    private void deliverWaiting() {
+        while (!closed && !waiting.isEmpty() && consumeHandler.isWritable()) {
+            Delivery delivery = waiting.poll();
+            boolean first = bufferedBytes == 0;
+            bufferedBytes += delivery.windowBytes();
+            consumeHandler.deliverReply(tag, delivery, first ? this : null);
+        }
+        if (!closed && !waiting.isEmpty() && !awaitsWritable) {
+            awaitsWritable = true;
+            consumeHandler.whenWritable(() -> {
+                awaitsWritable = false;
+                deliverWaiting();
+            });
+        }
+    }
+
+    @Override
+    public void onOutputFlushed() {
+        long bytes = bufferedBytes;
+        bufferedBytes = 0;
+        if (!closed) {
+            address.written(bytes);
+        }
+    }
+
+    @Override
+    public void onCancelled(String reason) {
+        closed = true;
+        consumeHandler.repliesEnded();
+    }
+
+    @Override
+    public void disconnectSlowConsumer(DisconnectScope scope) {
+        throw new IllegalStateException("slow-consumer policies do not apply to direct reply-to consumers");
+    }
+
+    @Override
+    public long sentBytes() {
+        return 0;
+    }
+
+    @Override
+    public void onCreditNeeded() {
+        throw new IllegalStateException("direct reply-to consumers do not use credit");
+    }
+
+    @Override
+    public void onCreditReturned(int messages) {
+        throw new IllegalStateException("direct reply-to consumers do not use credit");
+    }
+}

@@ -1,0 +1,139 @@
+package io.sluicemq.protocol.amqp091;
+
+import io.sluicemq.api.Message;
+import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.protocol.amqp091.codec.BasicProperties;
+import io.sluicemq.protocol.amqp091.codec.BasicProperty;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * The values the broker needs from message properties, parsed once for consecutive messages with equal properties.
+ *
+ * @param properties the properties as received
+ * @param header the property bytes to forward, without the BCC header
+ * @param ttlMillis the time-to-live or {@link Message#NO_TTL}; unused if {@code expiresAtMillis} is set
+ * @param expiresAtMillis the absolute expiry time in epoch milliseconds, or 0
+ * @param directReplyTo whether reply-to names the direct reply-to pseudo-queue
+ * @param error the reason to reject the message, or null if the properties are valid
+ */
+record PublishMetadata(
+        BasicProperties properties,
+        byte[] header,
+        long ttlMillis,
+        long expiresAtMillis,
+        List<String> ccKeys,
+        List<String> bccKeys,
+        boolean directReplyTo,
+        String error) {
+
+    /** Values from here on are timestamps (2001-09-09) rather than a time-to-live (31 years). */
+    private static final long MIN_EPOCH_MILLIS = 1_000_000_000_000L;
+
+    private static final int MAX_EXPIRATION_DIGITS = 18;
+    private static final String BCC = "BCC";
+
+    /**
+     * @param user the publisher, which the user-id property must match
+     * @param absoluteExpiry whether the client sends the expiration as an absolute time (Qpid JMS)
+     */
+    static PublishMetadata of(BasicProperties properties, UserPrincipal user, boolean absoluteExpiry) {
+        try {
+            return read(properties, user, absoluteExpiry);
+        } catch (InvalidPropertyException e) {
+            return new PublishMetadata(properties, null, 0, 0, List.of(), List.of(), false, e.getMessage());
+        }
+    }
+
+    private static PublishMetadata read(BasicProperties properties, UserPrincipal user, boolean absoluteExpiry) {
+        checkUserId(properties, user);
+        long expiration = expiration(properties);
+        boolean date = absoluteExpiry && expiration >= MIN_EPOCH_MILLIS;
+        boolean never = absoluteExpiry && expiration == 0;
+        List<String> ccKeys = List.of();
+        List<String> bccKeys = List.of();
+        BasicProperties forwarded = properties;
+        if (properties.has(BasicProperty.HEADERS)) {
+            ccKeys = keys(properties, "CC");
+            if (properties.hasHeader(BCC)) {
+                bccKeys = keys(properties, BCC);
+                forwarded = properties.edit().removeHeader(BCC).build();
+            }
+        }
+        boolean directReplyTo = properties.has(BasicProperty.REPLY_TO)
+                && DirectReplyToConsumer.PSEUDO_QUEUE.equals(properties.replyTo());
+        return new PublishMetadata(
+                properties,
+                forwarded.bytes(),
+                date || never ? Message.NO_TTL : expiration,
+                date ? expiration : 0,
+                ccKeys,
+                bccKeys,
+                directReplyTo,
+                null);
+    }
+
+    private static void checkUserId(BasicProperties properties, UserPrincipal user) {
+        if (properties.has(BasicProperty.USER_ID) && !user.anonymous()) {
+            String claimed = properties.userId();
+            if (!claimed.equals(user.name())) {
+                throw new InvalidPropertyException("user_id property set to '" + claimed + "' but authenticated user was '" + user.name()
+                        + "'");
+            }
+        }
+    }
+
+    private static long expiration(BasicProperties properties) {
+        if (!properties.has(BasicProperty.EXPIRATION)) {
+            return Message.NO_TTL;
+        }
+        String text = properties.expiration();
+        boolean digits = !text.isEmpty() && text.length() <= MAX_EXPIRATION_DIGITS;
+        for (int i = 0; i < text.length() && digits; i++) {
+            digits = text.charAt(i) >= '0' && text.charAt(i) <= '9';
+        }
+        if (!digits) {
+            throw new InvalidPropertyException("invalid expiration '" + text + "': not a number of milliseconds");
+        }
+        return Long.parseLong(text);
+    }
+
+    private static List<String> keys(BasicProperties properties, String name) {
+        if (!properties.hasHeader(name)) {
+            return List.of();
+        }
+        if (!(properties.header(name) instanceof List<?> list)) {
+            throw notAList(name);
+        }
+        List<String> keys = new ArrayList<>(list.size());
+        for (Object key : list) {
+            if (!(key instanceof String text)) {
+                throw notAList(name);
+            }
+            keys.add(text);
+        }
+        return List.copyOf(keys);
+    }
+
+    private static InvalidPropertyException notAList(String name) {
+        return new InvalidPropertyException("invalid message: the header " + name + " is not a list of strings");
+    }
+
+    /** Returns the time-to-live of a message published now. */
+    long ttlMillis(Amqp091Connection connection) {
+        return expiresAtMillis == 0 ? ttlMillis : Math.max(0, expiresAtMillis - connection.loop().currentTimeMillis());
+    }
+
+    byte[] headerWithReplyTo(String address) {
+        return BasicProperties.of(header).edit().set(BasicProperty.REPLY_TO, address).build().bytes();
+    }
+
+    /** The exception message is sent to the client. */
+    private static final class InvalidPropertyException extends RuntimeException {
+        private static final long serialVersionUID = 1L;
+
+        InvalidPropertyException(String message) {
+            super(message, null, false, false);
+        }
+    }
+}

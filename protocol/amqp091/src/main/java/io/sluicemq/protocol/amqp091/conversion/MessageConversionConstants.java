@@ -1,0 +1,69 @@
+package io.sluicemq.protocol.amqp091.conversion;
+
+import io.sluicemq.api.PortableMessage.Body;
+import java.util.Set;
+
+/** Header names and MIME types used to convert messages between AMQP 0-9-1 and other protocols. */
+final class MessageConversionConstants {
+
+    /** Headers for properties that AMQP 0-9-1 lacks, or whose values do not fit a short string. */
+    static final String MESSAGE_ID = "x-message-id";
+
+    static final String CORRELATION_ID = "x-correlation-id";
+    static final String USER_ID = "x-user-id";
+    static final String SUBJECT = "x-subject";
+    static final String REPLY_TO = "x-reply-to";
+    static final String CONTENT_TYPE = "x-content-type";
+    static final String CONTENT_ENCODING = "x-content-encoding";
+    static final String REPLY_TO_GROUP_ID = "x-reply-to-group-id";
+    static final String GROUP_ID = "JMSXGroupID";
+    static final String GROUP_SEQUENCE = "JMSXGroupSeq";
+
+    /** Annotations for properties that exist only in AMQP 0-9-1. */
+    static final String APP_ID = "x-basic-app-id";
+
+    static final String CLUSTER_ID = "x-basic-cluster-id";
+
+    /** The type property of a message whose body consists of AMQP 1.0 sections (RabbitMQ convention). */
+    static final String AMQP_1_0_BODY = "amqp-1.0";
+
+    static final String TEXT = "text/plain";
+    static final String BYTES = "application/octet-stream";
+    static final String QPID_MAP = "amqp/map";
+    static final String QPID_LIST = "amqp/list";
+    static final String JMS_MAP = "jms/map-message";
+    static final String JMS_STREAM = "jms/stream-message";
+    static final String QPID_OBJECT = "application/java-object-stream";
+    static final String JAVA_OBJECT = "application/x-java-serialized-object";
+
+    static final Body.Encoded NOT_ENCODED = new Body.Encoded(new Body.Data(new byte[0]));
+
+    private static final Set<String> HISTORY = Set.of(
+            "x-death",
+            "x-first-death-queue",
+            "x-first-death-reason",
+            "x-first-death-exchange",
+            "x-last-death-queue",
+            "x-last-death-reason",
+            "x-last-death-exchange",
+            "x-delivery-count");
+
+    private MessageConversionConstants() {}
+
+    /** Whether the header is part of the delivery history, which is regenerated for each delivery. */
+    static boolean isHistory(String header) {
+        return HISTORY.contains(header);
+    }
+
+    /** Returns the MIME type that Qpid JMS 0-x uses for a JMS message type, or null. */
+    static String contentType(int jmsType) {
+        return switch (jmsType) {
+            case 1 -> QPID_OBJECT;
+            case 2 -> QPID_MAP;
+            case 3 -> BYTES;
+            case 4 -> JMS_STREAM;
+            case 5 -> TEXT;
+            default -> null;
+        };
+    }
+}

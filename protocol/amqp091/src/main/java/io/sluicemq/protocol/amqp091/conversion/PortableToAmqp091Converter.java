@@ -1,0 +1,202 @@
+package io.sluicemq.protocol.amqp091.conversion;
+
+import io.sluicemq.api.PortableMessage;
+import io.sluicemq.api.PortableMessage.Body;
+import io.sluicemq.api.PortableMessage.Property;
+import io.sluicemq.api.value.Binary;
+import io.sluicemq.api.value.UnsignedInteger;
+import io.sluicemq.api.value.UnsignedLong;
+import io.sluicemq.protocol.amqp091.codec.BasicProperties;
+import io.sluicemq.protocol.amqp091.codec.BasicPropertiesEditor;
+import io.sluicemq.protocol.amqp091.codec.BasicProperty;
+import java.nio.ByteBuffer;
+import java.nio.charset.CharacterCodingException;
+import java.nio.charset.StandardCharsets;
+import java.time.Instant;
+import java.util.UUID;
+
+/** Converts a protocol-neutral message to AMQP 0-9-1 properties and a body. */
+public final class PortableToAmqp091Converter {
+
+    private static final byte[] NO_BYTES = {};
+
+    private final PortableMessage message;
+    private final BasicPropertiesEditor editor = BasicProperties.EMPTY.edit();
+    private String contentType;
+    private boolean encoded;
+    private Body.Data body;
+
+    private PortableToAmqp091Converter(PortableMessage message) {
+        this.message = message;
+    }
+
+    /** The converted message. The properties do not include the dead-letter history. */
+    public record Content(BasicProperties properties, Body.Data body) {}
+
+    /** Converts a message; never fails. A null {@code expiration} omits that property. */
+    public static Content of(PortableMessage message, boolean durable, String expiration) {
+        return new PortableToAmqp091Converter(message).write(durable, expiration);
+    }
+
+    private Content write(boolean durable, String expiration) {
+        contentType = message.text(Property.CONTENT_TYPE);
+        body = body(message.body());
+        editor.set(BasicProperty.DELIVERY_MODE, durable ? 2 : 1);
+        if (message.priority() != null) {
+            editor.set(BasicProperty.PRIORITY, message.priority());
+        }
+        if (expiration != null) {
+            editor.set(BasicProperty.EXPIRATION, expiration);
+        }
+        writeHeaders();
+        text(BasicProperty.CONTENT_TYPE, contentType, MessageConversionConstants.CONTENT_TYPE);
+        text(BasicProperty.CONTENT_ENCODING, message.text(Property.CONTENT_ENCODING), MessageConversionConstants.CONTENT_ENCODING);
+        String replyTo = message.text(Property.REPLY_TO);
+        text(BasicProperty.REPLY_TO, replyTo == null ? null : QpidAddressConverter.fromAddress(replyTo), MessageConversionConstants.REPLY_TO);
+        String subject = message.text(Property.SUBJECT);
+        if (encoded) {
+            editor.set(BasicProperty.TYPE, MessageConversionConstants.AMQP_1_0_BODY);
+            header(MessageConversionConstants.SUBJECT, subject);
+        } else {
+            text(BasicProperty.TYPE, subject, MessageConversionConstants.SUBJECT);
+        }
+        id(BasicProperty.MESSAGE_ID, message.get(Property.MESSAGE_ID), MessageConversionConstants.MESSAGE_ID);
+        id(BasicProperty.CORRELATION_ID, message.get(Property.CORRELATION_ID), MessageConversionConstants.CORRELATION_ID);
+        userId();
+        if (message.get(Property.CREATION_TIME) instanceof Instant time) {
+            editor.set(BasicProperty.TIMESTAMP, FieldValueConverter.timestamp(time).epochSeconds());
+        }
+        header(MessageConversionConstants.GROUP_ID, message.text(Property.GROUP_ID));
+        if (message.get(Property.GROUP_SEQUENCE) instanceof UnsignedInteger.OfInt number) {
+            editor.setHeader(MessageConversionConstants.GROUP_SEQUENCE, (int) number.value());
+        }
+        header(MessageConversionConstants.REPLY_TO_GROUP_ID, message.text(Property.REPLY_TO_GROUP_ID));
+        return new Content(editor.build(), body);
+    }
+
+    private void writeHeaders() {
+        message.annotations().forEach((name, value) -> {
+            switch (name) {
+                case PortableMessage.CC -> editor.setHeader("CC", FieldValueConverter.toField(value, 1));
+                case MessageConversionConstants.APP_ID -> annotation(BasicProperty.APP_ID, name, value);
+                case MessageConversionConstants.CLUSTER_ID -> annotation(BasicProperty.CLUSTER_ID, name, value);
+                case PortableMessage.JMS_TYPE -> {
+                    if (!isImpliedByContentType(value)) {
+                        setHeader(name, value);
+                    }
+                }
+                default -> setHeader(name, value);
+            }
+        });
+        message.headers().forEach(this::setHeader);
+    }
+
+    private void annotation(BasicProperty property, String name, Object value) {
+        if (value instanceof String text && FieldValueConverter.fitsShortString(text)) {
+            editor.set(property, text);
+        } else {
+            setHeader(name, value);
+        }
+    }
+
+    private void setHeader(String name, Object value) {
+        if (FieldValueConverter.fitsShortString(name) && !MessageConversionConstants.isHistory(name) && !name.equals("BCC")) {
+            editor.setHeader(name, FieldValueConverter.toField(value, 1));
+        }
+    }
+
+    private void header(String name, String value) {
+        if (value != null) {
+            editor.setHeader(name, value);
+        }
+    }
+
+    private void text(BasicProperty property, String text, String header) {
+        if (text != null && FieldValueConverter.fitsShortString(text)) {
+            editor.set(property, text);
+        } else {
+            header(header, text);
+        }
+    }
+
+    private void id(BasicProperty property, Object id, String header) {
+        switch (id) {
+            case String text -> text(property, text, header);
+            case UUID uuid -> editor.set(property, "urn:uuid:" + uuid);
+            case UnsignedLong number -> {
+                editor.set(property, number.toString());
+                editor.setHeader(header, number.bits());
+            }
+            case Binary binary -> editor.setHeader(header, binary);
+            case null, default -> { /* absent */ }
+        }
+    }
+
+    private void userId() {
+        if (!(message.get(Property.USER_ID) instanceof Binary user)) {
+            return;
+        }
+        String text = utf8(user.bytes());
+        if (text != null && FieldValueConverter.fitsShortString(text)) {
+            editor.set(BasicProperty.USER_ID, text);
+        } else {
+            editor.setHeader(MessageConversionConstants.USER_ID, user);
+        }
+    }
+
+    private static String utf8(byte[] bytes) {
+        try {
+            return StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes)).toString();
+        } catch (CharacterCodingException e) {
+            return null;
+        }
+    }
+
+    // ---- the body
+
+    private Body.Data body(Body from) {
+        return switch (from) {
+            case Body.Data data -> {
+                contentType = bytesType();
+                yield data;
+            }
+            case Body.Fields map -> typedBody(QpidMapListCodec.encode(map.fields()), MessageConversionConstants.QPID_MAP, map.encoded());
+            case Body.Elements list -> typedBody(QpidJmsBodyCodec.encode(list.elements()), MessageConversionConstants.JMS_STREAM, list.encoded());
+            case Body.Encoded sections -> sections(sections);
+            case Body.Empty ignored -> {
+                contentType = bytesType();
+                yield new Body.Data(NO_BYTES);
+            }
+        };
+    }
+
+    private Body.Data typedBody(byte[] bytes, String type, Body.Encoded original) {
+        if (bytes == null) {
+            return sections(original);
+        }
+        contentType = type;
+        return new Body.Data(bytes);
+    }
+
+    private Body.Data sections(Body.Encoded original) {
+        encoded = true;
+        return original.sections();
+    }
+
+    /** Maps serialized Java objects to Qpid's MIME type, and derives a missing type from the JMS message type. */
+    private String bytesType() {
+        if (contentType == null) {
+            return message.annotations().get(PortableMessage.JMS_TYPE) instanceof Byte type
+                    ? MessageConversionConstants.contentType(type)
+                    : null;
+        }
+        return contentType.equals(MessageConversionConstants.JAVA_OBJECT) ? MessageConversionConstants.QPID_OBJECT : contentType;
+    }
+
+    private boolean isImpliedByContentType(Object jmsType) {
+        return !encoded
+                && contentType != null
+                && jmsType instanceof Byte type
+                && contentType.equals(MessageConversionConstants.contentType(type));
+    }
+}

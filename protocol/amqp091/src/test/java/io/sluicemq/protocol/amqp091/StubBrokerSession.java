@@ -1,0 +1,559 @@
+package io.sluicemq.protocol.amqp091;
+
+import io.sluicemq.api.Broker;
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.SessionListener;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.ConsumerHandle;
+import io.sluicemq.api.ConsumerTarget;
+import io.sluicemq.api.ConsumerSpec;
+import io.sluicemq.api.ProducerCredits;
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.BlockedReason;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.Producer;
+import io.sluicemq.api.Callback;
+import io.sluicemq.base.Loop;
+import io.sluicemq.testkit.ManualLoop;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * A broker with one session, driven by the test. Records publishes; the test completes requests and sends deliveries.
+ */
+final class StubBrokerSession implements Broker, BrokerSession {
+
+    /** A request and its callback. */
+    record PendingRequest(Object request, Callback<Object> reply) {}
+
+    private final ManualLoop loop;
+    SessionSpec spec;
+    SessionListener events;
+    BrokerError refuseConnect;
+    final List<PendingRequest> requests = new ArrayList<>();
+    final List<Message> published = new ArrayList<>();
+    final List<Completion> completions = new ArrayList<>();
+    final List<RecordingDelivery> settled = new ArrayList<>();
+    final Map<String, FakeConsumer> consumers = new LinkedHashMap<>();
+    final List<FakeTransaction> transactions = new ArrayList<>();
+    final List<FakeReplyAddress> replyAddresses = new ArrayList<>();
+    /** How many queues a publish reaches. */
+    int queues = 1;
+    /** Whether the test completes publishes explicitly. */
+    boolean manualCompletions;
+    /** Routing keys of full addresses. Publishes to them stay parked until the test stores or rejects them. */
+    final Map<String, BlockedReason> full = new HashMap<>();
+    final ArrayDeque<Parked> parked = new ArrayDeque<>();
+    /** The producer of the most recent publish. */
+    Producer producer;
+    long fairShareBytes = Long.MAX_VALUE;
+    boolean congested;
+    Runnable resume;
+    int channels;
+    boolean closed;
+
+    StubBrokerSession(ManualLoop loop) {
+        this.loop = loop;
+    }
+
+    @Override
+    public void connect(SessionSpec wanted, Loop on, Callback<BrokerSession> reply) {
+        spec = wanted;
+        events = wanted.listener();
+        if (refuseConnect != null) {
+            reply.onFailure(refuseConnect);
+        } else {
+            reply.onSuccess(this);
+        }
+    }
+
+    @SuppressWarnings("unchecked")
+    private <T> void enqueue(Object request, Callback<T> reply) {
+        if (closed) {
+            throw new IllegalStateException("asked after close: " + request);
+        }
+        requests.add(new PendingRequest(request, (Callback<Object>) reply));
+    }
+
+    /** Returns the oldest pending request. */
+    Object request() {
+        return requests.getFirst().request();
+    }
+
+    void complete(Object result) {
+        loop.run(() -> requests.removeFirst().reply().onSuccess(result));
+    }
+
+    void failRequest(BrokerError error) {
+        loop.run(() -> requests.removeFirst().reply().onFailure(error));
+    }
+
+    // ---- topology
+
+    record Find(String kind, String name) {}
+
+    record Delete(String kind, String name, boolean ifUnused, boolean ifEmpty) {}
+
+    record Bind(BindingSpec binding) {}
+
+    record Unbind(BindingSpec binding) {}
+
+    record IsBound(String exchange, String queue, String key) {}
+
+    record Purge(String queue) {}
+
+    record Get(String queue, boolean settled) {}
+
+    record Cancel(String tag) {}
+
+    record Commit(FakeTransaction transaction) {}
+
+    record FindReply(String name) {}
+
+    record Close() {}
+
+    @Override
+    public Loop loop() {
+        return loop;
+    }
+
+    @Override
+    public void onSuspendedLinksChanged(int links, int deliveries) {}
+
+    @Override
+    public Loop homeLoop() {
+        return loop;
+    }
+
+    @Override
+    public String virtualHost() {
+        return "/";
+    }
+
+    @Override
+    public void onChannelsChanged(int difference) {
+        channels += difference;
+    }
+
+    @Override
+    public void declareExchange(ExchangeSpec exchange, Callback<Void> reply) {
+        enqueue(exchange, reply);
+    }
+
+    private static IllegalStateException unexpectedCall() {
+        return new IllegalStateException("no session of AMQP 0-9-1 asks for that");
+    }
+
+    @Override
+    public void describeExchange(String name, Callback<ExchangeSpec> reply) {
+        throw unexpectedCall();
+    }
+
+    @Override
+    public void describeQueue(String name, Callback<QueueSpec> reply) {
+        throw unexpectedCall();
+    }
+
+    @Override
+    public void declareBoundQueue(QueueSpec spec, String exchange, String routingKey, Callback<QueueStatus> reply) {
+        throw unexpectedCall();
+    }
+
+    @Override
+    public ProducerCredits openCredit(String exchange, String routingKey, Producer producer, ProducerCredits.Listener sink) {
+        throw unexpectedCall();
+    }
+
+    @Override
+    public void findExchange(String name, Callback<Void> reply) {
+        enqueue(new Find("exchange", name), reply);
+    }
+
+    @Override
+    public void deleteExchange(String name, boolean ifUnused, Callback<Void> reply) {
+        enqueue(new Delete("exchange", name, ifUnused, false), reply);
+    }
+
+    @Override
+    public void bind(BindingSpec binding, Callback<Void> reply) {
+        enqueue(new Bind(binding), reply);
+    }
+
+    @Override
+    public void unbind(BindingSpec binding, Callback<Void> reply) {
+        enqueue(new Unbind(binding), reply);
+    }
+
+    @Override
+    public void isBound(String exchange, String queue, String routingKey, Callback<BindingStatus> reply) {
+        enqueue(new IsBound(exchange, queue, routingKey), reply);
+    }
+
+    @Override
+    public void declareQueue(QueueSpec queue, Callback<QueueStatus> reply) {
+        enqueue(queue, reply);
+    }
+
+    @Override
+    public void findQueue(String name, Callback<QueueStatus> reply) {
+        enqueue(new Find("queue", name), reply);
+    }
+
+    @Override
+    public void deleteQueue(String name, boolean ifUnused, boolean ifEmpty, Callback<Long> reply) {
+        enqueue(new Delete("queue", name, ifUnused, ifEmpty), reply);
+    }
+
+    @Override
+    public void purgeQueue(String name, Callback<Long> reply) {
+        enqueue(new Purge(name), reply);
+    }
+
+    // ---- publishing
+
+    @Override
+    public int publish(Message message, Completion completion, Producer producer) {
+        this.producer = producer;
+        BlockedReason hold = full.get(message.routingKey());
+        if (hold != null) {
+            park(new Parked(message, completion, producer), hold);
+            return queues;
+        }
+        published.add(message);
+        if (queues > 0 && completion != null) {
+            completion.addPending();
+            if (manualCompletions) {
+                completions.add(completion);
+            } else {
+                completion.succeed(loop);
+            }
+        }
+        return queues;
+    }
+
+    record Parked(Message message, Completion completion, Producer producer) {
+        int bytes() {
+            return message.body().length;
+        }
+    }
+
+    private void park(Parked publish, BlockedReason hold) {
+        parked.add(publish);
+        if (publish.completion != null) {
+            publish.completion.addPending();
+        }
+        publish.producer.onParked(hold, publish.bytes());
+    }
+
+    long parkedBytes() {
+        return parked.stream().mapToLong(Parked::bytes).sum();
+    }
+
+    /** Stores the next {@code count} parked publishes in one iteration. */
+    void store(int count) {
+        loop.run(() -> {
+            for (int i = 0; i < count; i++) {
+                Parked next = parked.remove();
+                published.add(next.message);
+                next.producer.onUnparked(next.bytes());
+                if (next.completion != null) {
+                    next.completion.succeed(loop);
+                }
+            }
+        });
+        loop.runAll();
+    }
+
+    void storeAll() {
+        store(parked.size());
+    }
+
+    /** Admits all parked publishes without completing them. */
+    List<Completion> admitAll() {
+        List<Completion> underWay = new ArrayList<>();
+        loop.run(() -> {
+            while (!parked.isEmpty()) {
+                Parked next = parked.remove();
+                published.add(next.message);
+                next.producer.onUnparked(next.bytes());
+                if (next.completion != null) {
+                    underWay.add(next.completion);
+                }
+            }
+        });
+        loop.runAll();
+        return underWay;
+    }
+
+    /** Completes admitted publishes. */
+    void stored(List<Completion> completions) {
+        loop.run(() -> completions.forEach(each -> each.succeed(loop)));
+        loop.runAll();
+    }
+
+    /** Times out the oldest parked publish. */
+    void refuseParked() {
+        loop.run(() -> {
+            Parked next = parked.remove();
+            BrokerError error =
+                    new BrokerError.AddressFull(next.message.routingKey(), "/", "max-size 1, hold-limit 5s");
+            next.producer.onUnparked(next.bytes());
+            if (next.completion != null) {
+                next.completion.fail(loop, error);
+            } else {
+                next.producer.onRejected(error);
+            }
+        });
+        loop.runAll();
+    }
+
+    @Override
+    public long fairShareBytes() {
+        return fairShareBytes;
+    }
+
+    List<String> publishedBodies() {
+        return published.stream().map(StubBrokerSession::text).toList();
+    }
+
+    static String text(Message message) {
+        return new String(message.body(), StandardCharsets.UTF_8);
+    }
+
+    void met(int index) {
+        loop.run(() -> completions.get(index).succeed(loop));
+    }
+
+    void refused(int index) {
+        loop.run(() -> completions.get(index).fail(loop, new BrokerError.LimitReached("messages", "q", "/", 1)));
+    }
+
+    @Override
+    public int checkExchange(String exchange) {
+        return Math.min(queues, 0);
+    }
+
+    @Override
+    public boolean congested(Runnable onResume) {
+        if (congested) {
+            resume = onResume;
+        }
+        return congested;
+    }
+
+    @Override
+    public FakeTransaction beginTransaction() {
+        FakeTransaction transaction = new FakeTransaction();
+        transactions.add(transaction);
+        return transaction;
+    }
+
+    final class FakeTransaction implements Transaction {
+        final List<Message> messages = new ArrayList<>();
+        final Map<Delivery, Delivery.Outcome> ends = new LinkedHashMap<>();
+
+        @Override
+        public int publish(Message message) {
+            messages.add(message);
+            return queues;
+        }
+
+        @Override
+        public void settle(List<Delivery> deliveries, Delivery.Outcome outcome) {
+            deliveries.forEach(each -> ends.put(each, outcome));
+        }
+
+        @Override
+        public void rollback() {
+            messages.clear();
+            ends.clear();
+        }
+
+        @Override
+        public void commit(Callback<Void> reply) {
+            enqueue(new Commit(this), reply);
+        }
+
+        /** Applies the transaction, as the broker does before completing a commit. */
+        void carryOut() {
+            published.addAll(messages);
+            loop.run(() -> ends.forEach(Delivery::settle));
+        }
+    }
+
+    // ---- consuming
+
+    @Override
+    public void subscribe(ConsumerSpec wanted, ConsumerTarget sink, Callback<ConsumerHandle> reply) {
+        enqueue(new FakeConsumer(wanted, sink), reply);
+    }
+
+    /** Accepts the pending subscription. */
+    FakeConsumer accept() {
+        FakeConsumer consumer = (FakeConsumer) request();
+        consumers.put(consumer.spec.tag(), consumer);
+        complete(consumer);
+        return consumer;
+    }
+
+    final class FakeConsumer implements ConsumerHandle {
+        final ConsumerSpec spec;
+        final ConsumerTarget sink;
+        final List<Long> written = new ArrayList<>();
+        int granted;
+        boolean paused;
+        boolean cancelled;
+
+        FakeConsumer(ConsumerSpec spec, ConsumerTarget sink) {
+            this.spec = spec;
+            this.sink = sink;
+        }
+
+        RecordingDelivery deliver(String body) {
+            return deliver(message(body));
+        }
+
+        RecordingDelivery deliver(Message message) {
+            RecordingDelivery delivery = new RecordingDelivery(message, spec.settled(), settled);
+            loop.run(() -> sink.deliver(delivery));
+            return delivery;
+        }
+
+        @Override
+        public void cancel(Callback<Void> reply) {
+            cancelled = true;
+            enqueue(new Cancel(spec.tag()), reply);
+        }
+
+        @Override
+        public void grant(int messages) {
+            granted += messages;
+        }
+
+        @Override
+        public void written(long bytes) {
+            if (cancelled) {
+                throw new IllegalStateException("written after cancel");
+            }
+            written.add(bytes);
+        }
+
+        @Override
+        public void pause(PauseReason wanted) {
+            paused = wanted != PauseReason.NONE;
+        }
+
+        @Override
+        public void exclude(Delivery delivery, Callback<Void> reply) {
+            throw unexpectedCall();
+        }
+
+        @Override
+        public void limit(long deliveries) {
+            throw unexpectedCall();
+        }
+
+        @Override
+        public void drain(Callback<Void> reply) {
+            throw unexpectedCall();
+        }
+    }
+
+    static Message message(String body) {
+        return message(body, new byte[2]);
+    }
+
+    static Message message(String body, byte[] properties) {
+        return new Message(
+                Amqp091Format.INSTANCE,
+                "ex",
+                "key",
+                List.of(),
+                properties,
+                body.getBytes(StandardCharsets.UTF_8),
+                false,
+                0,
+                Message.NO_TTL,
+                null);
+    }
+
+    RecordingDelivery delivery(String body) {
+        return new RecordingDelivery(message(body), false, settled);
+    }
+
+    @Override
+    public void get(String queue, boolean wantsSettled, Callback<Delivery> reply) {
+        enqueue(new Get(queue, wantsSettled), reply);
+    }
+
+    @Override
+    public ReplyAddress openReplyAddress(ConsumerTarget sink) {
+        FakeReplyAddress address = new FakeReplyAddress(sink);
+        replyAddresses.add(address);
+        return address;
+    }
+
+    final class FakeReplyAddress implements ReplyAddress {
+        final ConsumerTarget sink;
+        long written;
+        boolean closedByClient;
+
+        FakeReplyAddress(ConsumerTarget sink) {
+            this.sink = sink;
+        }
+
+        RecordingDelivery deliver(String body) {
+            RecordingDelivery delivery = new RecordingDelivery(message(body), true, settled);
+            loop.run(() -> sink.deliver(delivery));
+            return delivery;
+        }
+
+        @Override
+        public String name() {
+            return PREFIX + "0.secret";
+        }
+
+        @Override
+        public void written(long bytes) {
+            written += bytes;
+        }
+
+        @Override
+        public void close() {
+            closedByClient = true;
+        }
+    }
+
+    @Override
+    public void findReplyAddress(String name, Callback<Boolean> reply) {
+        enqueue(new FindReply(name), reply);
+    }
+
+    /** Whether pending commits are blocked on capacity rather than executing. */
+    boolean commitsWait;
+
+    /** Fails blocked commits asynchronously, as the real broker does. */
+    @Override
+    public void abortBlockedPublishes() {
+        for (PendingRequest each : List.copyOf(requests)) {
+            if (commitsWait && each.request() instanceof Commit) {
+                loop.execute(() -> {
+                    requests.remove(each);
+                    each.reply().onFailure(new BrokerError.Unavailable("the client has gone"));
+                });
+            }
+        }
+    }
+
+    @Override
+    public void close(Callback<Void> reply) {
+        enqueue(new Close(), reply);
+        closed = true;
+    }
+}

@@ -1,0 +1,383 @@
+package io.sluicemq.protocol.amqp10;
+
+import io.netty.buffer.ByteBuf;
+import io.sluicemq.api.Authenticator;
+import io.sluicemq.api.Broker;
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.SaslExchange;
+import io.sluicemq.api.SaslStep;
+import io.sluicemq.api.TransportConnection;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
+import io.sluicemq.protocol.amqp10.codec.Amqp10FrameReader;
+import io.sluicemq.protocol.amqp10.terminus.TerminusResolver;
+import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+import org.apache.qpid.protonj2.buffer.ProtonBuffer;
+import org.apache.qpid.protonj2.buffer.impl.ProtonByteArrayBufferAllocator;
+import org.apache.qpid.protonj2.types.Symbol;
+import org.apache.qpid.protonj2.types.security.SaslChallenge;
+import org.apache.qpid.protonj2.types.security.SaslCode;
+import org.apache.qpid.protonj2.types.security.SaslInit;
+import org.apache.qpid.protonj2.types.security.SaslMechanisms;
+import org.apache.qpid.protonj2.types.security.SaslOutcome;
+import org.apache.qpid.protonj2.types.security.SaslPerformative;
+import org.apache.qpid.protonj2.types.security.SaslResponse;
+import org.apache.qpid.protonj2.types.transport.AmqpError;
+import org.apache.qpid.protonj2.types.transport.Close;
+import org.apache.qpid.protonj2.types.transport.ConnectionError;
+import org.apache.qpid.protonj2.types.transport.ErrorCondition;
+import org.apache.qpid.protonj2.types.transport.Open;
+
+/**
+ * Establishes a connection: protocol headers, SASL (part 5, §5.3), open frames (part 2, §2.4.1) and virtual host
+ * selection. Reading pauses during asynchronous requests; results that arrive after {@link #stop} are ignored.
+ */
+@LoopOwned
+final class Amqp10Handshake {
+
+    /** The frame size limit before negotiation. Tokens and long passwords exceed the 512 bytes of §5.3.1. */
+    static final int FRAME_MAX = 16 * 1024;
+
+    /** A shorter idle timeout would flood the connection with heartbeats. */
+    private static final long MIN_IDLE_MILLIS = 100;
+
+    private static final String VIRTUAL_HOST_PREFIX = "vhost:";
+    private static final String DEFAULT_VIRTUAL_HOST = "/";
+    private static final Symbol SOLE_CONNECTION = Symbol.valueOf("sole-connection-for-container");
+    private static final Symbol ESTABLISHMENT_FAILED = Symbol.valueOf("amqp:connection-establishment-failed");
+    private static final Symbol INVALID_FIELD_INFO = Symbol.valueOf("invalid-field");
+    private static final Symbol CONTAINER_ID = Symbol.valueOf("container-id");
+    private static final List<Symbol> CAPABILITIES = List.of(
+            SOLE_CONNECTION,
+            Symbol.valueOf("DELAYED_DELIVERY"),
+            Symbol.valueOf("ANONYMOUS-RELAY"),
+            Symbol.valueOf("SHARED-SUBS"));
+
+    private enum Step {
+        HEADER,
+        SASL_INIT,
+        SASL_RESPONSE,
+        AUTHENTICATING,
+        AMQP_HEADER,
+        OPENING,
+        CONNECTING,
+        DONE
+    }
+
+    private final Amqp10Connection connection;
+    private final TransportConnection transport;
+    private final Broker broker;
+    private final Authenticator authenticator;
+    private final Amqp10Options options;
+    private Step step = Step.HEADER;
+    private SaslExchange exchange;
+    private UserPrincipal user;
+    private boolean headerSent;
+    private boolean openSent;
+
+    Amqp10Handshake(
+            Amqp10Connection connection, TransportConnection transport, Broker broker, Authenticator authenticator,
+            Amqp10Options options) {
+        this.connection = connection;
+        this.transport = transport;
+        this.broker = broker;
+        this.authenticator = authenticator;
+        this.options = options;
+    }
+
+    /** Returns the authenticated user, or null before authentication. */
+    UserPrincipal user() {
+        return user;
+    }
+
+    boolean awaitsHeader() {
+        return step == Step.HEADER || step == Step.AMQP_HEADER;
+    }
+
+    boolean inSasl() {
+        return step == Step.SASL_INIT || step == Step.SASL_RESPONSE || step == Step.AUTHENTICATING;
+    }
+
+    /** Returns whether the peer's open frame is being processed. */
+    boolean connecting() {
+        return step == Step.CONNECTING;
+    }
+
+    void stop() {
+        step = Step.DONE;
+    }
+
+    // ---- headers
+
+    /** Reads the protocol header, if complete. If it is unsupported, sends a supported one and closes (§2.2). */
+    void header(ByteBuf in) {
+        Amqp10ProtocolHeader found = Amqp10ProtocolHeader.peek(in);
+        if (found == Amqp10ProtocolHeader.NEED_MORE) {
+            return;
+        }
+        boolean first = step == Step.HEADER;
+        if (found == Amqp10ProtocolHeader.SASL && first) {
+            in.skipBytes(Amqp10ProtocolHeader.LENGTH);
+            connection.out().writeBytes(Amqp10ProtocolHeader.SASL_BYTES);
+            connection.performatives().writeSasl(connection.out(), mechanisms());
+            step = Step.SASL_INIT;
+        } else if (found == Amqp10ProtocolHeader.AMQP && !first) {
+            in.skipBytes(Amqp10ProtocolHeader.LENGTH);
+            sendHeader();
+            step = Step.OPENING;
+        } else if (found == Amqp10ProtocolHeader.AMQP && authenticator.mechanisms(transport.peer()).contains("ANONYMOUS")) {
+            in.skipBytes(Amqp10ProtocolHeader.LENGTH);
+            sendHeader();
+            exchange = authenticator.begin("ANONYMOUS", transport.peer(), transport.loop());
+            authenticate(new byte[0], Step.OPENING, error -> refuse(Amqp10Error.of(error)));
+        } else {
+            in.skipBytes(in.readableBytes());
+            connection.out().writeBytes(first ? Amqp10ProtocolHeader.SASL_BYTES : Amqp10ProtocolHeader.AMQP_BYTES);
+            connection.close();
+        }
+    }
+
+    private void sendHeader() {
+        connection.out().writeBytes(Amqp10ProtocolHeader.AMQP_BYTES);
+        headerSent = true;
+    }
+
+    // ---- SASL
+
+    private SaslMechanisms mechanisms() {
+        Symbol[] offered = authenticator.mechanisms(transport.peer()).stream()
+                .filter(name -> !name.equals("AMQPLAIN"))
+                .map(Symbol::valueOf)
+                .toArray(Symbol[]::new);
+        return new SaslMechanisms().setSaslServerMechanisms(offered);
+    }
+
+    void sasl(SaslPerformative performative) throws Amqp10Exception {
+        switch (performative) {
+            case SaslInit init when step == Step.SASL_INIT -> {
+                exchange = authenticator.begin(init.getMechanism().toString(), transport.peer(), transport.loop());
+                authenticate(init.getInitialResponse() == null ? null : bytes(init.getInitialResponse()), Step.AMQP_HEADER,
+                        error -> onLoginFailed());
+            }
+            case SaslResponse response when step == Step.SASL_RESPONSE ->
+                authenticate(bytes(response.getResponse()), Step.AMQP_HEADER, error -> onLoginFailed());
+            default -> throw Amqp10Exception.connection(AmqpError.ILLEGAL_STATE, "SASL frame received out of sequence");
+        }
+    }
+
+    private static byte[] bytes(ProtonBuffer buffer) {
+        if (buffer == null) {
+            return new byte[0];
+        }
+        byte[] copy = new byte[buffer.getReadableBytes()];
+        buffer.copyInto(buffer.getReadOffset(), copy, 0, copy.length);
+        return copy;
+    }
+
+    private void authenticate(byte[] response, Step next, Consumer<BrokerError> refused) {
+        step = Step.AUTHENTICATING;
+        exchange.respond(response, pausingCallback(Step.AUTHENTICATING, outcome -> {
+            switch (outcome) {
+                case SaslStep.Challenge challenge -> {
+                    connection.performatives().writeSasl(
+                            connection.out(), new SaslChallenge().setChallenge(wrap(challenge.data())));
+                    step = Step.SASL_RESPONSE;
+                }
+                case SaslStep.Success success -> {
+                    user = success.user();
+                    connection.authenticated();
+                    if (next == Step.AMQP_HEADER) {
+                        SaslOutcome frame = new SaslOutcome().setCode(SaslCode.OK);
+                        if (success.additionalData() != null) {
+                            frame.setAdditionalData(wrap(success.additionalData()));
+                        }
+                        connection.performatives().writeSasl(connection.out(), frame);
+                    }
+                    connection.setMaxFrameBytes(options.frameMax());
+                    step = next;
+                }
+            }
+        }, late -> {}, refused));
+    }
+
+    private static ProtonBuffer wrap(byte[] bytes) {
+        return ProtonByteArrayBufferAllocator.wrapped(bytes);
+    }
+
+    private void onLoginFailed() {
+        connection.performatives().writeSasl(connection.out(), new SaslOutcome().setCode(SaslCode.AUTH));
+        connection.close();
+    }
+
+    // ---- open
+
+    /** Handles the peer's open frame (§2.7.1). */
+    void open(Open open) throws Amqp10Exception {
+        if (step != Step.OPENING) {
+            throw Amqp10Exception.connection(AmqpError.ILLEGAL_STATE, "duplicate open frame");
+        }
+        if (!open.hasContainerId() || open.getContainerId() == null) {
+            throw Amqp10Exception.connection(AmqpError.INVALID_FIELD, "open frame has no container-id");
+        }
+        if (open.hasMaxFrameSize()) {
+            if (open.getMaxFrameSize() < Amqp10FrameReader.MIN_MAX_FRAME_SIZE) {
+                throw Amqp10Exception.connection(
+                        AmqpError.INVALID_FIELD,
+                        "max-frame-size " + open.getMaxFrameSize() + " is below the minimum of "
+                                + Amqp10FrameReader.MIN_MAX_FRAME_SIZE);
+            }
+            connection.peerFrameMax(open.getMaxFrameSize());
+        } else {
+            connection.peerFrameMax(Integer.MAX_VALUE);
+        }
+        if (open.hasIdleTimeout() && open.getIdleTimeout() > 0 && open.getIdleTimeout() < MIN_IDLE_MILLIS) {
+            throw Amqp10Exception.connection(
+                    AmqpError.NOT_ALLOWED,
+                    "idle-time-out " + open.getIdleTimeout() + " ms is below the minimum of " + MIN_IDLE_MILLIS);
+        }
+        step = Step.CONNECTING;
+        boolean sole = has(open.getDesiredCapabilities(), SOLE_CONNECTION);
+        Broker.SessionSpec spec = new Broker.SessionSpec(
+                virtualHost(open.getHostname()), user, transport.name() + " " + open.getContainerId(), Amqp10Protocol.NAME,
+                product(open), open.getContainerId(), sole, connection);
+        broker.connect(
+                spec,
+                transport.loop(),
+                this.<BrokerSession>pausingCallback(
+                        Step.CONNECTING,
+                        client -> {
+                            step = Step.DONE;
+                            sendOpen(open, null);
+                            connection.opened(
+                                    client, open, new TerminusResolver(client, open.getContainerId(), options.termini()));
+                        },
+                        client -> client.close(ignored()),
+                        this::connectRefused));
+    }
+
+    private static Callback<Void> ignored() {
+        return new Callback<>() {
+            @Override
+            public void onSuccess(Void result) {
+                // The connection is already closed.
+            }
+
+            @Override
+            public void onFailure(BrokerError error) {
+            }
+        };
+    }
+
+    /** Accepts RabbitMQ's {@code vhost:name} or a virtual host name. Any other hostname selects the default. */
+    private String virtualHost(String hostname) {
+        if (hostname == null) {
+            return DEFAULT_VIRTUAL_HOST;
+        }
+        if (hostname.startsWith(VIRTUAL_HOST_PREFIX)) {
+            return hostname.substring(VIRTUAL_HOST_PREFIX.length());
+        }
+        return options.virtualHosts().contains(hostname) ? hostname : DEFAULT_VIRTUAL_HOST;
+    }
+
+    /** Returns the client's product name, or an empty string. */
+    static String product(Open open) {
+        Object product = open.getProperties() == null ? null : open.getProperties().get(Symbol.valueOf("product"));
+        return product == null ? "" : product.toString();
+    }
+
+    private static boolean has(Symbol[] capabilities, Symbol requested) {
+        return capabilities != null && Arrays.asList(capabilities).contains(requested);
+    }
+
+    private void sendOpen(Open remote, Map<Symbol, Object> more) {
+        Map<Symbol, Object> properties = new LinkedHashMap<>();
+        properties.put(Symbol.valueOf("product"), "SluiceMQ");
+        properties.put(Symbol.valueOf("version"), options.version());
+        properties.put(Symbol.valueOf("platform"), "Java");
+        if (more != null) {
+            properties.putAll(more);
+        }
+        List<Symbol> offered = new ArrayList<>();
+        for (Symbol capability : CAPABILITIES) {
+            if (has(remote.getDesiredCapabilities(), capability)) {
+                offered.add(capability);
+            }
+        }
+        Open open = new Open()
+                .setContainerId(options.containerId())
+                .setMaxFrameSize(options.frameMax())
+                .setChannelMax(options.channelMax())
+                .setOfferedCapabilities(offered.toArray(Symbol[]::new))
+                .setProperties(properties);
+        long idleMillis = options.idleTimeout().toMillis();
+        if (idleMillis > 0) {
+            // Advertise half of the actual timeout (§2.4.5).
+            open.setIdleTimeout(Math.max(1, idleMillis / 2));
+        }
+        connection.write(0, open);
+        openSent = true;
+    }
+
+    private void connectRefused(BrokerError error) {
+        ErrorCondition condition;
+        if (error instanceof BrokerError.IdentityInUse inUse) {
+            condition = new ErrorCondition(
+                    AmqpError.INVALID_FIELD,
+                    "container-id '" + inUse.identity() + "' is in use in vhost '" + inUse.virtualHost() + "'",
+                    Map.of(INVALID_FIELD_INFO, CONTAINER_ID));
+        } else {
+            Amqp10Error mapped = Amqp10Error.of(error);
+            condition = new ErrorCondition(mapped.condition(), mapped.description());
+        }
+        refuse(condition);
+    }
+
+    private void refuse(Amqp10Error error) {
+        refuse(new ErrorCondition(error.condition(), error.description()));
+    }
+
+    /** Sends the error, if the handshake stage allows it, and closes the connection. */
+    void refuse(ErrorCondition error) {
+        boolean streamLost = error.getCondition() == ConnectionError.FRAMING_ERROR;
+        if (!inSasl() && !(step == Step.HEADER) && (headerSent || !streamLost)) {
+            if (!headerSent) {
+                sendHeader();
+            }
+            if (!openSent) {
+                // An open must precede the close; this property tells the client that a close follows.
+                sendOpen(new Open(), Map.of(ESTABLISHMENT_FAILED, true));
+            }
+            connection.write(0, new Close().setError(error));
+        }
+        connection.close();
+    }
+
+    /** Pauses reading until the callback fires. The result goes to {@code late} if the step has changed by then. */
+    private <T> Callback<T> pausingCallback(Step expected, Consumer<T> done, Consumer<T> late, Consumer<BrokerError> failed) {
+        connection.pauseReading();
+        return new Callback<>() {
+            @Override
+            public void onSuccess(T result) {
+                (step == expected ? done : late).accept(result);
+                connection.resumeReading();
+            }
+
+            @Override
+            public void onFailure(BrokerError error) {
+                if (step == expected) {
+                    failed.accept(error);
+                }
+                connection.resumeReading();
+            }
+        };
+    }
+}

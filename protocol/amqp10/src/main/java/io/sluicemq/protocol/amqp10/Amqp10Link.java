@@ -1,0 +1,367 @@
+package io.sluicemq.protocol.amqp10;
+
+import io.sluicemq.api.ConnectionDetails;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
+import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
+import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
+import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
+import org.apache.qpid.protonj2.types.Symbol;
+import org.apache.qpid.protonj2.types.transport.Attach;
+import org.apache.qpid.protonj2.types.transport.DeliveryState;
+import org.apache.qpid.protonj2.types.transport.Detach;
+import org.apache.qpid.protonj2.types.transport.ErrorCondition;
+import org.apache.qpid.protonj2.types.transport.Flow;
+import org.apache.qpid.protonj2.types.transport.LinkError;
+
+/**
+ * The attach and detach life cycle common to all links (part 2, §2.6).
+ *
+ * <p>Invariant: each side detaches once; the handle is freed after both have and the link's resources are released.
+ */
+@LoopOwned
+abstract sealed class Amqp10Link permits ProducerLink, ConsumerLink, TransactionCoordinatorLink {
+
+    private enum Phase {
+        /** The peer's attach is being processed. */
+        PENDING,
+        ATTACHED,
+        DETACH_SENT,
+        /** The broker sends its own detach once all resources are released. */
+        DETACH_RECEIVED,
+        /** The link is fully detached, or its session is ending. */
+        ENDED
+    }
+
+    private final Amqp10Session session;
+    private final String name;
+    private final int handle;
+    private final long remoteHandle;
+    private Phase phase = Phase.PENDING;
+    private int memoryBytes;
+    private boolean attachSent;
+    /** The error from deleting the terminus, reported in the broker's detach; null on success. */
+    private ErrorCondition cleanupError;
+    private boolean closedByPeer;
+    private boolean released;
+    private boolean releasing;
+    /** The previous link with this name, which must be released before this one opens. */
+    private Amqp10Link predecessor;
+    private Amqp10Link successor;
+    /** The broker-wide claim on the link name; null if the terminus does not outlive the connection. */
+    private LinkNameClaim claim;
+    private boolean claimGranted;
+    private boolean claimReleased;
+    private boolean stolen;
+
+    Amqp10Link(Amqp10Session session, Attach attach, int handle) {
+        this.session = session;
+        this.name = attach.getName();
+        this.remoteHandle = attach.getHandle();
+        this.handle = handle;
+    }
+
+    final Amqp10Session session() {
+        return session;
+    }
+
+    final Amqp10Connection connection() {
+        return session.connection();
+    }
+
+    final ConnectionDetails.Link details() {
+        return new ConnectionDetails.Link(name, roleName(), address(), remainingCredit());
+    }
+
+    /** Returns the peer's role, as shown in the admin API. */
+    abstract String roleName();
+
+    /** Returns the source or target address, or an empty string if unknown. */
+    abstract String address();
+
+    abstract long remainingCredit();
+
+    final String name() {
+        return name;
+    }
+
+    /** Returns the local handle. */
+    final int handle() {
+        return handle;
+    }
+
+    /** Records the link's share of the connection's link memory. */
+    final void setMemoryBytes(int bytes) {
+        memoryBytes = bytes;
+    }
+
+    final int memoryBytes() {
+        return memoryBytes;
+    }
+
+    final long remoteHandle() {
+        return remoteHandle;
+    }
+
+    final boolean attached() {
+        return phase == Phase.ATTACHED;
+    }
+
+    final boolean pending() {
+        return phase == Phase.PENDING;
+    }
+
+    /** Returns whether the peer is the sender. */
+    abstract boolean fromPeer();
+
+    /** Handles the peer's attach. Must eventually call {@link #attach} or {@link #refuse}. */
+    abstract void open();
+
+    abstract void flow(Flow flow);
+
+    void replenishCredit() {}
+
+    /** Releases the link's resources, then calls {@link #released}. Called once. */
+    abstract void release(LinkEndCause end, boolean orderly);
+
+    // ---- attach
+
+    /** Steals the name from {@code previous}, which may be null, and opens this link once that one is released. */
+    final void openAfter(Amqp10Link previous) {
+        if (previous != null) {
+            previous.stolen();
+            if (!previous.isFullyReleased()) {
+                predecessor = previous;
+                previous.successor = this;
+                return;
+            }
+        }
+        open();
+    }
+
+    private boolean isFullyReleased() {
+        return released && predecessor == null;
+    }
+
+    private void openSuccessor() {
+        if (successor != null && isFullyReleased()) {
+            Amqp10Link next = successor;
+            successor = null;
+            next.predecessor = null;
+            if (next.pending()) {
+                next.open();
+            } else {
+                next.openSuccessor();
+            }
+        }
+    }
+
+    final void attach(Attach response) {
+        phase = Phase.ATTACHED;
+        send(response);
+    }
+
+    private void send(Attach response) {
+        attachSent = true;
+        connection().write(session.channel(), response.setName(name).setHandle(handle));
+    }
+
+    /** Returns an attach without a terminus, which refuses the link (§2.6.3). */
+    abstract Attach refusal();
+
+    /** Sends the {@link #refusal}, then detaches with the given error (§2.6.3). */
+    final void refuse(Symbol condition, String description) {
+        if (phase == Phase.PENDING) {
+            attach(refusal());
+            detach(Amqp10Exception.link(condition, description));
+        }
+    }
+
+    // ---- detach
+
+    final void detach(Amqp10Exception fault) {
+        connection().log().log(LogEvent.LINK_ERROR,
+                "Link '{}' detached with error {}: {}", name, fault.condition(), fault.getMessage());
+        detach(fault.error());
+    }
+
+    /** Closes the link on the broker's initiative. */
+    final void detach(ErrorCondition error) {
+        if (phase != Phase.ATTACHED) {
+            return;
+        }
+        phase = Phase.DETACH_SENT;
+        beforeDetach();
+        connection().write(
+                session.channel(), new Detach().setHandle(handle).setClosed(true).setError(error));
+        releaseOnce(LinkEndCause.FAILED, true);
+    }
+
+    /** Called when another link attaches with the same name (§2.6.1). */
+    private void stolen() {
+        stolen = true;
+        String reason = "link stolen: another link named '" + name + "' was attached";
+        refuse(LinkError.STOLEN, reason);
+        detach(new ErrorCondition(LinkError.STOLEN, reason));
+    }
+
+    final boolean isStolen() {
+        return stolen;
+    }
+
+    // ---- broker-wide name claim
+
+    /**
+     * Claims the name for a terminus that outlives the connection. {@link #onClaimGranted} or {@link #onClaimFailed} follows.
+     */
+    final void claim() {
+        claim = new LinkNameClaim(
+                connection().key(this), connection().loop(), connection().user().usage().suspendedLinks(), new ClaimListener());
+        connection().links().claim(connection().loop(), claim);
+    }
+
+    final boolean hasClaim() {
+        return claim != null;
+    }
+
+    /** If true, the suspended state now belongs to another event loop. */
+    final boolean isClaimReleased() {
+        return claimReleased;
+    }
+
+    /** Frees the name and passes on the suspended state, if any. The link must have no requests in flight. */
+    final void releaseClaim(SuspendedLinkState state) {
+        if (claimGranted) {
+            claimGranted = false;
+            claimReleased = true;
+            connection().links().release(connection().loop(), claim, state);
+        }
+    }
+
+    /** Forwards a late outcome to the current owner of the suspended state. */
+    final void forwardOutcome(SuspendedLinkState.Incoming delivery, DeliveryState outcome) {
+        connection().links().outcome(connection().loop(), claim.key(), delivery, outcome);
+    }
+
+    void onClaimGranted(SuspendedLinkState state) {
+        throw new IllegalStateException("this link type does not claim its name");
+    }
+
+    /** Called when a later link took the name first. */
+    void onClaimFailed() {
+        throw new IllegalStateException("this link type does not claim its name");
+    }
+
+    /** Called when a delivery received by the previous link reaches an outcome. */
+    void onSuspendedOutcome(SuspendedLinkState.Incoming delivery, DeliveryState outcome) {
+        throw new IllegalStateException("this link type has no suspended incoming deliveries");
+    }
+
+    private final class ClaimListener implements LinkNameClaim.Listener {
+        @Override
+        public void onGranted(SuspendedLinkState state) {
+            claimGranted = true;
+            onClaimGranted(state);
+        }
+
+        @Override
+        public void onStolen(boolean granted) {
+            Amqp10Link.this.stolen();
+            if (!granted) {
+                onClaimFailed();
+            }
+        }
+
+        @Override
+        public void onOutcome(SuspendedLinkState.Incoming delivery, DeliveryState outcome) {
+            onSuspendedOutcome(delivery, outcome);
+        }
+    }
+
+    // ---- detach, by either side
+
+    /** Hook for frames that must precede the broker's detach. */
+    void beforeDetach() {}
+
+    final void detachedByPeer(Detach detach) {
+        if (detach.getError() != null) {
+            connection().log().debug("Client detached link '{}' with error {}", name, detach.getError());
+        }
+        switch (phase) {
+            case PENDING, ATTACHED -> {
+                phase = Phase.DETACH_RECEIVED;
+                closedByPeer = detach.getClosed();
+                releaseOnce(closedByPeer ? LinkEndCause.CLOSED : LinkEndCause.DETACHED, true);
+            }
+            case DETACH_SENT -> {
+                phase = Phase.ENDED;
+                freeIfDone();
+            }
+            case DETACH_RECEIVED, ENDED -> {}
+        }
+    }
+
+    /** Stops the link without sending a detach; returns whether {@link #releaseWithSession} must follow. */
+    final boolean stop() {
+        boolean live = !releasing;
+        phase = Phase.ENDED;
+        return live;
+    }
+
+    final void releaseWithSession(boolean orderly) {
+        if (released) {
+            // The peer's detach will never arrive.
+            freeIfDone();
+        } else {
+            releaseOnce(LinkEndCause.SESSION_ENDED, orderly);
+        }
+    }
+
+    private void releaseOnce(LinkEndCause end, boolean orderly) {
+        if (!releasing) {
+            releasing = true;
+            release(end, orderly);
+        }
+    }
+
+    /** Returns a callback that runs {@code done} after terminus cleanup and saves any error for the detach frame. */
+    final TerminusCallback<Void> cleanupCallback(Runnable done) {
+        return new TerminusCallback<>() {
+            @Override
+            public void onSuccess(Void result) {
+                done.run();
+            }
+
+            @Override
+            public void onFailure(Amqp10Error error) {
+                connection().log().log(LogEvent.LINK_CLEANUP_FAILED,
+                        "Failed to delete the subscription or temporary destination of link '{}': {}", name, error.description());
+                cleanupError = new ErrorCondition(error.condition(), error.description());
+                done.run();
+            }
+        };
+    }
+
+    final void onReleased() {
+        released = true;
+        session.freeName(this);
+        if (phase == Phase.DETACH_RECEIVED) {
+            phase = Phase.ENDED;
+            if (!attachSent) {
+                send(refusal());
+            }
+            connection().write(
+                    session.channel(),
+                    new Detach().setHandle(handle).setClosed(closedByPeer).setError(cleanupError));
+        }
+        freeIfDone();
+        openSuccessor();
+    }
+
+    private void freeIfDone() {
+        if (phase == Phase.ENDED && released) {
+            session.onLinkRemoved(this);
+        }
+    }
+}

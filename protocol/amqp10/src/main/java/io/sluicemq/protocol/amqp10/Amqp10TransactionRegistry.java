@@ -1,0 +1,300 @@
+package io.sluicemq.protocol.amqp10;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.ConsumerTarget;
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.Producer;
+import io.sluicemq.api.Callback;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
+import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.apache.qpid.protonj2.types.Binary;
+import org.apache.qpid.protonj2.types.Symbol;
+import org.apache.qpid.protonj2.types.messaging.Accepted;
+import org.apache.qpid.protonj2.types.transactions.TransactionErrors;
+import org.apache.qpid.protonj2.types.transactions.TransactionalState;
+import org.apache.qpid.protonj2.types.transport.AmqpError;
+import org.apache.qpid.protonj2.types.transport.DeliveryState;
+import org.apache.qpid.protonj2.types.transport.LinkError;
+
+/** A connection's open transactions (part 4). A transaction may span links and sessions. */
+@LoopOwned
+final class Amqp10TransactionRegistry {
+
+    static final Symbol UNKNOWN_ID = TransactionErrors.UNKNOWN_ID;
+
+    /** The limit per connection, including transactions that are committing. */
+    static final int MAX_TRANSACTIONS = 1024;
+
+    /** Estimated memory per uncommitted outcome. */
+    private static final int RETIRED_BYTES = 160;
+
+    /** The rollback cause for a transaction that acknowledges deliveries of a disconnected slow consumer. */
+    static final Amqp10Error SLOW_CONSUMER = new Amqp10Error(
+            AmqpError.RESOURCE_LIMIT_EXCEEDED,
+            ConsumerTarget.TOO_SLOW + " Its link was detached and the deliveries in this transaction were revoked");
+
+    static final Amqp10Error LINK_DETACHED = new Amqp10Error(
+            LinkError.DETACH_FORCED,
+            "a delivery acknowledged in this transaction was revoked because its link was detached");
+
+    private final Amqp10Connection connection;
+    private final Map<Long, Transaction> open = new HashMap<>();
+    private int committing;
+    private long nextId = 1;
+
+    Amqp10TransactionRegistry(Amqp10Connection connection) {
+        this.connection = connection;
+    }
+
+    /** Starts a transaction; returns null if the limit is reached. */
+    Transaction declare(TransactionCoordinatorLink coordinator) {
+        if (open.size() + committing >= MAX_TRANSACTIONS) {
+            return null;
+        }
+        Transaction transaction = new Transaction(nextId++, coordinator);
+        open.put(transaction.number, transaction);
+        return transaction;
+    }
+
+    /** Returns null if the ID is unknown or the transaction is being discharged. */
+    Transaction find(Binary id) {
+        if (id == null || id.getLength() != Long.BYTES) {
+            return null;
+        }
+        Transaction found = open.get(ByteBuffer.wrap(id.asByteArray()).getLong());
+        return found == null || found.discharge != null ? null : found;
+    }
+
+    /** Rolls back the transactions of a detached coordinator link (part 4, §4.4.2). */
+    void end(TransactionCoordinatorLink coordinator) {
+        for (Transaction each : List.copyOf(open.values())) {
+            if (each.coordinator == coordinator && each.discharge == null) {
+                each.rollBack();
+            }
+        }
+    }
+
+    /** Marks every transaction that acknowledges deliveries of this link as rollback-only. */
+    void setRollbackOnly(ConsumerLink link) {
+        for (Transaction each : open.values()) {
+            if (each.retired.containsKey(link)) {
+                each.setRollbackOnly(SLOW_CONSUMER);
+            }
+        }
+    }
+
+    /** Marks the transaction in {@code state}, if any, as rollback-only: the sender may never receive an outcome. */
+    void onTransferLost(DeliveryState state, Symbol condition, String reason) {
+        Transaction transaction = state instanceof TransactionalState in ? find(in.getTxnId()) : null;
+        if (transaction != null) {
+            transaction.setRollbackOnly(condition, reason);
+        }
+    }
+
+    /** Requeues a disconnected slow consumer's deliveries that have uncommitted outcomes. */
+    void revoke(ConsumerLink link) {
+        for (Transaction each : open.values()) {
+            each.revoke(link);
+        }
+    }
+
+    void end() {
+        for (Transaction each : List.copyOf(open.values())) {
+            each.rollBack();
+        }
+    }
+
+    /** Publishes and acknowledgements that take effect atomically. */
+    final class Transaction {
+
+        /** @param number the order within the transaction */
+        private record Retired(long number, OutgoingDelivery sent, Outcome outcome, DeliveryState state, boolean settled) {}
+
+        private final long number;
+        private final TransactionCoordinatorLink coordinator;
+        private final BrokerSession.Transaction work = connection.client().beginTransaction();
+        /** Uncommitted outcomes, grouped by link so that one link's deliveries can be revoked. */
+        private final Map<ConsumerLink, List<Retired>> retired = new LinkedHashMap<>();
+        private final TransactionalState accepted;
+        /** The number of messages awaiting address lookup. A commit waits for them. */
+        private int pendingLookups;
+        private long retirements;
+        /** The callback of a commit that is waiting for lookups. */
+        private TerminusCallback<Void> discharge;
+        /** Non-null if the transaction is rollback-only. */
+        private Amqp10Error rollbackCause;
+        private boolean discharged;
+
+        private Transaction(long number, TransactionCoordinatorLink coordinator) {
+            this.number = number;
+            this.coordinator = coordinator;
+            this.accepted = new TransactionalState().setTxnId(id()).setOutcome(Accepted.getInstance());
+        }
+
+        Binary id() {
+            return new Binary(ByteBuffer.allocate(Long.BYTES).putLong(number).array());
+        }
+
+        /** Returns the provisional accepted state for deliveries in this transaction. */
+        TransactionalState accepted() {
+            return accepted;
+        }
+
+        int publish(Message message, Producer producer) {
+            return work.publish(message, producer);
+        }
+
+        boolean isDischarged() {
+            return discharged;
+        }
+
+        /** Delays any commit until the matching {@link #onLookupFinished}. */
+        void onLookupStarted() {
+            pendingLookups++;
+        }
+
+        void onLookupFinished() {
+            pendingLookups--;
+            if (pendingLookups == 0 && discharge != null && !discharged) {
+                finish(discharge);
+            }
+        }
+
+        /**
+         * Prevents a commit without a rejected or lost message. The sender may not check outcomes before committing,
+         * and receives none for pre-settled messages.
+         */
+        void setRollbackOnly(Symbol condition, String reason) {
+            setRollbackOnly(new Amqp10Error(condition, "a message in the transaction was rejected: " + reason));
+        }
+
+        void setRollbackOnly(Amqp10Error reason) {
+            if (rollbackCause == null) {
+                rollbackCause = reason;
+            }
+        }
+
+        /** Requeues immediately instead of at discharge, because other consumers may be waiting. */
+        private void revoke(ConsumerLink link) {
+            List<Retired> taken = retired.remove(link);
+            if (taken == null) {
+                return;
+            }
+            for (Retired each : taken) {
+                link.session().sent().remove(each.sent.id());
+                if (!each.settled) {
+                    link.session().onRevoked(each.sent.id(), SLOW_CONSUMER); // may be acknowledged again later
+                }
+                connection.settleLater(each.sent.delivery(), Outcome.REQUEUED);
+            }
+            connection.addMemoryBytes(-(long) RETIRED_BYTES * taken.size());
+        }
+
+        /** Adds an outcome. On commit, {@code state} is echoed to the receiver unless it has settled the delivery. */
+        void retire(OutgoingDelivery sent, Outcome outcome, DeliveryState state, boolean settled) {
+            connection.addMemoryBytes(RETIRED_BYTES);
+            retired.computeIfAbsent(sent.link(), link -> new ArrayList<>())
+                    .add(new Retired(retirements++, sent, outcome, state, settled));
+        }
+
+        void rollBack() {
+            open.remove(number);
+            discharged = true;
+            work.rollback();
+            undoRetirements();
+        }
+
+        /** Requeues deliveries that the receiver has settled or detached from; the rest stay with the receiver. */
+        private void undoRetirements() {
+            for (Retired each : inOrder()) {
+                if (each.settled || each.sent.isRemotelySettled() || !each.sent.link().attached()) {
+                    each.sent.link().session().sent().remove(each.sent.id());
+                    connection.settleLater(each.sent.delivery(), Outcome.REQUEUED);
+                } else {
+                    each.sent.clearOutcomePending();
+                }
+            }
+            clearRetired();
+        }
+
+        private List<Retired> inOrder() {
+            if (retired.size() == 1) {
+                return retired.values().iterator().next();
+            }
+            return retired.values().stream()
+                    .flatMap(List::stream)
+                    .sorted(Comparator.comparingLong(Retired::number))
+                    .toList();
+        }
+
+        private void clearRetired() {
+            long count = retired.values().stream().mapToLong(List::size).sum();
+            connection.addMemoryBytes(-RETIRED_BYTES * count);
+            retired.clear();
+        }
+
+        /** @param callback fails if the transaction was rolled back */
+        void commit(TerminusCallback<Void> callback) {
+            if (pendingLookups > 0) {
+                discharge = callback;
+            } else {
+                finish(callback);
+            }
+        }
+
+        private void finish(TerminusCallback<Void> callback) {
+            if (rollbackCause != null) {
+                rollBack();
+                callback.onFailure(rollbackCause);
+                return;
+            }
+            open.remove(number);
+            discharged = true;
+            committing++;
+            Outcome run = null;
+            List<Delivery> deliveries = new ArrayList<>();
+            for (Retired each : inOrder()) {
+                if (each.outcome != run && !deliveries.isEmpty()) {
+                    work.settle(deliveries, run);
+                    deliveries = new ArrayList<>();
+                }
+                run = each.outcome;
+                deliveries.add(each.sent.delivery());
+            }
+            if (!deliveries.isEmpty()) {
+                work.settle(deliveries, run);
+            }
+            work.commit(new Callback<>() {
+                @Override
+                public void onSuccess(Void result) {
+                    committing--;
+                    for (Retired each : inOrder()) {
+                        if (!each.settled) {
+                            each.sent.link().outcomes().onOutcomeFinal(each.sent, each.state);
+                        }
+                    }
+                    clearRetired();
+                    callback.onSuccess(null);
+                }
+
+                @Override
+                public void onFailure(BrokerError error) {
+                    committing--;
+                    undoRetirements();
+                    callback.onFailure(Amqp10Error.of(error));
+                }
+            });
+        }
+    }
+}

@@ -1,0 +1,136 @@
+package io.sluicemq.protocol.amqp10;
+
+import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
+import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
+import org.apache.qpid.protonj2.types.messaging.Accepted;
+import org.apache.qpid.protonj2.types.messaging.Modified;
+import org.apache.qpid.protonj2.types.messaging.Rejected;
+import org.apache.qpid.protonj2.types.messaging.Released;
+import org.apache.qpid.protonj2.types.messaging.Source;
+import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
+import org.apache.qpid.protonj2.types.transactions.TransactionalState;
+import org.apache.qpid.protonj2.types.transport.DeliveryState;
+import org.apache.qpid.protonj2.types.transport.Disposition;
+
+/**
+ * Settles a consumer link's deliveries by disposition (part 3, §3.4), by default-outcome, or when the link ends.
+ *
+ * <p>Invariant: a delivery is settled in its queue once, by its first outcome or by that outcome's transaction.
+ */
+@LoopOwned
+final class ConsumerDispositionHandler {
+
+    private final ConsumerLink link;
+    /** The source in the peer's attach; may be null. */
+    private final Source requested;
+
+    ConsumerDispositionHandler(ConsumerLink link, Source requested) {
+        this.link = link;
+        this.requested = requested;
+    }
+
+    private Amqp10Session session() {
+        return link.session();
+    }
+
+    void onDisposition(OutgoingDelivery sent, Disposition disposition) {
+        DeliveryState state = disposition.getState();
+        if (sent.isOutcomePending()) {
+            if (disposition.getSettled()) {
+                sent.markRemotelySettled();
+            }
+            return;
+        }
+        if (state instanceof TransactionalState transactional) {
+            Amqp10TransactionRegistry.Transaction transaction = link.connection().transactions().find(transactional.getTxnId());
+            if (transaction == null) {
+                link.detach(Amqp10Exception.link(Amqp10TransactionRegistry.UNKNOWN_ID, "disposition refers to an unknown transaction"));
+                return;
+            }
+            if (link.isDisconnectedAsSlow()) {
+                transaction.setRollbackOnly(Amqp10TransactionRegistry.SLOW_CONSUMER); // the delivery is about to be revoked
+                return;
+            }
+            DeliveryState remoteState = (DeliveryState) transactional.getOutcome();
+            Outcome outcome = outcome(remoteState);
+            if (outcome == null && disposition.getSettled()) {
+                outcome = defaultOutcome();
+            }
+            if (outcome != null) {
+                sent.markOutcomePending();
+                if (disposition.getSettled()) {
+                    session().sent().remove(sent.id());
+                }
+                transaction.retire(sent, outcome, remoteState, disposition.getSettled());
+            }
+            return;
+        }
+        Outcome outcome = outcome(state);
+        if (disposition.getSettled()) {
+            session().sent().remove(sent.id());
+            sent.delivery().settle(outcome == null ? defaultOutcome() : outcome);
+        } else if (outcome != null) {
+            sent.markOutcomePending();
+            var completion = sent.settleCompletion(state);
+            completion.addPending();
+            sent.delivery().settle(outcome, completion);
+            completion.seal();
+        }
+    }
+
+    /** Returns null for a non-terminal state. */
+    static Outcome outcome(DeliveryState state) {
+        return switch (state) {
+            case Accepted s -> Outcome.ACCEPTED;
+            case Rejected s -> Outcome.REJECTED;
+            case Released s -> Outcome.RETURNED;
+            case Modified s -> {
+                if (s.isUndeliverableHere()) {
+                    yield s.isDeliveryFailed() ? Outcome.REQUEUED_ELSEWHERE : Outcome.RETURNED_ELSEWHERE;
+                }
+                yield s.isDeliveryFailed() ? Outcome.REQUEUED : Outcome.RETURNED;
+            }
+            case null, default -> null;
+        };
+    }
+
+    /** Applies to deliveries settled without an outcome (part 3, §3.5.3, default-outcome). */
+    private Outcome defaultOutcome() {
+        Outcome outcome = requestedDefaultOutcome();
+        return outcome == null ? Outcome.RETURNED : outcome;
+    }
+
+    private Outcome requestedDefaultOutcome() {
+        return requested == null ? null : outcome((DeliveryState) requested.getDefaultOutcome());
+    }
+
+    /**
+     * Returns the outcome for deliveries left unsettled when the link ends. The default outcome applies if the source
+     * is destroyed (part 3, §3.5.3), unless it only marks the delivery as failed. JMS clients always request that, and
+     * it would eventually dead-letter prefetched messages that no application has seen.
+     *
+     * @param orderly whether the peer knows which deliveries it received
+     */
+    Outcome outcomeAtLinkEnd(TerminusExpiryPolicy expiry, LinkEndCause cause, boolean orderly) {
+        boolean destroyed = cause.expires(expiry)
+                || expiry == TerminusExpiryPolicy.CONNECTION_CLOSE && !link.connection().running();
+        Outcome byDefault = destroyed ? requestedDefaultOutcome() : null;
+        if (byDefault != null && byDefault != Outcome.REQUEUED) {
+            return byDefault;
+        }
+        // A peer that disconnected abruptly may have processed the messages.
+        return orderly ? Outcome.RETURNED : Outcome.REQUEUED;
+    }
+
+    /** Settles the delivery for a receiver that is waiting for confirmation of its outcome. */
+    void onOutcomeFinal(OutgoingDelivery sent, DeliveryState state) {
+        session().sent().remove(sent.id());
+        if (state instanceof Accepted) {
+            session().dispositions().acceptOutgoing(sent.id());
+        } else {
+            session().dispositions().disposeOutgoing(sent.id(), state);
+        }
+    }
+}

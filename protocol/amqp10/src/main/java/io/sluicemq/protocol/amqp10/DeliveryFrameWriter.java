@@ -1,0 +1,116 @@
+package io.sluicemq.protocol.amqp10;
+
+import io.netty.buffer.ByteBuf;
+import io.sluicemq.api.Delivery;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.amqp10.codec.Amqp10FrameWriter;
+import io.sluicemq.protocol.amqp10.message.Amqp10MessageEncoder;
+
+/**
+ * Writes one outgoing delivery at a time, split into transfer frames of the peer's frame size (part 2, §2.6.14). A
+ * delivery is in progress between its first and last frame.
+ */
+@LoopOwned
+final class DeliveryFrameWriter {
+
+    private final ConsumerLink link;
+    private final Amqp10MessageEncoder message = new Amqp10MessageEncoder();
+
+    private boolean inProgress;
+    private boolean first;
+    private boolean resumed;
+    private int id;
+    private long tag;
+    /** Cached, because the delivery must not be accessed after the receiver settles it. */
+    private boolean settled;
+    private int windowBytes;
+    private long position;
+    private long sentBytes;
+
+    DeliveryFrameWriter(ConsumerLink link) {
+        this.link = link;
+    }
+
+    boolean isInProgress() {
+        return inProgress;
+    }
+
+    /** Returns whether the delivery in progress was first sent on the previous link. */
+    boolean isResumed() {
+        return inProgress && resumed;
+    }
+
+    /** Returns whether the delivery is sent pre-settled. */
+    boolean isSettled() {
+        return settled;
+    }
+
+    int id() {
+        return id;
+    }
+
+    /** Returns the delivery's share of the consumer window. */
+    int windowBytes() {
+        return windowBytes;
+    }
+
+    /** Returns the total payload bytes written on this link. */
+    long sentBytes() {
+        return sentBytes;
+    }
+
+    /** Returns the encoded message size in bytes. Must not be called while a delivery is in progress. */
+    long lengthOf(Delivery delivery) {
+        long length = message.prepare(delivery, nowMillis()).length();
+        message.clear();
+        return length;
+    }
+
+    private long nowMillis() {
+        return link.connection().loop().currentTimeMillis();
+    }
+
+    void begin(Delivery delivery, int deliveryId, long deliveryTag, boolean resumes, boolean sentSettled) {
+        message.prepare(delivery, nowMillis());
+        inProgress = true;
+        first = true;
+        resumed = resumes;
+        id = deliveryId;
+        tag = deliveryTag;
+        settled = sentSettled;
+        windowBytes = delivery.windowBytes();
+        position = 0;
+    }
+
+    /** Writes the next transfer frame and returns its payload size in bytes. */
+    int writeFrame() {
+        Amqp10Connection connection = link.connection();
+        long remaining = message.length() - position;
+        int max = connection.peerFrameMax() - Amqp10FrameWriter.TRANSFER_BYTES;
+        int length = (int) Math.min(remaining, max);
+        boolean more = length < remaining;
+        ByteBuf out = connection.out();
+        int start = Amqp10FrameWriter.beginTransfer(
+                out, link.session().channel(), link.handle(), id, tag, first, resumed, settled, more);
+        message.write(position, length, out);
+        Amqp10FrameWriter.endTransfer(out, start);
+        link.session().frameSent();
+        first = false;
+        position += length;
+        sentBytes += length;
+        if (!more) {
+            stop();
+        }
+        return length;
+    }
+
+    /** Aborts the partly sent delivery (§2.7.5). */
+    void abort() {
+        Amqp10FrameWriter.abortTransfer(link.connection().out(), link.session().channel(), link.handle(), id);
+    }
+
+    void stop() {
+        message.clear();
+        inProgress = false;
+    }
+}

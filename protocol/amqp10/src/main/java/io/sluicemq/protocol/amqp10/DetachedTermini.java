@@ -1,0 +1,85 @@
+package io.sluicemq.protocol.amqp10;
+
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
+import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
+
+/**
+ * The termini of links that were detached without being closed. Each expires with its session according to its expiry
+ * policy (part 3, §3.5.6), or when the link reattaches to a different terminus.
+ *
+ * <p>Entries count towards the connection's link memory limit, which bounds their number.
+ */
+@LoopOwned
+final class DetachedTermini {
+
+    /** Estimated memory per entry. */
+    private static final int ENTRY_BYTES = 512;
+
+    /** Expires a terminus if the cause requires it, then runs {@code done}. */
+    interface EndAction {
+        void end(LinkEndCause cause, Runnable done);
+    }
+
+    private record Key(String name, boolean fromPeer) {}
+
+    /** @param session null once the session has ended */
+    private record Detached(Amqp10Session session, TerminusExpiryPolicy expiry, EndAction action) {}
+
+    private final Amqp10Connection connection;
+    private final Map<Key, Detached> detached = new HashMap<>();
+
+    DetachedTermini(Amqp10Connection connection) {
+        this.connection = connection;
+    }
+
+    private static Key key(Amqp10Link link) {
+        return new Key(link.name(), link.fromPeer());
+    }
+
+    void add(Amqp10Link link, TerminusExpiryPolicy expiry, EndAction action) {
+        connection.addLinkBytes(ENTRY_BYTES);
+        Detached previous = detached.put(key(link), new Detached(link.session(), expiry, action));
+        if (previous != null) {
+            expire(previous);
+        }
+    }
+
+    /** Expires the previous terminus of a reattached link, unless the link is using it again. */
+    void onReattached(Amqp10Link link) {
+        Detached previous = detached.remove(key(link));
+        if (previous != null) {
+            expire(previous);
+        }
+    }
+
+    private void expire(Detached each) {
+        connection.releaseLinkBytes(ENTRY_BYTES);
+        each.action.end(LinkEndCause.FAILED, () -> {});
+    }
+
+    /** Handles the end of a session. {@code callbacks} supplies one completion callback per affected terminus. */
+    void end(Amqp10Session session, Supplier<Runnable> callbacks) {
+        List<Detached> ended = new ArrayList<>();
+        detached.entrySet().removeIf(each -> {
+            if (each.getValue().session != session) {
+                return false;
+            }
+            ended.add(each.getValue());
+            if (LinkEndCause.SESSION_ENDED.expires(each.getValue().expiry)) {
+                connection.releaseLinkBytes(ENTRY_BYTES);
+                return true;
+            }
+            each.setValue(new Detached(null, each.getValue().expiry, each.getValue().action));
+            return false;
+        });
+        for (Detached each : ended) {
+            each.action.end(LinkEndCause.SESSION_ENDED, callbacks.get());
+        }
+    }
+}

@@ -1,0 +1,181 @@
+package io.sluicemq.protocol.amqp10;
+
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.apache.qpid.protonj2.types.Binary;
+import org.apache.qpid.protonj2.types.messaging.Accepted;
+import org.apache.qpid.protonj2.types.messaging.Released;
+import org.apache.qpid.protonj2.types.transactions.TransactionalState;
+import org.apache.qpid.protonj2.types.transport.Attach;
+import org.apache.qpid.protonj2.types.transport.DeliveryState;
+
+/** The unsettled deliveries that a producer link inherits on resume and passes on when it ends (part 2, §2.6.13). */
+@LoopOwned
+final class IncomingResumeState {
+
+    /** Estimated size of the attach response, excluding the link name. */
+    private static final int ATTACH_BYTES = 300;
+
+    /** Size of an unsettled map entry, excluding the tag. */
+    private static final int UNSETTLED_ENTRY_BYTES = 10;
+
+    private final ProducerLink link;
+    private Map<ByteBuffer, IncomingDelivery> resumable = Map.of();
+    /** Deliveries from another connection whose outcome is still pending. */
+    private final Map<SuspendedLinkState.Incoming, IncomingDelivery> awaited = new HashMap<>(0);
+    /** State inherited but not yet restored, or state to pass on to the next link; may be null. */
+    private SuspendedLinkState suspended;
+
+    IncomingResumeState(ProducerLink link) {
+        this.link = link;
+    }
+
+    private Amqp10Connection connection() {
+        return link.connection();
+    }
+
+    /** @param state the state of the previous link, or null */
+    void restore(SuspendedLinkState state) {
+        suspended = state;
+    }
+
+    /**
+     * Reports the state of the deliveries that the peer lists, as far as the frame size allows, and forgets the rest.
+     *
+     * @param unsettled the peer's unsettled map, or null
+     * @param second whether the link's rcv-settle-mode is second
+     * @return the tags in use
+     */
+    Set<ByteBuffer> addUnsettledMap(Attach response, Map<Binary, DeliveryState> unsettled, boolean second) {
+        Set<ByteBuffer> known = new HashSet<>();
+        if (unsettled != null) {
+            for (Binary tag : unsettled.keySet()) {
+                known.add(ByteBuffer.wrap(tag.asByteArray()));
+            }
+        }
+        resumable = link.hasClaim()
+                ? fromSuspended(known, second)
+                : new LinkedHashMap<>(connection().suspendedLinks().take(link.name(), known));
+        if (resumable.isEmpty()) {
+            return Set.of();
+        }
+        Map<Binary, DeliveryState> states = new LinkedHashMap<>();
+        int freeBytes = connection().peerFrameMax() - ATTACH_BYTES - 4 * link.name().length();
+        for (IncomingDelivery each : resumable.values()) {
+            // Only outcomes without fields are certain to fit; others are reported when the delivery is resumed.
+            freeBytes -= each.tag().remaining() + UNSETTLED_ENTRY_BYTES;
+            if (freeBytes < 0) {
+                response.setIncompleteUnsettled(true);
+                break;
+            }
+            DeliveryState state = each.outcome();
+            states.put(
+                    new Binary(each.tag().array()),
+                    state instanceof Accepted || state instanceof Released ? state : null);
+        }
+        response.setUnsettled(states);
+        return Set.copyOf(resumable.keySet());
+    }
+
+    private Map<ByteBuffer, IncomingDelivery> fromSuspended(Set<ByteBuffer> known, boolean second) {
+        Map<ByteBuffer, IncomingDelivery> taken = new LinkedHashMap<>();
+        if (suspended != null) {
+            for (SuspendedLinkState.Incoming each : suspended.incoming()) {
+                if (known.contains(each.tag())) {
+                    IncomingDelivery received = new IncomingDelivery(link, 0, each.tag(), second);
+                    received.setSuspended(each);
+                    received.outcome(each.outcome());
+                    taken.put(each.tag(), received);
+                    if (each.outcome() == null) {
+                        awaited.put(each, received);
+                    }
+                }
+            }
+            suspended = null;
+        }
+        return taken;
+    }
+
+    /** Returns null if the tag is unknown. */
+    IncomingDelivery resume(ByteBuffer tag) {
+        return resumable.remove(tag);
+    }
+
+    /** Records a late outcome. Returns the delivery if the peer has resumed it and must be notified, otherwise null. */
+    IncomingDelivery outcome(SuspendedLinkState.Incoming arrived, DeliveryState outcome) {
+        IncomingDelivery received = awaited.remove(arrived);
+        if (received == null) {
+            arrived.outcome(outcome); // still suspended and owned by this link
+            return null;
+        }
+        if (resumable.containsValue(received)) {
+            received.outcome(outcome);
+            return null;
+        }
+        return received;
+    }
+
+    /** Suspends the unsettled deliveries, unless the link was closed. The lifetime applies across connections. */
+    void end(LinkEndCause cause, long lifetimeSeconds) {
+        if (cause == LinkEndCause.CLOSED) {
+            resumable.values().forEach(IncomingDelivery::markSettled);
+            resumable = Map.of();
+            suspended = null;
+            return;
+        }
+        List<IncomingDelivery> unsettled = takeUnsettled();
+        if (unsettled.isEmpty()) {
+            return;
+        }
+        if (link.hasClaim()) {
+            suspend(unsettled, lifetimeSeconds);
+        } else {
+            connection().suspendedLinks().suspend(link.name(), unsettled);
+        }
+    }
+
+    private List<IncomingDelivery> takeUnsettled() {
+        List<IncomingDelivery> unsettled = new ArrayList<>(resumable.values());
+        resumable = Map.of();
+        UnsettledDeliveryMap<IncomingDelivery> inSession = link.session().received();
+        inSession.forEach(received -> {
+            if (received.link() == link) {
+                unsettled.add(received);
+            }
+        });
+        unsettled.forEach(received -> inSession.remove(received.id()));
+        return unsettled;
+    }
+
+    private void suspend(List<IncomingDelivery> unsettled, long lifetimeSeconds) {
+        List<SuspendedLinkState.Incoming> arrived = new ArrayList<>();
+        int remaining = unsettled.size();
+        for (IncomingDelivery each : unsettled) {
+            // A transactional outcome cannot outlive the transaction's connection.
+            if (remaining-- > ResumableLinkRegistry.MAX_DELIVERIES_PER_LINK || each.outcome() instanceof TransactionalState) {
+                each.markSettled();
+                continue;
+            }
+            SuspendedLinkState.Incoming retained =
+                    each.suspended() == null ? new SuspendedLinkState.Incoming(each.tag(), each.outcome()) : each.suspended();
+            retained.outcome(each.outcome());
+            each.setSuspended(retained);
+            arrived.add(retained);
+        }
+        awaited.clear();
+        suspended = arrived.isEmpty() ? null : new SuspendedLinkState(arrived, List.of(), 0, lifetimeSeconds);
+    }
+
+    /** Returns the state for a link that resumes on any connection, or null. */
+    SuspendedLinkState suspendedState() {
+        return suspended;
+    }
+}

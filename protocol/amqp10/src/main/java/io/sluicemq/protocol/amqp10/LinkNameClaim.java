@@ -1,0 +1,46 @@
+package io.sluicemq.protocol.amqp10;
+
+import io.sluicemq.base.MutableLimit;
+import io.sluicemq.base.Loop;
+import org.apache.qpid.protonj2.types.transport.DeliveryState;
+
+/**
+ * A link's claim on its name across all connections of its container. The {@link ResumableLinkRegistry} only compares and
+ * forwards claims.
+ *
+ * @param loop the connection's event loop
+ * @param maxSuspended the user's current limit on suspended links
+ */
+record LinkNameClaim(Key key, Loop loop, MutableLimit maxSuspended, Listener listener) {
+
+    /** Identifies a link between two containers (§2.6.1), scoped by user and virtual host. */
+    record Key(String virtualHost, String user, String container, String name, boolean fromPeer) {}
+
+    /** Called on the connection's event loop. */
+    interface Listener {
+
+        /** @param state the state of the previous link, or null */
+        void onGranted(SuspendedLinkState state);
+
+        /**
+         * Called when another link claims the name.
+         *
+         * @param granted true if this claim holds the name and must release it; false if it was still waiting
+         */
+        void onStolen(boolean granted);
+
+        /** Called when a delivery received by the previous link reaches an outcome. */
+        void onOutcome(SuspendedLinkState.Incoming delivery, DeliveryState outcome);
+    }
+
+    /** Compares by identity: two links with the same name have distinct claims. */
+    @Override
+    public boolean equals(Object other) {
+        return this == other;
+    }
+
+    @Override
+    public int hashCode() {
+        return System.identityHashCode(this);
+    }
+}

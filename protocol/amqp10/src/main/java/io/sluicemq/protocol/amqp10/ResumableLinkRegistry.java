@@ -1,0 +1,198 @@
+package io.sluicemq.protocol.amqp10;
+
+import io.sluicemq.api.Broker;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LogRateLimiter;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import org.apache.qpid.protonj2.types.transport.DeliveryState;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The broker-wide registry of links whose termini outlive their connections (part 2, §2.6.1, §2.6.5). Its state lives
+ * on one event loop; methods that take the caller's loop only send a task to it.
+ *
+ * <p>Invariant: a name has either one owner or suspended state, never both. The oldest suspended link is evicted first
+ * to enforce {@link #MAX_LINKS}, {@link #MAX_DELIVERIES} and the user's limit at the time of suspension.
+ */
+@LoopOwned
+final class ResumableLinkRegistry {
+
+    static final int MAX_LINKS = 10_000;
+    static final int MAX_DELIVERIES = 100_000;
+
+    static final int MAX_DELIVERIES_PER_LINK = 1_000;
+
+    private static final Logger LOG = LoggerFactory.getLogger(ResumableLinkRegistry.class);
+
+    private final Broker broker;
+    private final Loop home;
+    private final LogRateLimiter logLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 10);
+    private final Map<LinkNameClaim.Key, Entry> owned = new LinkedHashMap<>();
+    /** Oldest first. */
+    private final Map<LinkNameClaim.Key, Suspended> suspended = new LinkedHashMap<>();
+    /** The keys of {@link #suspended} by user, oldest first. */
+    private final Map<String, Set<LinkNameClaim.Key>> byUser = new HashMap<>();
+    private int retainedDeliveries;
+
+    private static final class Entry {
+        private LinkNameClaim owner;
+        /** The claim waiting for the owner to release the name; may be null. */
+        private LinkNameClaim next;
+    }
+
+    /** @param expiry null if the state never expires */
+    private record Suspended(SuspendedLinkState state, Loop.Timer expiry) {}
+
+    ResumableLinkRegistry(Broker broker) {
+        this.broker = broker;
+        this.home = broker.homeLoop();
+    }
+
+    // ---- called on the connections' event loops
+
+    void claim(Loop current, LinkNameClaim claim) {
+        current.send(home, () -> onClaim(claim));
+    }
+
+    /** @param state the state to retain for a resumed link, or null */
+    void release(Loop current, LinkNameClaim claim, SuspendedLinkState state) {
+        current.send(home, () -> onRelease(claim, state));
+    }
+
+    /** Reports the outcome of a delivery that was in flight when its link was suspended. */
+    void outcome(Loop current, LinkNameClaim.Key key, SuspendedLinkState.Incoming delivery, DeliveryState outcome) {
+        current.send(home, () -> onOutcome(key, delivery, outcome));
+    }
+
+    void discard(Loop current, LinkNameClaim.Key key) {
+        current.send(home, () -> drop(key));
+    }
+
+    // ---- called on the registry's event loop
+
+    private void onClaim(LinkNameClaim claim) {
+        Entry entry = owned.get(claim.key());
+        if (entry == null) {
+            Entry first = new Entry();
+            owned.put(claim.key(), first);
+            grant(first, claim, take(claim.key()));
+            return;
+        }
+        LinkNameClaim waiting = entry.next;
+        entry.next = claim; // set first: an owner on this loop responds synchronously
+        if (waiting == null) {
+            notifyStolen(entry.owner, true);
+        } else {
+            notifyStolen(waiting, false);
+        }
+    }
+
+    private void notifyStolen(LinkNameClaim from, boolean granted) {
+        home.send(from.loop(), () -> from.listener().onStolen(granted));
+    }
+
+    private void grant(Entry entry, LinkNameClaim claim, SuspendedLinkState state) {
+        entry.owner = claim;
+        entry.next = null;
+        home.send(claim.loop(), () -> claim.listener().onGranted(state));
+    }
+
+    private void onRelease(LinkNameClaim claim, SuspendedLinkState state) {
+        Entry entry = owned.get(claim.key());
+        if (entry.next != null) {
+            grant(entry, entry.next, state);
+            return;
+        }
+        owned.remove(claim.key());
+        if (state != null) {
+            suspend(claim.key(), claim.maxSuspended().get(), state);
+        }
+    }
+
+    private void onOutcome(LinkNameClaim.Key key, SuspendedLinkState.Incoming delivery, DeliveryState outcome) {
+        Entry entry = owned.get(key);
+        if (entry != null) {
+            LinkNameClaim owner = entry.owner;
+            home.send(owner.loop(), () -> owner.listener().onOutcome(delivery, outcome));
+            return;
+        }
+        Suspended link = suspended.get(key);
+        if (link != null && link.state.incoming().contains(delivery)) {
+            delivery.outcome(outcome);
+        }
+    }
+
+    // ---- suspended links
+
+    private void suspend(LinkNameClaim.Key key, long userLimit, SuspendedLinkState state) {
+        Loop.Timer expiry = state.lifetimeSeconds() < 0
+                ? null
+                : home.schedule(TimeUnit.SECONDS.toNanos(state.lifetimeSeconds()), () -> drop(key));
+        suspended.put(key, new Suspended(state, expiry));
+        byUser.computeIfAbsent(key.user(), user -> new LinkedHashSet<>()).add(key);
+        retainedDeliveries += state.deliveries();
+        broker.onSuspendedLinksChanged(1, state.deliveries());
+        LOG.debug("Suspended link '{}' of container '{}' with {} unsettled deliveries", key.name(), key.container(),
+                state.deliveries());
+        while (suspendedBy(key.user()).size() > userLimit) {
+            LinkNameClaim.Key eldest = suspendedBy(key.user()).iterator().next();
+            logEviction(eldest, "user '" + key.user() + "' is limited to " + userLimit + " suspended links");
+            drop(eldest);
+        }
+        while (suspended.size() > MAX_LINKS || retainedDeliveries > MAX_DELIVERIES) {
+            LinkNameClaim.Key eldest = suspended.keySet().iterator().next();
+            logEviction(eldest, "broker limit exceeded (" + suspended.size() + " links, " + retainedDeliveries + " deliveries)");
+            drop(eldest);
+        }
+    }
+
+    private Set<LinkNameClaim.Key> suspendedBy(String user) {
+        return byUser.getOrDefault(user, Set.of());
+    }
+
+    private void logEviction(LinkNameClaim.Key key, String reason) {
+        long times = logLimiter.tryAcquire(home.nanoTime());
+        if (times > 0) {
+            LogEvent.SUSPENDED_LINK_LIMIT.log(LOG,
+                    "Discarded the resume state of suspended link '{}' of container '{}': {}{}",
+                    key.name(), key.container(), reason,
+                    times == 1 ? "" : " (" + (times - 1) + " similar lines suppressed)");
+        }
+    }
+
+    int retainedDeliveries() {
+        return retainedDeliveries;
+    }
+
+    private SuspendedLinkState take(LinkNameClaim.Key key) {
+        Suspended link = suspended.remove(key);
+        if (link == null) {
+            return null;
+        }
+        byUser.computeIfPresent(key.user(), (user, keys) -> {
+            keys.remove(key);
+            return keys.isEmpty() ? null : keys;
+        });
+        if (link.expiry != null) {
+            link.expiry.cancel();
+        }
+        retainedDeliveries -= link.state.deliveries();
+        broker.onSuspendedLinksChanged(-1, -link.state.deliveries());
+        return link.state;
+    }
+
+    private void drop(LinkNameClaim.Key key) {
+        SuspendedLinkState state = take(key);
+        if (state != null) {
+            state.discard(home);
+        }
+    }
+}

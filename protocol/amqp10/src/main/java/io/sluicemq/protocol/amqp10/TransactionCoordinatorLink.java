@@ -1,0 +1,236 @@
+package io.sluicemq.protocol.amqp10;
+
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
+import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
+import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
+import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
+import org.apache.qpid.protonj2.types.Symbol;
+import org.apache.qpid.protonj2.types.messaging.Accepted;
+import org.apache.qpid.protonj2.types.messaging.AmqpValue;
+import org.apache.qpid.protonj2.types.messaging.Rejected;
+import org.apache.qpid.protonj2.types.transactions.Coordinator;
+import org.apache.qpid.protonj2.types.transactions.Declare;
+import org.apache.qpid.protonj2.types.transactions.Declared;
+import org.apache.qpid.protonj2.types.transactions.Discharge;
+import org.apache.qpid.protonj2.types.transactions.TransactionErrors;
+import org.apache.qpid.protonj2.types.transactions.TxnCapability;
+import org.apache.qpid.protonj2.types.transport.AmqpError;
+import org.apache.qpid.protonj2.types.transport.Attach;
+import org.apache.qpid.protonj2.types.transport.DeliveryState;
+import org.apache.qpid.protonj2.types.transport.ErrorCondition;
+import org.apache.qpid.protonj2.types.transport.Flow;
+import org.apache.qpid.protonj2.types.transport.LinkError;
+import org.apache.qpid.protonj2.types.transport.ReceiverSettleMode;
+import org.apache.qpid.protonj2.types.transport.Role;
+import org.apache.qpid.protonj2.types.transport.Transfer;
+
+/** A link on which the peer declares and discharges transactions (part 4, §4.2 and §4.3). */
+@LoopOwned
+final class TransactionCoordinatorLink extends Amqp10Link {
+
+    private static final int CREDIT = 100;
+    private static final int MAX_BYTES = 4096;
+
+    private final Attach remoteAttach;
+    private int deliveryCount;
+    private int credit;
+    private PartialDelivery partial;
+    private boolean closed;
+
+    TransactionCoordinatorLink(Amqp10Session session, Attach attach, int handle) {
+        super(session, attach, handle);
+        this.remoteAttach = attach;
+        this.deliveryCount = (int) attach.getInitialDeliveryCount();
+    }
+
+    @Override
+    boolean fromPeer() {
+        return true;
+    }
+
+    @Override
+    String roleName() {
+        return "coordinator";
+    }
+
+    @Override
+    String address() {
+        return "";
+    }
+
+    @Override
+    long remainingCredit() {
+        return credit;
+    }
+
+    private Attach attachResponse() {
+        return new Attach()
+                .setRole(Role.RECEIVER)
+                .setSenderSettleMode(remoteAttach.getSenderSettleMode())
+                .setReceiverSettleMode(ReceiverSettleMode.FIRST)
+                .setSource(remoteAttach.getSource());
+    }
+
+    @Override
+    Attach refusal() {
+        return attachResponse();
+    }
+
+    @Override
+    void open() {
+        Coordinator coordinator = new Coordinator();
+        coordinator.setCapabilities(
+                TxnCapability.LOCAL_TXN, TxnCapability.MULTI_TXNS_PER_SSN, TxnCapability.MULTI_SSNS_PER_TXN);
+        attach(attachResponse().setTarget(coordinator));
+        refill();
+    }
+
+    private void refill() {
+        if (attached() && credit <= CREDIT / 2) {
+            credit = CREDIT;
+            sendFlow();
+        }
+    }
+
+    private void sendFlow() {
+        session().sendFlow(handle(), deliveryCount, credit, false);
+    }
+
+    @Override
+    void flow(Flow flow) {
+        if (attached() && flow.getEcho()) {
+            sendFlow();
+        }
+    }
+
+    void transfer(Transfer transfer, byte[] bytes, int at, int length) throws Amqp10Exception {
+        if (partial == null) {
+            session().onDeliveryStarted(transfer);
+            if (credit == 0) {
+                throw Amqp10Exception.link(LinkError.TRANSFER_LIMIT_EXCEEDED, "transfer received without link credit");
+            }
+            partial = new PartialDelivery(transfer, PartialDelivery.tag(transfer));
+        } else {
+            partial.checkContinuation(transfer);
+        }
+        if (transfer.getAborted()) {
+            partial = null;
+            deliveryCount++;
+            credit--;
+            refill();
+            return;
+        }
+        partial.settled |= transfer.getSettled();
+        if (partial.length() + length > MAX_BYTES) {
+            throw Amqp10Exception.link(LinkError.MESSAGE_SIZE_EXCEEDED, "transaction control message is too large");
+        }
+        partial.add(bytes, at, length, MAX_BYTES);
+        if (transfer.getMore()) {
+            return;
+        }
+        PartialDelivery assembled = partial;
+        partial = null;
+        deliveryCount++;
+        credit--;
+        if (assembled.format != PartialDelivery.AMQP_MESSAGE) {
+            throw Amqp10Exception.link(AmqpError.NOT_IMPLEMENTED, PartialDelivery.unsupportedFormat(assembled.format));
+        }
+        Object section;
+        try {
+            section = connection().performatives().readBody(assembled.bytes(), assembled.length());
+        } catch (Amqp10Exception e) {
+            throw Amqp10Exception.link(AmqpError.DECODE_ERROR, "cannot decode transaction control message");
+        }
+        if (!(section instanceof AmqpValue<?> value)) {
+            throw Amqp10Exception.link(AmqpError.DECODE_ERROR, "transaction control message has no amqp-value body");
+        }
+        switch (value.getValue()) {
+            case Declare declare -> declare(assembled, declare);
+            case Discharge discharge -> discharge(assembled, discharge);
+            case null, default -> throw Amqp10Exception.link(
+                    AmqpError.NOT_IMPLEMENTED, "transaction control message must be a declare or a discharge");
+        }
+        refill();
+    }
+
+    /** The peer may settle a delivery before its last transfer arrives. */
+    void settledByPeer(int first, int last) {
+        if (partial != null && partial.id - first >= 0 && last - partial.id >= 0) {
+            partial.settled = true;
+        }
+    }
+
+    private void declare(PartialDelivery delivery, Declare declare) {
+        if (declare.getGlobalId() != null) {
+            reject(delivery, AmqpError.NOT_IMPLEMENTED, "distributed transactions are not supported");
+            return;
+        }
+        if (delivery.settled) {
+            detach(Amqp10Exception.link(AmqpError.NOT_ALLOWED, "transaction declare must not be pre-settled"));
+            return;
+        }
+        Amqp10TransactionRegistry.Transaction transaction = connection().transactions().declare(this);
+        if (transaction == null) {
+            reject(
+                    delivery, AmqpError.RESOURCE_LIMIT_EXCEEDED,
+                    "limit of " + Amqp10TransactionRegistry.MAX_TRANSACTIONS + " open transactions per connection reached");
+        } else {
+            settle(delivery, new Declared().setTxnId(transaction.id()));
+        }
+    }
+
+    private void discharge(PartialDelivery delivery, Discharge discharge) {
+        Amqp10TransactionRegistry.Transaction transaction = connection().transactions().find(discharge.getTxnId());
+        if (transaction == null) {
+            reject(delivery, TransactionErrors.UNKNOWN_ID, "unknown transaction ID");
+        } else if (discharge.getFail()) {
+            transaction.rollBack();
+            settle(delivery, Accepted.getInstance());
+        } else {
+            transaction.commit(new TerminusCallback<>() {
+                @Override
+                public void onSuccess(Void result) {
+                    settle(delivery, Accepted.getInstance());
+                }
+
+                @Override
+                public void onFailure(Amqp10Error reason) {
+                    onCommitFailed(delivery, reason);
+                }
+            });
+        }
+    }
+
+    /**
+     * Reports a failed commit as {@code amqp:transaction:rollback} (part 4, §4.3). Qpid JMS treats that condition as in
+     * doubt and any other as a rollback, so it receives the underlying condition instead.
+     */
+    private void onCommitFailed(PartialDelivery delivery, Amqp10Error reason) {
+        if (connection().treatsRollbackAsInDoubt()) {
+            reject(delivery, reason.condition(), reason.description());
+        } else {
+            reject(
+                    delivery, TransactionErrors.TRANSACTION_ROLLBACK,
+                    reason.condition() + ": " + reason.description());
+        }
+    }
+
+    private void reject(PartialDelivery delivery, Symbol condition, String description) {
+        settle(delivery, new Rejected().setError(new ErrorCondition(condition, description)));
+    }
+
+    private void settle(PartialDelivery delivery, DeliveryState state) {
+        if (!delivery.settled && !closed) {
+            session().dispositions().disposeIncoming(delivery.id, true, state);
+        }
+    }
+
+    @Override
+    void release(LinkEndCause end, boolean orderly) {
+        closed = true;
+        partial = null;
+        connection().transactions().end(this);
+        onReleased();
+    }
+}

@@ -1,0 +1,102 @@
+package io.sluicemq.protocol.amqp10.codec;
+
+import io.netty.buffer.ByteBuf;
+import org.apache.qpid.protonj2.buffer.ProtonBuffer;
+import org.apache.qpid.protonj2.buffer.impl.ProtonByteArrayBufferAllocator;
+import org.apache.qpid.protonj2.types.transport.ConnectionError;
+
+/**
+ * Splits the input into frames (§2.3.1). The body buffer is reused for every frame. Not thread-safe.
+ *
+ * <pre>
+ *  0       4      5      6         8            doff * 4
+ *  +-------+------+------+---------+- - - - - - - +- - - - -+
+ *  | size  | doff | type | channel | ext. header  |  body   |
+ *  +-------+------+------+---------+- - - - - - - +- - - - -+
+ * </pre>
+ */
+public final class Amqp10FrameReader {
+
+    /** The size of the frame header, and therefore of the smallest frame. */
+    public static final int HEADER_BYTES = 8;
+
+    /** The frame size in bytes that every peer must accept (§2.7.1). */
+    public static final int MIN_MAX_FRAME_SIZE = 512;
+
+    /** The frame type of AMQP frames (§2.3.2). */
+    public static final int TYPE_AMQP = 0;
+
+    /** The frame type of SASL frames (§5.3.1). */
+    public static final int TYPE_SASL = 1;
+
+    private static final int WORD = 4;
+
+    /** Receives decoded frames. */
+    public interface Handler {
+
+        /** Returns whether to continue reading. The body may be empty and is valid only during the call. */
+        boolean onFrame(int type, int channel, ProtonBuffer body) throws Amqp10Exception;
+    }
+
+    private byte[] bytes = {};
+    private ProtonBuffer body = ProtonByteArrayBufferAllocator.wrapped(bytes);
+    private long maxFrameBytes;
+
+    public Amqp10FrameReader(long maxFrameBytes) {
+        this.maxFrameBytes = maxFrameBytes;
+    }
+
+    public void maxFrameBytes(long bytes) {
+        maxFrameBytes = bytes;
+    }
+
+    /**
+     * Passes each complete frame to the handler until it returns false.
+     *
+     * @throws Amqp10Exception if a frame is malformed or the handler rejects it
+     */
+    public void read(ByteBuf in, Handler handler) throws Amqp10Exception {
+        boolean more = true;
+        while (more && in.readableBytes() >= WORD) {
+            int start = in.readerIndex();
+            long size = in.getUnsignedInt(start);
+            if (size < HEADER_BYTES || size > maxFrameBytes) {
+                throw framing(
+                        size < HEADER_BYTES
+                                ? "frame of " + size + " bytes is smaller than the frame header"
+                                : "frame of " + size + " bytes exceeds max-frame-size " + maxFrameBytes);
+            }
+            if (in.readableBytes() < size) {
+                return;
+            }
+            int offset = in.getUnsignedByte(start + 4) * WORD;
+            if (offset < HEADER_BYTES || offset > size) {
+                throw framing("frame of " + size + " bytes has invalid data offset " + offset);
+            }
+            int length = (int) size - offset;
+            int type = in.getUnsignedByte(start + 5);
+            int channel = in.getUnsignedShort(start + 6);
+            ensureCapacity(length);
+            in.getBytes(start + offset, bytes, 0, length);
+            in.skipBytes((int) size);
+            body.setReadOffset(0);
+            body.setWriteOffset(length);
+            more = handler.onFrame(type, channel, body);
+        }
+    }
+
+    private static Amqp10Exception framing(String description) {
+        return Amqp10Exception.connection(ConnectionError.FRAMING_ERROR, description);
+    }
+
+    private void ensureCapacity(int length) {
+        if (bytes.length < length) {
+            bytes = new byte[Math.max(length, Math.min(2 * bytes.length, (int) maxFrameBytes))];
+            body = ProtonByteArrayBufferAllocator.wrapped(bytes);
+        }
+    }
+
+    public byte[] bodyBytes() {
+        return bytes;
+    }
+}

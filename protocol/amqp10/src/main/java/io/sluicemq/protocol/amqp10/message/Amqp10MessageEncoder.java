@@ -1,0 +1,224 @@
+package io.sluicemq.protocol.amqp10.message;
+
+import io.netty.buffer.ByteBuf;
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.ChunkedOutput;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.PortableMessage;
+import java.nio.ByteBuffer;
+
+/**
+ * Encodes a {@link Delivery} as a new header section (§3.2.1) followed by the sender's original bytes. A dead-lettered
+ * message also gains its history in the message-annotations and loses its absolute-expiry-time, which would make the
+ * receiver drop it. Messages from other protocols are converted.
+ *
+ * <p>The output is a generated {@code prefix} followed by ranges of the stored header and body, which are not copied
+ * until written. An instance can be reused once its output is fully written. Not thread-safe.
+ */
+public final class Amqp10MessageEncoder implements ChunkedOutput {
+
+    /** An upper bound for the size of the header section. */
+    private static final int HEADER_BYTES = 32;
+
+    private static final long MAX_TTL = 0xFFFF_FFFFL;
+    private static final byte[] NO_BYTES = {};
+
+    private final Amqp10ValueWriter prefix = new Amqp10ValueWriter(HEADER_BYTES);
+    private byte[] head = NO_BYTES;
+    private int headFrom;
+    private int headTo;
+    private byte[] body = NO_BYTES;
+    private int bodyFrom;
+    private int bodyTo;
+
+    /** Resets this encoder to the given delivery. {@code nowMillis} is the current time in epoch milliseconds. */
+    public Amqp10MessageEncoder prepare(Delivery delivery, long nowMillis) {
+        Message message = delivery.message();
+        prefix.clear();
+        if (message.format() == Amqp10MessageFormat.INSTANCE) {
+            ownFormat(delivery, message, nowMillis);
+        } else {
+            otherFormat(delivery, message, nowMillis);
+        }
+        return this;
+    }
+
+    /** Drops the references to the message, which may be large. */
+    public void clear() {
+        prefix.clear();
+        head = NO_BYTES;
+        headFrom = 0;
+        headTo = 0;
+        body = NO_BYTES;
+        bodyFrom = 0;
+        bodyTo = 0;
+    }
+
+    private void otherFormat(Delivery delivery, Message message, long nowMillis) {
+        PortableMessage portable = message.format().toPortable(message);
+        header(delivery, portable.priority() == null ? -1 : portable.priority(), nowMillis);
+        PortableToAmqp10Converter.writeBeforeBody(prefix, portable, message);
+        PortableMessage.Body.Data own = PortableToAmqp10Converter.writeBody(prefix, portable.body());
+        head = NO_BYTES;
+        headFrom = 0;
+        headTo = 0;
+        body = own.bytes();
+        bodyFrom = own.from();
+        bodyTo = own.from() + own.length();
+    }
+
+    private void ownFormat(Delivery delivery, Message message, long nowMillis) {
+        head = message.header();
+        headTo = head.length;
+        body = message.body();
+        bodyFrom = 0;
+        bodyTo = body.length;
+        int header = head.length > 0 && EncodedValueReader.section(head, 0) == SectionCode.HEADER ? EncodedValueReader.end(head, 1) : -1;
+        int priorityAt = header < 0 ? -1 : EncodedValueReader.field(head, header, SectionCode.PRIORITY);
+        header(delivery, priorityAt < 0 ? -1 : message.priority(), nowMillis);
+        headFrom = header < 0 ? 0 : EncodedValueReader.end(head, header);
+        if (!message.deaths().isEmpty()) {
+            addDeaths(message);
+        }
+    }
+
+    /** @param priority -1 to omit the field */
+    private void header(Delivery delivery, int priority, long nowMillis) {
+        long ttl = remainingTtlMillis(delivery, nowMillis);
+        int count = delivery.deliveryCount();
+        int fields = count > 0 ? 5 : 4;
+        prefix.section(SectionCode.HEADER).octet(TypeCode.LIST_8).octet(0).octet(fields);
+        int start = prefix.length();
+        prefix.bool(delivery.message().durable());
+        if (priority < 0) {
+            prefix.nullValue();
+        } else {
+            prefix.ubyte(priority);
+        }
+        if (ttl < 0) {
+            prefix.nullValue();
+        } else {
+            // Use a fixed width so that the encoded length does not depend on the current time.
+            prefix.octet(TypeCode.UINT).fourOctets((int) ttl);
+        }
+        prefix.bool(!delivery.acquiredBefore() && count == 0);
+        if (count > 0) {
+            prefix.uint(count);
+        }
+        prefix.bytes()[start - 2] = (byte) (prefix.length() - start + 1);
+    }
+
+    /** Returns -1 if the message has no time to live or the remainder does not fit a uint. */
+    private static long remainingTtlMillis(Delivery delivery, long nowMillis) {
+        if (delivery.message().ttlMillis() == Message.NO_TTL || delivery.expiresAtMillis() == Delivery.NEVER) {
+            return -1;
+        }
+        long left = Math.max(0, delivery.expiresAtMillis() - nowMillis);
+        return left > MAX_TTL ? -1 : left;
+    }
+
+    // ---- dead-lettered messages
+
+    private void addDeaths(Message message) {
+        int at = headFrom;
+        int annotations = -1;
+        if (at < headTo && EncodedValueReader.section(head, at) == SectionCode.MESSAGE_ANNOTATIONS) {
+            annotations = EncodedValueReader.end(head, at + 1);
+            at = EncodedValueReader.end(head, annotations);
+        }
+        prefix.section(SectionCode.MESSAGE_ANNOTATIONS);
+        int map = prefix.open(TypeCode.MAP_32);
+        int kept = annotations < 0 ? 0 : keepAnnotations(annotations);
+        prefix.close(map, kept + DeadLetterAnnotations.write(prefix, message.deaths()));
+        headFrom = at;
+        if (at < headTo && EncodedValueReader.section(head, at) == SectionCode.PROPERTIES) {
+            int properties = EncodedValueReader.end(head, at + 1);
+            if (EncodedValueReader.field(head, properties, SectionCode.ABSOLUTE_EXPIRY_TIME) >= 0) {
+                withoutExpiry(properties);
+                headFrom = EncodedValueReader.end(head, properties);
+            }
+        }
+    }
+
+    private int keepAnnotations(int map) {
+        int kept = 0;
+        int at = EncodedValueReader.firstItem(head, map);
+        for (int left = EncodedValueReader.items(head, map); left > 0; left -= 2) {
+            int end = EncodedValueReader.end(head, EncodedValueReader.end(head, at));
+            if (!DeadLetterAnnotations.isHistoryKey(head, at)) {
+                prefix.copy(head, at, end);
+                kept += 2;
+            }
+            at = end;
+        }
+        return kept;
+    }
+
+    private void withoutExpiry(int properties) {
+        prefix.section(SectionCode.PROPERTIES);
+        int list = prefix.open(TypeCode.LIST_32);
+        int items = EncodedValueReader.items(head, properties);
+        int at = EncodedValueReader.firstItem(head, properties);
+        for (int i = 0; i < items; i++) {
+            int end = EncodedValueReader.end(head, at);
+            if (i == SectionCode.ABSOLUTE_EXPIRY_TIME) {
+                prefix.nullValue();
+            } else {
+                prefix.copy(head, at, end);
+            }
+            at = end;
+        }
+        prefix.close(list, items);
+    }
+
+    // ---- output
+
+    @Override
+    public long length() {
+        return (long) prefix.length() + (headTo - headFrom) + (bodyTo - bodyFrom);
+    }
+
+    @Override
+    public void copy(long position, ByteBuffer target) {
+        long at = position;
+        at += copy(at, prefix.bytes(), 0, prefix.length(), target);
+        at += copy(at - prefix.length(), head, headFrom, headTo, target);
+        copy(at - prefix.length() - (headTo - headFrom), body, bodyFrom, bodyTo, target);
+    }
+
+    private static int copy(long position, byte[] part, int from, int to, ByteBuffer target) {
+        if (position < 0 || position >= to - from) {
+            return 0;
+        }
+        int start = from + (int) position;
+        int length = Math.min(to - start, target.remaining());
+        target.put(part, start, length);
+        return length;
+    }
+
+    /** Writes the given range, which must lie within the encoded message. */
+    public void write(long position, int length, ByteBuf out) {
+        long at = position;
+        int left = length;
+        int written = write(at, prefix.bytes(), 0, prefix.length(), left, out);
+        at += written;
+        left -= written;
+        written = write(at - prefix.length(), head, headFrom, headTo, left, out);
+        at += written;
+        left -= written;
+        left -= write(at - prefix.length() - (headTo - headFrom), body, bodyFrom, bodyTo, left, out);
+        if (left != 0) {
+            throw new IndexOutOfBoundsException("cannot write " + length + " message bytes from offset " + position);
+        }
+    }
+
+    private static int write(long position, byte[] part, int from, int to, int max, ByteBuf out) {
+        if (position < 0 || position >= to - from) {
+            return 0;
+        }
+        int start = from + (int) position;
+        int length = Math.min(to - start, max);
+        out.writeBytes(part, start, length);
+        return length;
+    }
+}

@@ -1,0 +1,443 @@
+package io.sluicemq.protocol.amqp10.message;
+
+import io.sluicemq.api.Message;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.List;
+
+/**
+ * Validates an incoming message and locates its sections (part 3 §3.2) without allocating. The instance is reused:
+ * results are valid until the next {@link #read} or until the input array changes. Not thread-safe.
+ *
+ * <p>Validation covers section order and count, value encoding at every depth, and the field types of the header and
+ * properties. A message without a body is accepted and forwarded unchanged.
+ */
+public final class Amqp10MessageParser {
+
+    /** Returned by the time accessors when the field is absent. */
+    public static final long NONE = -1;
+
+    /** The priority of a message that specifies none (§3.2.1). */
+    public static final int DEFAULT_PRIORITY = 4;
+
+    static final byte[] DELIVERY_TIME = ascii("x-opt-delivery-time");
+    static final byte[] DELIVERY_DELAY = ascii("x-opt-delivery-delay");
+    /** RabbitMQ's annotation for additional routing keys. */
+    static final byte[] CC = ascii("x-cc");
+
+    /** The JMS annotation for the destination type of {@code to}. */
+    static final byte[] JMS_DESTINATION = ascii("x-opt-jms-dest");
+
+    private static final byte[] NO_BYTES = {};
+
+    private final EncodedValueValidator validator = new EncodedValueValidator();
+    private final int[] properties = new int[SectionCode.PROPERTIES_FIELDS];
+    private byte[] bytes = NO_BYTES;
+    private int from;
+    private int to;
+    private int deliveryAnnotationsFrom;
+    private int deliveryAnnotationsTo;
+    private int bodyFrom;
+    private boolean hasBody;
+    /** The body, if it is already in a separate array; otherwise null. */
+    private byte[] ownBody;
+    private boolean durable;
+    private int priority;
+    private long ttlMillis;
+    private long deliveryCount;
+    private int deliveryTimeAt;
+    private int deliveryDelayAt;
+    private int ccAt;
+    private int destinationAt;
+
+    static byte[] ascii(String text) {
+        return text.getBytes(StandardCharsets.US_ASCII);
+    }
+
+    /**
+     * Parses the message in the given range.
+     *
+     * @throws MalformedMessageException if it is malformed; the accessors are then undefined
+     */
+    public Amqp10MessageParser read(byte[] message, int offset, int length) throws MalformedMessageException {
+        begin(message, offset, offset + length);
+        scan(0);
+        return this;
+    }
+
+    /** Parses a message whose body and footer are in a separate array, and takes ownership of that array. */
+    Amqp10MessageParser read(byte[] head, int headLength, byte[] body, int bodyLength) throws MalformedMessageException {
+        begin(body, 0, bodyLength);
+        scan(SectionCode.APPLICATION_PROPERTIES);
+        boolean withBody = hasBody;
+        begin(head, 0, headLength);
+        scan(0);
+        hasBody |= withBody;
+        if (bodyLength > 0) {
+            ownBody = body.length == bodyLength ? body : Arrays.copyOf(body, bodyLength);
+        }
+        return this;
+    }
+
+    /** Drops the references to the input, which may be large. */
+    public void clear() {
+        begin(NO_BYTES, 0, 0);
+    }
+
+    private void begin(byte[] message, int start, int end) {
+        bytes = message;
+        from = start;
+        to = end;
+        deliveryAnnotationsFrom = from;
+        deliveryAnnotationsTo = from;
+        bodyFrom = to;
+        hasBody = false;
+        ownBody = null;
+        durable = false;
+        priority = DEFAULT_PRIORITY;
+        ttlMillis = NONE;
+        deliveryCount = 0;
+        deliveryTimeAt = -1;
+        deliveryDelayAt = -1;
+        ccAt = -1;
+        destinationAt = -1;
+        Arrays.fill(properties, -1);
+        validator.begin(bytes, to);
+    }
+
+    /** @param before the code of the preceding section, or 0 */
+    private void scan(int before) throws MalformedMessageException {
+        int at = from;
+        int last = before;
+        while (at < to) {
+            int section = validator.section(at);
+            checkOrder(last, section);
+            if (section >= SectionCode.DATA && bodyFrom == to) {
+                bodyFrom = at;
+                hasBody = SectionCode.isBody(section);
+            }
+            int end = sectionEnd(section, validator.sectionValue(at));
+            if (section == SectionCode.DELIVERY_ANNOTATIONS) {
+                deliveryAnnotationsFrom = at;
+                deliveryAnnotationsTo = end;
+            }
+            at = end;
+            last = section;
+        }
+    }
+
+    /** §3.2: sections are ordered, only data and amqp-sequence may repeat, and body types cannot be mixed. */
+    private static void checkOrder(int last, int section) throws MalformedMessageException {
+        boolean repeated = section == last && (section == SectionCode.DATA || section == SectionCode.AMQP_SEQUENCE);
+        if (section <= last && !repeated) {
+            throw new MalformedMessageException("message section " + SectionCode.name(section) + " must not follow " + SectionCode.name(last));
+        }
+        if (!repeated && SectionCode.isBody(section) && SectionCode.isBody(last)) {
+            throw new MalformedMessageException("message body has both " + SectionCode.name(last) + " and " + SectionCode.name(section));
+        }
+    }
+
+    private int sectionEnd(int section, int value) throws MalformedMessageException {
+        return switch (section) {
+            case SectionCode.HEADER -> header(value);
+            case SectionCode.PROPERTIES -> properties(value);
+            case SectionCode.DELIVERY_ANNOTATIONS, SectionCode.MESSAGE_ANNOTATIONS, SectionCode.FOOTER ->
+                annotations(section, value);
+            case SectionCode.APPLICATION_PROPERTIES -> applicationProperties(value);
+            case SectionCode.DATA -> validator.binaryEnd(value);
+            case SectionCode.AMQP_SEQUENCE -> validator.listEnd(value);
+            case SectionCode.AMQP_VALUE -> validator.end(value);
+            default -> throw new IllegalArgumentException("unknown message section code");
+        };
+    }
+
+    private int header(int list) throws MalformedMessageException {
+        int end = validator.outerEnd(list, false);
+        int items = EncodedValueReader.items(bytes, list);
+        if (items > SectionCode.HEADER_FIELDS) {
+            throw new MalformedMessageException("message header has too many fields: " + items);
+        }
+        int at = EncodedValueReader.firstItem(bytes, list);
+        for (int i = 0; i < items; i++) {
+            int next = validator.itemEnd(at, end);
+            int code = EncodedValueReader.code(bytes, at);
+            if (code != TypeCode.NULL) {
+                headerField(i, code, at);
+            }
+            at = next;
+        }
+        validator.checkFilled(at, end);
+        return end;
+    }
+
+    private void headerField(int field, int code, int at) throws MalformedMessageException {
+        boolean valid = switch (field) {
+            case SectionCode.DURABLE, SectionCode.FIRST_ACQUIRER -> TypeCode.isBoolean(code);
+            case SectionCode.PRIORITY -> code == TypeCode.UBYTE;
+            default -> TypeCode.isUint(code);
+        };
+        if (!valid) {
+            throw wrongType("header", field);
+        }
+        switch (field) {
+            case SectionCode.DURABLE -> durable = EncodedValueReader.bool(bytes, at);
+            case SectionCode.PRIORITY -> priority = (int) EncodedValueReader.integer(bytes, at);
+            case SectionCode.TTL -> ttlMillis = EncodedValueReader.integer(bytes, at);
+            case SectionCode.DELIVERY_COUNT -> deliveryCount = EncodedValueReader.integer(bytes, at);
+            default -> { /* the broker sets first-acquirer itself */ }
+        }
+    }
+
+    private static MalformedMessageException wrongType(String section, int field) {
+        return new MalformedMessageException("field " + (field + 1) + " of the message " + section + " has the wrong type");
+    }
+
+    private int properties(int list) throws MalformedMessageException {
+        int end = validator.outerEnd(list, false);
+        int items = EncodedValueReader.items(bytes, list);
+        if (items > SectionCode.PROPERTIES_FIELDS) {
+            throw new MalformedMessageException("message properties have too many fields: " + items);
+        }
+        int at = EncodedValueReader.firstItem(bytes, list);
+        for (int i = 0; i < items; i++) {
+            int next = validator.itemEnd(at, end);
+            int code = EncodedValueReader.code(bytes, at);
+            if (code != TypeCode.NULL) {
+                if (!fitsProperty(i, code)) {
+                    throw wrongType("properties", i);
+                }
+                properties[i] = at;
+            }
+            at = next;
+        }
+        validator.checkFilled(at, end);
+        return end;
+    }
+
+    private static boolean fitsProperty(int field, int code) {
+        return switch (field) {
+            case SectionCode.MESSAGE_ID, SectionCode.CORRELATION_ID ->
+                TypeCode.isString(code) || TypeCode.isUlong(code) || code == TypeCode.UUID || TypeCode.isBinary(code);
+            case SectionCode.USER_ID -> TypeCode.isBinary(code);
+            case SectionCode.CONTENT_TYPE, SectionCode.CONTENT_ENCODING -> TypeCode.isSymbol(code);
+            case SectionCode.ABSOLUTE_EXPIRY_TIME, SectionCode.CREATION_TIME -> code == TypeCode.TIMESTAMP;
+            case SectionCode.GROUP_SEQUENCE -> TypeCode.isUint(code);
+            default -> TypeCode.isString(code);
+        };
+    }
+
+    /** Annotation and footer keys must be symbols or reserved ulongs (§3.2.10). */
+    private int annotations(int section, int map) throws MalformedMessageException {
+        int end = validator.outerEnd(map, true);
+        int at = EncodedValueReader.firstItem(bytes, map);
+        for (int left = EncodedValueReader.items(bytes, map); left > 0; left -= 2) {
+            int value = validator.itemEnd(at, end);
+            int code = EncodedValueReader.code(bytes, at);
+            if (!TypeCode.isSymbol(code) && !TypeCode.isUlong(code)) {
+                throw new MalformedMessageException("key in " + SectionCode.name(section) + " is not a symbol");
+            }
+            int next = validator.itemEnd(value, end);
+            if (section == SectionCode.MESSAGE_ANNOTATIONS && TypeCode.isSymbol(code) && !EncodedValueReader.isNull(bytes, value)) {
+                annotation(at, value);
+            }
+            at = next;
+        }
+        validator.checkFilled(at, end);
+        return end;
+    }
+
+    private void annotation(int key, int value) throws MalformedMessageException {
+        if (EncodedValueReader.isText(bytes, key, DELIVERY_TIME)) {
+            deliveryTimeAt = integerAt(value, "x-opt-delivery-time");
+        } else if (EncodedValueReader.isText(bytes, key, DELIVERY_DELAY)) {
+            deliveryDelayAt = integerAt(value, "x-opt-delivery-delay");
+        } else if (EncodedValueReader.isText(bytes, key, JMS_DESTINATION)) {
+            destinationAt = value;
+        } else if (EncodedValueReader.isText(bytes, key, CC)) {
+            if (!StringListReader.isStringList(bytes, value)) {
+                throw new MalformedMessageException("the annotation x-cc is not a list of strings");
+            }
+            ccAt = value;
+        }
+    }
+
+    private int integerAt(int value, String annotation) throws MalformedMessageException {
+        if (!EncodedValueReader.isInteger(bytes, value)) {
+            throw new MalformedMessageException("the annotation " + annotation + " is not a number of milliseconds");
+        }
+        return value;
+    }
+
+    private int applicationProperties(int map) throws MalformedMessageException {
+        int end = validator.outerEnd(map, true);
+        int at = EncodedValueReader.firstItem(bytes, map);
+        for (int left = EncodedValueReader.items(bytes, map); left > 0; left -= 2) {
+            int value = validator.itemEnd(at, end);
+            if (!TypeCode.isString(EncodedValueReader.code(bytes, at))) {
+                throw new MalformedMessageException("key in application-properties is not a string");
+            }
+            at = validator.itemEnd(value, end);
+        }
+        validator.checkFilled(at, end);
+        return end;
+    }
+
+    // ---- fields
+
+    /** Returns the durable flag, which defaults to false. */
+    public boolean durable() {
+        return durable;
+    }
+
+    /** Returns the priority, from 0 to 255, or {@link #DEFAULT_PRIORITY} if absent. */
+    public int priority() {
+        return priority;
+    }
+
+    /** Returns the time to live, at most 2^32 - 1, or {@link #NONE}. */
+    public long ttlMillis() {
+        return ttlMillis;
+    }
+
+    /** Returns the number of earlier failed deliveries reported by the sender. */
+    public long deliveryCount() {
+        return deliveryCount;
+    }
+
+    /** Returns the scheduled delivery time in epoch milliseconds, or {@link #NONE}. */
+    public long deliveryTimeMillis() {
+        return deliveryTimeAt < 0 ? NONE : Math.max(0, EncodedValueReader.integer(bytes, deliveryTimeAt));
+    }
+
+    /** Returns the delivery delay, or {@link #NONE}. */
+    public long deliveryDelayMillis() {
+        return deliveryDelayAt < 0 ? NONE : Math.max(0, EncodedValueReader.integer(bytes, deliveryDelayAt));
+    }
+
+    /** Returns the expiry time in epoch milliseconds, or {@link #NONE}. */
+    public long absoluteExpiryMillis() {
+        int at = properties[SectionCode.ABSOLUTE_EXPIRY_TIME];
+        return at < 0 ? NONE : Math.max(0, EncodedValueReader.integer(bytes, at));
+    }
+
+    /** Returns the destination address, or null. */
+    public String to() {
+        return text(SectionCode.TO);
+    }
+
+    /** Returns the subject, or null. On a link to an exchange it is the routing key. */
+    public String subject() {
+        return text(SectionCode.SUBJECT);
+    }
+
+    /** Returns the reply address, or null. */
+    public String replyTo() {
+        return text(SectionCode.REPLY_TO);
+    }
+
+    /** Returns the message group, or null. */
+    public String groupId() {
+        return text(SectionCode.GROUP_ID);
+    }
+
+    /** Returns the unverified user-id, or null. */
+    public byte[] userId() {
+        int at = properties[SectionCode.USER_ID];
+        return at < 0 ? null : EncodedValueReader.octets(bytes, at);
+    }
+
+    private String text(int field) {
+        int at = properties[field];
+        return at < 0 ? null : EncodedValueReader.text(bytes, at);
+    }
+
+    /** Returns the additional routing keys from {@code x-cc}. */
+    public List<String> extraKeys() {
+        return ccAt < 0 ? List.of() : StringListReader.read(bytes, ccAt);
+    }
+
+    /** Returns the destination type from {@code x-opt-jms-dest}, or null. */
+    public Byte jmsDestination() {
+        if (destinationAt < 0 || !EncodedValueReader.isInteger(bytes, destinationAt)) {
+            return null;
+        }
+        return (byte) EncodedValueReader.integer(bytes, destinationAt);
+    }
+
+    public int sizeBytes() {
+        return to - from + (ownBody == null ? 0 : ownBody.length);
+    }
+
+    /** Returns a copy that stays valid after the input array is reused. */
+    public Amqp10MessageParser copy() throws MalformedMessageException {
+        byte[] own = Arrays.copyOfRange(bytes, from, to);
+        return ownBody == null
+                ? new Amqp10MessageParser().read(own, 0, own.length)
+                : new Amqp10MessageParser().read(own, own.length, ownBody, ownBody.length);
+    }
+
+    /** Returns whether the message has only a body and an optional footer. */
+    boolean bodyOnly() {
+        return bodyFrom == from && hasBody();
+    }
+
+    public boolean hasBody() {
+        return hasBody;
+    }
+
+    // ---- conversion
+
+    /**
+     * Creates the broker message. All sections are preserved except delivery-annotations, which apply to one hop
+     * (§3.2.2). The message expires at the earlier of its ttl and absolute-expiry-time.
+     *
+     * @param publisher the publishing broker session
+     * @param nowMillis the current time in epoch milliseconds
+     */
+    public Message toMessage(String exchange, String routingKey, Object publisher, long nowMillis) {
+        byte[] body = ownBody == null ? Arrays.copyOfRange(bytes, bodyFrom, to) : ownBody;
+        Message message = new Message(
+                Amqp10MessageFormat.INSTANCE,
+                exchange,
+                routingKey,
+                extraKeys(),
+                header(),
+                body,
+                durable,
+                priority,
+                timeToLive(nowMillis),
+                publisher);
+        if (deliveryTimeAt >= 0) {
+            message.notBefore(deliveryTimeMillis());
+        } else if (deliveryDelayAt >= 0 && deliveryDelayMillis() > 0) {
+            message.notBefore(saturatedAdd(nowMillis, deliveryDelayMillis()));
+        }
+        if (properties[SectionCode.GROUP_ID] >= 0) {
+            message.group(groupId());
+        }
+        return message;
+    }
+
+    private byte[] header() {
+        int first = deliveryAnnotationsFrom - from;
+        int second = bodyFrom - deliveryAnnotationsTo;
+        byte[] header = new byte[first + second];
+        System.arraycopy(bytes, from, header, 0, first);
+        System.arraycopy(bytes, deliveryAnnotationsTo, header, first, second);
+        return header;
+    }
+
+    private long timeToLive(long nowMillis) {
+        int at = properties[SectionCode.ABSOLUTE_EXPIRY_TIME];
+        if (at < 0) {
+            return ttlMillis == NONE ? Message.NO_TTL : ttlMillis;
+        }
+        long left = Math.max(0, absoluteExpiryMillis() - nowMillis);
+        return ttlMillis == NONE ? left : Math.min(left, ttlMillis);
+    }
+
+    private static long saturatedAdd(long nowMillis, long delayMillis) {
+        long time = nowMillis + delayMillis;
+        return time < 0 ? Long.MAX_VALUE : time;
+    }
+}

@@ -1,0 +1,152 @@
+package io.sluicemq.protocol.amqp10.message;
+
+import io.sluicemq.api.Message;
+import java.nio.charset.StandardCharsets;
+import java.util.HexFormat;
+import java.util.UUID;
+
+/**
+ * Resolves selector identifiers to application-properties and JMS header fields (Jakarta Messaging §3.8.1.1), following
+ * the AMQP JMS mapping. Reads in place and allocates only the result.
+ */
+final class Amqp10SelectorFields {
+
+    private Amqp10SelectorFields() {}
+
+    static Object get(Message message, String identifier) {
+        return identifier.startsWith("JMS") ? ofJms(message, identifier) : property(message.header(), identifier);
+    }
+
+    private static Object ofJms(Message message, String identifier) {
+        byte[] header = message.header();
+        return switch (identifier) {
+            case "JMSMessageID" -> id(header, SectionCode.MESSAGE_ID, true);
+            case "JMSCorrelationID" -> id(header, SectionCode.CORRELATION_ID, false);
+            case "JMSType" -> text(header, SectionCode.SUBJECT);
+            case "JMSPriority" -> message.priority();
+            case "JMSDeliveryMode" -> message.durable() ? "PERSISTENT" : "NON_PERSISTENT";
+            case "JMSTimestamp" -> integer(header, SectionCode.CREATION_TIME);
+            case "JMSExpiration" -> integer(header, SectionCode.ABSOLUTE_EXPIRY_TIME);
+            case "JMSXGroupID" -> text(header, SectionCode.GROUP_ID);
+            case "JMSXGroupSeq" -> groupSequence(header);
+            case "JMSXUserID" -> userId(header);
+            default -> property(header, identifier);
+        };
+    }
+
+    private static int field(byte[] header, int field) {
+        int list = EncodedValueReader.findSection(header, SectionCode.PROPERTIES);
+        return list < 0 ? -1 : EncodedValueReader.field(header, list, field);
+    }
+
+    private static String text(byte[] header, int field) {
+        int at = field(header, field);
+        return at < 0 ? null : EncodedValueReader.text(header, at);
+    }
+
+    private static Long integer(byte[] header, int field) {
+        int at = field(header, field);
+        return at < 0 ? null : EncodedValueReader.integer(header, at);
+    }
+
+    /** Values of 2^31 and above wrap to negative, as in Qpid JMS. */
+    private static Integer groupSequence(byte[] header) {
+        int at = field(header, SectionCode.GROUP_SEQUENCE);
+        return at < 0 ? null : (int) EncodedValueReader.integer(header, at);
+    }
+
+    private static String userId(byte[] header) {
+        int at = field(header, SectionCode.USER_ID);
+        return at < 0 ? null : new String(EncodedValueReader.octets(header, at), StandardCharsets.UTF_8);
+    }
+
+    /**
+     * Formats an ID as Qpid JMS does (JMS mapping §3.2.1.1). Non-string IDs get a type prefix, as do message IDs that
+     * do not start with {@code ID:}.
+     */
+    private static String id(byte[] header, int field, boolean ofMessage) {
+        int at = field(header, field);
+        if (at < 0) {
+            return null;
+        }
+        int code = EncodedValueReader.code(header, at);
+        if (TypeCode.isUlong(code)) {
+            return "ID:AMQP_ULONG:" + Long.toUnsignedString(EncodedValueReader.integer(header, at));
+        }
+        if (code == TypeCode.UUID) {
+            return "ID:AMQP_UUID:"
+                    + new UUID(EncodedValueReader.longAt(header, at + 1), EncodedValueReader.longAt(header, at + 1 + Long.BYTES));
+        }
+        if (TypeCode.isBinary(code)) {
+            return "ID:AMQP_BINARY:"
+                    + HexFormat.of()
+                            .withUpperCase()
+                            .formatHex(header, EncodedValueReader.content(header, at), EncodedValueReader.end(header, at));
+        }
+        String text = EncodedValueReader.text(header, at);
+        return ofMessage && !text.startsWith("ID:") ? "ID:AMQP_NO_PREFIX:" + text : text;
+    }
+
+    // ---- application-properties
+
+    private static Object property(byte[] header, String name) {
+        int map = EncodedValueReader.findSection(header, SectionCode.APPLICATION_PROPERTIES);
+        if (map < 0) {
+            return null;
+        }
+        byte[] octets = null;
+        int at = EncodedValueReader.firstItem(header, map);
+        for (int left = EncodedValueReader.items(header, map); left > 0; left -= 2) {
+            int from = EncodedValueReader.content(header, at);
+            int value = EncodedValueReader.end(header, at);
+            boolean named = EncodedValueReader.isAscii(header, from, value, name);
+            if (!named && value - from > name.length() && !ascii(name)) {
+                octets = octets == null ? name.getBytes(StandardCharsets.UTF_8) : octets;
+                named = EncodedValueReader.isText(header, at, octets);
+            }
+            if (named) {
+                return comparable(header, value);
+            }
+            at = EncodedValueReader.end(header, value);
+        }
+        return null;
+    }
+
+    private static boolean ascii(String text) {
+        for (int i = 0; i < text.length(); i++) {
+            if (text.charAt(i) > 0x7F) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /** Converts a value to a selector type: unsigned integers are widened and symbols become strings. */
+    private static Object comparable(byte[] bytes, int at) {
+        int code = EncodedValueReader.code(bytes, at);
+        return switch (code) {
+            case TypeCode.BYTE -> bytes[at + 1];
+            case TypeCode.UBYTE, TypeCode.SHORT -> (short) EncodedValueReader.integer(bytes, at);
+            case TypeCode.USHORT, TypeCode.INT, TypeCode.SMALL_INT -> (int) EncodedValueReader.integer(bytes, at);
+            case TypeCode.ULONG -> unsignedLong(EncodedValueReader.integer(bytes, at));
+            case TypeCode.UINT_0,
+                    TypeCode.SMALL_UINT,
+                    TypeCode.UINT,
+                    TypeCode.LONG,
+                    TypeCode.SMALL_LONG,
+                    TypeCode.ULONG_0,
+                    TypeCode.SMALL_ULONG,
+                    TypeCode.TIMESTAMP ->
+                EncodedValueReader.integer(bytes, at);
+            case TypeCode.SYMBOL_8, TypeCode.SYMBOL_32 -> EncodedValueReader.text(bytes, at);
+            default -> Amqp10ValueDecoder.decode(bytes, at);
+        };
+    }
+
+    private static Object unsignedLong(long bits) {
+        if (bits >= 0) {
+            return bits;
+        }
+        return (bits >>> 1) * 2.0;
+    }
+}

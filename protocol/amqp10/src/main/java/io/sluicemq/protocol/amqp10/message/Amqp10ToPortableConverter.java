@@ -1,0 +1,179 @@
+package io.sluicemq.protocol.amqp10.message;
+
+import io.sluicemq.api.Message;
+import io.sluicemq.api.PortableMessage;
+import io.sluicemq.api.PortableMessage.Body;
+import io.sluicemq.api.PortableMessage.Property;
+import io.sluicemq.api.value.Array;
+import io.sluicemq.api.value.Symbol;
+import io.sluicemq.api.value.UnsignedInteger;
+import java.io.ByteArrayOutputStream;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/** Converts an AMQP 1.0 message to the protocol-neutral form. See docs/conversion.md for the mapping. */
+final class Amqp10ToPortableConverter {
+
+    private static final int JMS_MAP = 2;
+    private static final int JMS_STREAM = 4;
+    private static final String TEXT = "text/plain";
+    private static final Property[] PROPERTIES = Property.values();
+
+    private final Message message;
+    private final byte[] header;
+    private final Map<Property, Object> properties = new EnumMap<>(Property.class);
+    private Map<String, Object> annotations = Map.of();
+    private Map<String, Object> headers = Map.of();
+    private Integer priority;
+
+    private Amqp10ToPortableConverter(Message message) {
+        this.message = message;
+        this.header = message.header();
+    }
+
+    static PortableMessage convert(Message message) {
+        return new Amqp10ToPortableConverter(message).read();
+    }
+
+    private PortableMessage read() {
+        int at = 0;
+        while (at < header.length) {
+            int section = EncodedValueReader.section(header, at);
+            int value = EncodedValueReader.end(header, at + 1);
+            switch (section) {
+                case SectionCode.HEADER -> {
+                    boolean present = EncodedValueReader.field(header, value, SectionCode.PRIORITY) >= 0;
+                    priority = present ? message.priority() : null;
+                }
+                case SectionCode.MESSAGE_ANNOTATIONS -> annotations = Amqp10ValueDecoder.decodeMap(header, value);
+                case SectionCode.PROPERTIES -> readProperties(value);
+                case SectionCode.APPLICATION_PROPERTIES -> headers = Amqp10ValueDecoder.decodeMap(header, value);
+                default -> { /* body sections are stored separately */ }
+            }
+            at = EncodedValueReader.end(header, value);
+        }
+        Body body = readBody();
+        filterAnnotations();
+        return new PortableMessage(
+                priority,
+                properties,
+                annotations,
+                headers,
+                message.deaths().isEmpty() ? Amqp10MessageFormat.INSTANCE.senderSuppliedDeaths(message) : message.deaths(),
+                body);
+    }
+
+    private void readProperties(int list) {
+        int items = EncodedValueReader.items(header, list);
+        int at = EncodedValueReader.firstItem(header, list);
+        for (int i = 0; i < items; i++) {
+            Object value = Amqp10ValueDecoder.decode(header, at);
+            if (value instanceof Symbol symbol) {
+                value = symbol.name();
+            }
+            if (value != null) {
+                properties.put(PROPERTIES[i], value);
+            }
+            at = EncodedValueReader.end(header, at);
+        }
+    }
+
+    /** Drops dead-letter and stale routing annotations, and moves list and map headers back to the headers. */
+    private void filterAnnotations() {
+        if (annotations.isEmpty()) {
+            return;
+        }
+        Map<String, Object> kept = new LinkedHashMap<>();
+        Map<String, Object> withLists = new LinkedHashMap<>(headers);
+        annotations.forEach((name, value) -> {
+            if (name.startsWith(PortableToAmqp10Converter.HEADER_PREFIX)) {
+                withLists.putIfAbsent(name.substring(PortableToAmqp10Converter.HEADER_PREFIX.length()), value);
+            } else if (name.equals(PortableMessage.CC)) {
+                kept.put(name, value instanceof Array array ? array.elements() : value);
+            } else if (!DeadLetterAnnotations.isHistoryKey(name) && !name.equals("x-exchange") && !name.equals("x-routing-key")) {
+                kept.put(name, value);
+            }
+        });
+        annotations = kept;
+        headers = withLists;
+    }
+
+    // ---- the body
+
+    private Body readBody() {
+        byte[] body = message.body();
+        int first = body.length == 0 ? SectionCode.FOOTER : EncodedValueReader.section(body, 0);
+        return switch (first) {
+            case SectionCode.DATA -> readData(body);
+            case SectionCode.AMQP_VALUE -> readValue(body, EncodedValueReader.end(body, 1));
+            case SectionCode.AMQP_SEQUENCE -> isJms(JMS_STREAM) ? readSequences(body) : asSent();
+            default -> new Body.Empty();
+        };
+    }
+
+    private Body.Encoded asSent() {
+        return new Body.Encoded(new Body.Data(message.body()));
+    }
+
+    /** References a single data section in place and concatenates multiple sections. */
+    private static Body readData(byte[] body) {
+        int value = EncodedValueReader.end(body, 1);
+        int end = EncodedValueReader.end(body, value);
+        int from = EncodedValueReader.content(body, value);
+        if (end == body.length || EncodedValueReader.section(body, end) != SectionCode.DATA) {
+            return new Body.Data(body, from, end - from);
+        }
+        ByteArrayOutputStream all = new ByteArrayOutputStream(body.length);
+        int at = 0;
+        while (at < body.length && EncodedValueReader.section(body, at) == SectionCode.DATA) {
+            value = EncodedValueReader.end(body, at + 1);
+            at = EncodedValueReader.end(body, value);
+            from = EncodedValueReader.content(body, value);
+            all.write(body, from, at - from);
+        }
+        return new Body.Data(all.toByteArray());
+    }
+
+    private Body readValue(byte[] body, int value) {
+        int code = EncodedValueReader.code(body, value);
+        if (code == TypeCode.NULL) {
+            return new Body.Empty();
+        }
+        if (TypeCode.isString(code) || TypeCode.isBinary(code)) {
+            if (TypeCode.isString(code)) {
+                properties.putIfAbsent(Property.CONTENT_TYPE, TEXT);
+            }
+            int from = EncodedValueReader.content(body, value);
+            return new Body.Data(body, from, EncodedValueReader.end(body, value) - from);
+        }
+        if (TypeCode.isMap(code) && isJms(JMS_MAP)) {
+            return new Body.Fields((Map<?, ?>) Amqp10ValueDecoder.decode(body, value), asSent());
+        }
+        if (TypeCode.isList(code) && isJms(JMS_STREAM)) {
+            return new Body.Elements((List<?>) Amqp10ValueDecoder.decode(body, value), asSent());
+        }
+        return asSent();
+    }
+
+    private Body readSequences(byte[] body) {
+        List<Object> elements = new ArrayList<>();
+        int at = 0;
+        while (at < body.length && EncodedValueReader.section(body, at) == SectionCode.AMQP_SEQUENCE) {
+            int value = EncodedValueReader.end(body, at + 1);
+            elements.addAll((List<?>) Amqp10ValueDecoder.decode(body, value));
+            at = EncodedValueReader.end(body, value);
+        }
+        return new Body.Elements(elements, asSent());
+    }
+
+    private boolean isJms(int type) {
+        return switch (annotations.get(PortableMessage.JMS_TYPE)) {
+            case Byte number -> number == type;
+            case UnsignedInteger.OfByte number -> number.value() == type;
+            case null, default -> false;
+        };
+    }
+}

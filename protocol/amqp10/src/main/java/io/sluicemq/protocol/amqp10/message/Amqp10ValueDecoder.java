@@ -1,0 +1,148 @@
+package io.sluicemq.protocol.amqp10.message;
+
+import io.sluicemq.api.value.Array;
+import io.sluicemq.api.value.Binary;
+import io.sluicemq.api.value.CodePoint;
+import io.sluicemq.api.value.Described;
+import io.sluicemq.api.value.Symbol;
+import io.sluicemq.api.value.UnsignedInteger;
+import io.sluicemq.api.value.UnsignedLong;
+import java.nio.charset.StandardCharsets;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+
+/** Decodes validated AMQP values (part 1) into {@link io.sluicemq.api.PortableMessage} value types. */
+final class Amqp10ValueDecoder {
+
+    private Amqp10ValueDecoder() {}
+
+    static Object decode(byte[] bytes, int at) {
+        int code = EncodedValueReader.code(bytes, at);
+        if (code == TypeCode.DESCRIBED) {
+            int value = EncodedValueReader.end(bytes, at + 1);
+            return new Described(decode(bytes, at + 1), decode(bytes, value));
+        }
+        return of(bytes, at + 1, code);
+    }
+
+    /** Decodes a value whose data, excluding the constructor, starts at {@code at}. */
+    private static Object of(byte[] bytes, int at, int code) {
+        return switch (code) {
+            case TypeCode.NULL -> null;
+            case TypeCode.TRUE -> true;
+            case TypeCode.FALSE -> false;
+            case TypeCode.BOOLEAN -> bytes[at] != 0;
+            case TypeCode.UBYTE -> new UnsignedInteger.OfByte(bytes[at] & 0xFF);
+            case TypeCode.BYTE -> bytes[at];
+            case TypeCode.USHORT -> new UnsignedInteger.OfShort(EncodedValueReader.shortAt(bytes, at));
+            case TypeCode.SHORT -> (short) EncodedValueReader.shortAt(bytes, at);
+            case TypeCode.UINT_0 -> new UnsignedInteger.OfInt(0);
+            case TypeCode.SMALL_UINT -> new UnsignedInteger.OfInt(bytes[at] & 0xFF);
+            case TypeCode.UINT -> new UnsignedInteger.OfInt(Integer.toUnsignedLong(EncodedValueReader.intAt(bytes, at)));
+            case TypeCode.SMALL_INT -> (int) bytes[at];
+            case TypeCode.INT -> EncodedValueReader.intAt(bytes, at);
+            case TypeCode.ULONG_0 -> new UnsignedLong(0);
+            case TypeCode.SMALL_ULONG -> new UnsignedLong(bytes[at] & 0xFF);
+            case TypeCode.ULONG -> new UnsignedLong(EncodedValueReader.longAt(bytes, at));
+            case TypeCode.SMALL_LONG -> (long) bytes[at];
+            case TypeCode.LONG -> EncodedValueReader.longAt(bytes, at);
+            case TypeCode.FLOAT -> Float.intBitsToFloat(EncodedValueReader.intAt(bytes, at));
+            case TypeCode.DOUBLE -> Double.longBitsToDouble(EncodedValueReader.longAt(bytes, at));
+            case TypeCode.DECIMAL_32 -> DecimalCodec.of32(EncodedValueReader.intAt(bytes, at));
+            case TypeCode.DECIMAL_64 -> DecimalCodec.of64(EncodedValueReader.longAt(bytes, at));
+            case TypeCode.DECIMAL_128 ->
+                DecimalCodec.of128(EncodedValueReader.longAt(bytes, at), EncodedValueReader.longAt(bytes, at + Long.BYTES));
+            case TypeCode.CHAR -> new CodePoint(EncodedValueReader.intAt(bytes, at));
+            case TypeCode.TIMESTAMP -> Instant.ofEpochMilli(EncodedValueReader.longAt(bytes, at));
+            case TypeCode.UUID -> new UUID(EncodedValueReader.longAt(bytes, at), EncodedValueReader.longAt(bytes, at + Long.BYTES));
+            case TypeCode.BINARY_8, TypeCode.BINARY_32 ->
+                new Binary(Arrays.copyOfRange(bytes, at + sizeWidth(code), EncodedValueReader.end(bytes, at, code)));
+            case TypeCode.STRING_8, TypeCode.STRING_32 -> text(bytes, at, code);
+            case TypeCode.SYMBOL_8, TypeCode.SYMBOL_32 -> new Symbol(text(bytes, at, code));
+            case TypeCode.LIST_0 -> List.of();
+            case TypeCode.LIST_8, TypeCode.LIST_32 -> list(bytes, at, sizeWidth(code));
+            case TypeCode.MAP_8, TypeCode.MAP_32 -> map(bytes, at, sizeWidth(code));
+            case TypeCode.ARRAY_8, TypeCode.ARRAY_32 -> array(bytes, at, sizeWidth(code));
+            default -> throw new IllegalArgumentException("unknown AMQP type code 0x" + Integer.toHexString(code));
+        };
+    }
+
+    private static int sizeWidth(int code) {
+        return -TypeCode.width(code);
+    }
+
+    private static String text(byte[] bytes, int at, int code) {
+        int from = at + sizeWidth(code);
+        return new String(bytes, from, EncodedValueReader.end(bytes, at, code) - from, StandardCharsets.UTF_8);
+    }
+
+    private static int number(byte[] bytes, int at, int width) {
+        return width == 1 ? bytes[at] & 0xFF : EncodedValueReader.intAt(bytes, at);
+    }
+
+    private static List<Object> list(byte[] bytes, int at, int width) {
+        int count = number(bytes, at + width, width);
+        List<Object> list = new ArrayList<>(count);
+        int item = at + 2 * width;
+        for (int i = 0; i < count; i++) {
+            list.add(decode(bytes, item));
+            item = EncodedValueReader.end(bytes, item);
+        }
+        return Collections.unmodifiableList(list);
+    }
+
+    private static Map<Object, Object> map(byte[] bytes, int at, int width) {
+        int count = number(bytes, at + width, width);
+        Map<Object, Object> map = new LinkedHashMap<>();
+        int item = at + 2 * width;
+        for (int i = 0; i < count; i += 2) {
+            int value = EncodedValueReader.end(bytes, item);
+            map.put(decode(bytes, item), decode(bytes, value));
+            item = EncodedValueReader.end(bytes, value);
+        }
+        return Collections.unmodifiableMap(map);
+    }
+
+    private static Array array(byte[] bytes, int at, int width) {
+        int count = number(bytes, at + width, width);
+        List<Object> descriptors = new ArrayList<>(0);
+        int constructor = at + 2 * width;
+        while (bytes[constructor] == TypeCode.DESCRIBED) {
+            descriptors.addFirst(decode(bytes, constructor + 1));
+            constructor = EncodedValueReader.end(bytes, constructor + 1);
+        }
+        int code = EncodedValueReader.code(bytes, constructor);
+        List<Object> elements = new ArrayList<>(count);
+        int element = constructor + 1;
+        for (int i = 0; i < count; i++) {
+            Object value = of(bytes, element, code);
+            for (Object descriptor : descriptors) {
+                value = new Described(descriptor, value);
+            }
+            elements.add(value);
+            element = EncodedValueReader.end(bytes, element, code);
+        }
+        return new Array(Collections.unmodifiableList(elements));
+    }
+
+    /** Decodes a map, skipping keys that are not strings or symbols. */
+    static Map<String, Object> decodeMap(byte[] bytes, int at) {
+        Map<String, Object> named = new LinkedHashMap<>();
+        int key = EncodedValueReader.firstItem(bytes, at);
+        for (int left = EncodedValueReader.items(bytes, at); left > 0; left -= 2) {
+            int value = EncodedValueReader.end(bytes, key);
+            int code = EncodedValueReader.code(bytes, key);
+            if (TypeCode.isString(code) || TypeCode.isSymbol(code)) {
+                named.put(EncodedValueReader.text(bytes, key), decode(bytes, value));
+            }
+            key = EncodedValueReader.end(bytes, value);
+        }
+        return named;
+    }
+}

@@ -1,0 +1,221 @@
+package io.sluicemq.protocol.amqp10.message;
+
+/**
+ * Validates untrusted AMQP values (part 1): sizes, counts, format codes and nesting depth. Reads each byte at most once
+ * and allocates only on failure. Strings are not checked for valid UTF-8. Not thread-safe.
+ */
+final class EncodedValueValidator {
+
+    /** The maximum nesting depth of lists, maps, arrays and described values. */
+    static final int MAX_DEPTH = 64;
+
+    /** Limits zero-width array elements per message: they cost nothing to send but take memory to decode. */
+    static final int MAX_EMPTY_ELEMENTS = 4096;
+
+    private byte[] bytes;
+    private int limit;
+    private int emptyElements;
+
+    /** Starts validating a message that ends at offset {@code end}. */
+    void begin(byte[] message, int end) {
+        bytes = message;
+        limit = end;
+        emptyElements = 0;
+    }
+
+    /** Validates a value recursively and returns the offset after it. */
+    int end(int at) throws MalformedMessageException {
+        return end(at, limit, 0);
+    }
+
+    /** Validates an item of the list or map that ends at {@code end}, and returns the offset after the item. */
+    int itemEnd(int at, int end) throws MalformedMessageException {
+        return end(at, end, 1);
+    }
+
+    private int end(int at, int end, int depth) throws MalformedMessageException {
+        require(at, 1, end);
+        int code = bytes[at] & 0xFF;
+        if (code == TypeCode.DESCRIBED) {
+            checkDepth(depth + 1);
+            return end(end(at + 1, end, depth + 1), end, depth + 1);
+        }
+        return bodyEnd(at + 1, code, end, depth);
+    }
+
+    /** Validates a value whose data, excluding the constructor, starts at {@code at}. */
+    private int bodyEnd(int at, int code, int end, int depth) throws MalformedMessageException {
+        int width = TypeCode.width(code);
+        if (width >= 0) {
+            require(at, width, end);
+            return at + width;
+        }
+        if (width == TypeCode.UNKNOWN) {
+            throw new MalformedMessageException("unknown AMQP type code 0x" + Integer.toHexString(code));
+        }
+        int valueEnd = sizedEnd(at, -width, end);
+        switch (code) {
+            case TypeCode.LIST_8, TypeCode.LIST_32, TypeCode.MAP_8, TypeCode.MAP_32 ->
+                checkItems(at - width, -width, code, valueEnd, depth + 1);
+            case TypeCode.ARRAY_8, TypeCode.ARRAY_32 -> checkArray(at - width, -width, valueEnd, depth + 1);
+            default -> { /* no nested values */ }
+        }
+        return valueEnd;
+    }
+
+    private int sizedEnd(int at, int sizeWidth, int end) throws MalformedMessageException {
+        require(at, sizeWidth, end);
+        int size = sizeWidth == 1 ? bytes[at] & 0xFF : EncodedValueReader.intAt(bytes, at);
+        int from = at + sizeWidth;
+        if (size < 0 || size > end - from) {
+            throw new MalformedMessageException("value size " + Integer.toUnsignedString(size) + " exceeds the remaining bytes");
+        }
+        return from + size;
+    }
+
+    private int count(int at, int width, int end) throws MalformedMessageException {
+        require(at, width, end);
+        int count = width == 1 ? bytes[at] & 0xFF : EncodedValueReader.intAt(bytes, at);
+        if (count < 0) {
+            throw new MalformedMessageException("list, map or array has too many items: " + Integer.toUnsignedString(count));
+        }
+        return count;
+    }
+
+    private void checkItems(int at, int width, int code, int end, int depth) throws MalformedMessageException {
+        checkDepth(depth);
+        int count = count(at, width, end);
+        if (TypeCode.isMap(code) && (count & 1) != 0) {
+            throw new MalformedMessageException("a map has a key without a value");
+        }
+        int next = at + width;
+        for (int i = 0; i < count; i++) {
+            next = end(next, end, depth);
+        }
+        checkEnd(next, end);
+    }
+
+    private void checkArray(int at, int width, int end, int depth) throws MalformedMessageException {
+        checkDepth(depth);
+        int count = count(at, width, end);
+        int constructor = at + width;
+        require(constructor, 1, end);
+        int nesting = depth;
+        while (bytes[constructor] == TypeCode.DESCRIBED) {
+            checkDepth(++nesting);
+            constructor = end(constructor + 1, end, nesting);
+            require(constructor, 1, end);
+        }
+        int code = bytes[constructor] & 0xFF;
+        int elements = constructor + 1;
+        int elementWidth = TypeCode.width(code);
+        if (elementWidth == 0) {
+            emptyElements += Math.min(count, MAX_EMPTY_ELEMENTS + 1);
+            if (emptyElements > MAX_EMPTY_ELEMENTS) {
+                throw new MalformedMessageException("message has more than " + MAX_EMPTY_ELEMENTS + " zero-width array elements");
+            }
+            checkEnd(elements, end);
+        } else if (elementWidth > 0) {
+            if ((long) count * elementWidth != end - elements) {
+                throw new MalformedMessageException("declared array size does not match its elements");
+            }
+        } else {
+            int next = elements;
+            for (int i = 0; i < count; i++) {
+                next = bodyEnd(next, code, end, nesting);
+            }
+            if (count == 0 && elementWidth == TypeCode.UNKNOWN) {
+                throw new MalformedMessageException("unknown AMQP type code 0x" + Integer.toHexString(code));
+            }
+            checkEnd(next, end);
+        }
+    }
+
+    private static void checkEnd(int at, int end) throws MalformedMessageException {
+        if (at != end) {
+            throw new MalformedMessageException("declared size of a list, map or array does not match its items");
+        }
+    }
+
+    private static void checkDepth(int depth) throws MalformedMessageException {
+        if (depth > MAX_DEPTH) {
+            throw new MalformedMessageException("message values are nested deeper than " + MAX_DEPTH);
+        }
+    }
+
+    private static void require(int at, int length, int end) throws MalformedMessageException {
+        if (end - at < length) {
+            throw new MalformedMessageException("the message ends in the middle of a value");
+        }
+    }
+
+    // ---- sections
+
+    /** Validates a section descriptor and returns its code. */
+    int section(int at) throws MalformedMessageException {
+        require(at, 2, limit);
+        if (bytes[at] != TypeCode.DESCRIBED) {
+            throw new MalformedMessageException("expected a message section descriptor");
+        }
+        int code = bytes[at + 1] & 0xFF;
+        long section = -1;
+        if (code == TypeCode.SMALL_ULONG || code == TypeCode.ULONG) {
+            end(at + 1, limit, 1);
+            section = EncodedValueReader.integer(bytes, at + 1);
+        } else if (TypeCode.isSymbol(code)) {
+            int end = end(at + 1, limit, 1);
+            section = SectionCode.codeOf(bytes, EncodedValueReader.content(bytes, at + 1), end);
+        }
+        if (!SectionCode.isSection(section)) {
+            throw new MalformedMessageException("unknown message section descriptor");
+        }
+        return (int) section;
+    }
+
+    /** Returns the offset of a section's value. The descriptor must already be validated. */
+    int sectionValue(int at) {
+        return EncodedValueReader.end(bytes, at + 1);
+    }
+
+    /** Validates the type, size and count of a list or map, but not its items; returns its end. */
+    int outerEnd(int at, boolean map) throws MalformedMessageException {
+        require(at, 1, limit);
+        int code = bytes[at] & 0xFF;
+        if (map ? !TypeCode.isMap(code) : !TypeCode.isList(code)) {
+            throw new MalformedMessageException("message section must be a " + (map ? "map" : "list"));
+        }
+        if (code == TypeCode.LIST_0) {
+            return at + 1;
+        }
+        int width = -TypeCode.width(code);
+        int end = sizedEnd(at + 1, width, limit);
+        int count = count(at + 1 + width, width, end);
+        if (map && (count & 1) != 0) {
+            throw new MalformedMessageException("a map has a key without a value");
+        }
+        return end;
+    }
+
+    /** Checks that the items end exactly at the declared end of their list or map. */
+    void checkFilled(int at, int end) throws MalformedMessageException {
+        checkEnd(at, end);
+    }
+
+    /** Checks that a data section's value at {@code at} is binary; returns its end. */
+    int binaryEnd(int at) throws MalformedMessageException {
+        require(at, 1, limit);
+        if (!TypeCode.isBinary(bytes[at] & 0xFF)) {
+            throw new MalformedMessageException("a data section is not binary");
+        }
+        return end(at);
+    }
+
+    /** Validates a list recursively and returns its end. */
+    int listEnd(int at) throws MalformedMessageException {
+        require(at, 1, limit);
+        if (!TypeCode.isList(bytes[at] & 0xFF)) {
+            throw new MalformedMessageException("an amqp-sequence section is not a list");
+        }
+        return end(at);
+    }
+}

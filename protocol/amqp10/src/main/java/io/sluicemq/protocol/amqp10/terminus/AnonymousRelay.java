@@ -1,0 +1,108 @@
+package io.sluicemq.protocol.amqp10.terminus;
+
+import io.sluicemq.api.BrokerSession.ReplyAddress;
+import io.sluicemq.base.LoopOwned;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.apache.qpid.protonj2.types.messaging.Target;
+
+/** A target without an address: each message is routed by its {@code to} field. Resolved addresses are cached. */
+@LoopOwned
+public final class AnonymousRelay implements ResolvedTarget {
+
+    private static final int MAX_CACHED_ADDRESSES = 1_000;
+
+    private final String linkName;
+    private final Target response;
+    private final DestinationResolver destinations;
+    private final Map<String, Map<DestinationKind, PublishDestination>> cache =
+            new LinkedHashMap<>(16, 0.75f, true) {
+                private static final long serialVersionUID = 1L;
+
+                @Override
+                protected boolean removeEldestEntry(Map.Entry<String, Map<DestinationKind, PublishDestination>> eldest) {
+                    return size() > MAX_CACHED_ADDRESSES;
+                }
+            };
+
+    /** The callbacks of lookups in flight, in request order. */
+    private final Map<LookupKey, List<TerminusCallback<PublishDestination>>> waiting = new HashMap<>();
+
+    private record LookupKey(String to, DestinationKind kind) {}
+
+    AnonymousRelay(String linkName, Target response, DestinationResolver destinations) {
+        this.linkName = linkName;
+        this.response = response;
+        this.destinations = destinations;
+    }
+
+    @Override
+    public String linkName() {
+        return linkName;
+    }
+
+    @Override
+    public Target response() {
+        return response;
+    }
+
+    /** Returns the cached destination without allocating, or null if the caller must use {@link #resolve}. */
+    public PublishDestination cached(String to, DestinationKind kind) {
+        Map<DestinationKind, PublishDestination> byKind = cache.get(to);
+        PublishDestination destination = byKind == null ? null : byKind.get(kind);
+        if (destination != null && !waiting.isEmpty() && waiting.containsKey(new LookupKey(to, kind))) {
+            return null;
+        }
+        boolean outdated = destination != null
+                && destination.exchange().equals(LinkAddress.TOPIC_EXCHANGE)
+                && destinations.exchangeExists(destination.routingKey());
+        return outdated ? null : destination;
+    }
+
+    /**
+     * Resolves an address, auto-creating a queue as an attach does. To preserve message order, lookups for one address
+     * and kind complete in order, and {@link #cache} returns null until they have.
+     *
+     * @param to the address; null fails with {@code amqp:precondition-failed}
+     */
+    public void resolve(String to, DestinationKind kind, TerminusCallback<PublishDestination> callback) {
+        if (to == null || to.isEmpty()) {
+            callback.onFailure(Amqp10Error.missingTo());
+            return;
+        }
+        LookupKey lookup = new LookupKey(to, kind);
+        List<TerminusCallback<PublishDestination>> others = waiting.get(lookup);
+        if (others != null) {
+            others.add(callback);
+            return;
+        }
+        List<TerminusCallback<PublishDestination>> all = new ArrayList<>(List.of(callback));
+        waiting.put(lookup, all);
+        destinations.resolve(to, kind, new TerminusCallback<>() {
+            @Override
+            public void onSuccess(PublishDestination destination) {
+                waiting.remove(lookup);
+                // Reply addresses are not cached, because only a lookup shows whether the requester is still there.
+                if (!to.startsWith(ReplyAddress.PREFIX)) {
+                    cache.computeIfAbsent(to, key -> new EnumMap<>(DestinationKind.class)).put(kind, destination);
+                }
+                all.forEach(each -> each.onSuccess(destination));
+            }
+
+            @Override
+            public void onFailure(Amqp10Error error) {
+                waiting.remove(lookup);
+                all.forEach(each -> each.onFailure(error));
+            }
+        });
+    }
+
+    /** Evicts an address whose destination no longer exists. */
+    public void invalidate(String to) {
+        cache.remove(to);
+    }
+}

@@ -1,0 +1,54 @@
+package io.sluicemq.protocol.amqp10.terminus;
+
+import org.apache.qpid.protonj2.types.Symbol;
+
+/** The destination type that a client specifies in a terminus capability or message annotation. */
+public enum DestinationKind {
+    ANY(null),
+    QUEUE("queue"),
+    TOPIC("topic"),
+    TEMPORARY_QUEUE("temporary-queue"),
+    TEMPORARY_TOPIC("temporary-topic");
+
+    private static final DestinationKind[] BY_ANNOTATION = {QUEUE, TOPIC, TEMPORARY_QUEUE, TEMPORARY_TOPIC};
+
+    private final Symbol capability;
+
+    DestinationKind(String capability) {
+        this.capability = capability == null ? null : Symbol.valueOf(capability);
+    }
+
+    /** Returns the first kind found in the capabilities, which may be null. */
+    static DestinationKind of(Symbol[] capabilities) {
+        if (capabilities != null) {
+            for (Symbol each : capabilities) {
+                for (DestinationKind kind : BY_ANNOTATION) {
+                    if (kind.capability.equals(each)) {
+                        return kind;
+                    }
+                }
+            }
+        }
+        return ANY;
+    }
+
+    /** Decodes an {@code x-opt-jms-dest} or {@code x-opt-jms-reply-to} value, which may be null. */
+    public static DestinationKind ofAnnotation(Object annotation) {
+        return annotation instanceof Byte number && number >= 0 && number < BY_ANNOTATION.length
+                ? BY_ANNOTATION[number]
+                : ANY;
+    }
+
+    /** Returns null for {@link #ANY}. */
+    Symbol capability() {
+        return capability;
+    }
+
+    boolean isQueue() {
+        return this == QUEUE || this == TEMPORARY_QUEUE;
+    }
+
+    boolean isTopic() {
+        return this == TOPIC || this == TEMPORARY_TOPIC;
+    }
+}

@@ -1,0 +1,154 @@
+package io.sluicemq.protocol.amqp10.terminus;
+
+import java.nio.ByteBuffer;
+import java.nio.charset.CharacterCodingException;
+import java.nio.charset.StandardCharsets;
+
+/**
+ * A parsed source or target address. The supported forms are:
+ *
+ * <pre>
+ * name                                chosen by capability; otherwise a queue, an exchange, or an auto-created queue
+ * queue://name, topic://name          the same as with a capability
+ * /queues/:queue                      RabbitMQ 4: a queue that exists
+ * /exchanges/:exchange[/:key]         RabbitMQ 4: an exchange with a fixed key, empty if not given
+ * /queue/name                         RabbitMQ before 4: a queue
+ * /amq/queue/name                     RabbitMQ before 4: a queue that exists
+ * /topic/key                          RabbitMQ before 4: a key of amq.topic
+ * /exchange/name[/key]                RabbitMQ before 4: an exchange with a key, the message's subject if not given
+ * </pre>
+ *
+ * <p>The parts of {@code /queues/} and {@code /exchanges/} are percent-encoded UTF-8.
+ */
+sealed interface LinkAddress {
+
+    String TOPIC_EXCHANGE = "amq.topic";
+
+    record Name(String name) implements LinkAddress {}
+
+    /** @param create whether the queue may be auto-created */
+    record Queue(String name, boolean create) implements LinkAddress {}
+
+    /** A topic: the exchange with this name or, unless {@code exchangeOnly}, a routing key of {@code amq.topic}. */
+    record Topic(String name, boolean exchangeOnly) implements LinkAddress {}
+
+    /**
+     * @param key the routing or binding key; null to route by subject or to bind to all keys
+     * @param rabbit whether the address uses the RabbitMQ 4 syntax
+     */
+    record Exchange(String name, String key, boolean rabbit) implements LinkAddress {}
+
+    record Invalid(String reason) implements LinkAddress {}
+
+    static LinkAddress parse(String text, DestinationKind kind) {
+        LinkAddress address = read(text, kind);
+        return switch (address) {
+            case Name name -> checked(address, name.name());
+            case Queue queue -> checked(address, queue.name());
+            case Topic topic -> checked(address, topic.name());
+            case Exchange exchange -> exchange.key() != null && !PublishDestination.fits(exchange.key())
+                    ? new Invalid("the routing key is longer than " + PublishDestination.MAX_KEY_BYTES + " bytes")
+                    : checked(address, exchange.name());
+            case Invalid invalid -> invalid;
+        };
+    }
+
+    private static LinkAddress checked(LinkAddress address, String name) {
+        if (name.isEmpty()) {
+            return new Invalid("the address has an empty name");
+        }
+        if (!PublishDestination.fits(name)) {
+            return new Invalid("the address name is longer than " + PublishDestination.MAX_KEY_BYTES + " bytes");
+        }
+        return address;
+    }
+
+    private static LinkAddress read(String text, DestinationKind kind) {
+        if (text.startsWith("/")) {
+            LinkAddress form = path(text);
+            if (form != null) {
+                return form;
+            }
+        }
+        if (text.startsWith("queue://")) {
+            return new Queue(text.substring(8), true);
+        }
+        if (text.startsWith("topic://")) {
+            return new Topic(text.substring(8), false);
+        }
+        return switch (kind) {
+            case ANY -> new Name(text);
+            case QUEUE -> new Queue(text, true);
+            case TEMPORARY_QUEUE -> new Queue(text, false);
+            case TOPIC -> new Topic(text, false);
+            case TEMPORARY_TOPIC -> new Topic(text, true);
+        };
+    }
+
+    /** Parses a RabbitMQ-style address; returns null for any other form. */
+    private static LinkAddress path(String text) {
+        if (text.startsWith("/queues/")) {
+            String queue = text.substring(8);
+            String name = decoded(queue);
+            return queue.indexOf('/') >= 0 || name == null ? malformed(text) : new Queue(name, false);
+        }
+        if (text.startsWith("/exchanges/")) {
+            String rest = text.substring(11);
+            int slash = rest.indexOf('/');
+            String name = decoded(slash < 0 ? rest : rest.substring(0, slash));
+            String key = slash < 0 ? "" : decoded(rest.substring(slash + 1));
+            return name == null || key == null || slash != rest.lastIndexOf('/')
+                    ? malformed(text)
+                    : new Exchange(name, key, true);
+        }
+        if (text.startsWith("/queue/")) {
+            return new Queue(text.substring(7), true);
+        }
+        if (text.startsWith("/amq/queue/")) {
+            return new Queue(text.substring(11), false);
+        }
+        if (text.startsWith("/topic/")) {
+            return new Exchange(TOPIC_EXCHANGE, text.substring(7), false);
+        }
+        if (text.startsWith("/exchange/")) {
+            String rest = text.substring(10);
+            int slash = rest.indexOf('/');
+            return slash < 0
+                    ? new Exchange(rest, null, false)
+                    : new Exchange(rest.substring(0, slash), rest.substring(slash + 1), false);
+        }
+        return null;
+    }
+
+    private static Invalid malformed(String text) {
+        return new Invalid("'" + text + "' is not of the form /queues/:queue, /exchanges/:exchange or"
+                + " /exchanges/:exchange/:routing-key with percent-encoded parts");
+    }
+
+    /** Decodes percent-encoded UTF-8; returns null if malformed. */
+    private static String decoded(String text) {
+        if (text.indexOf('%') < 0) {
+            return text;
+        }
+        byte[] in = text.getBytes(StandardCharsets.UTF_8);
+        ByteBuffer out = ByteBuffer.allocate(in.length);
+        for (int i = 0; i < in.length; i++) {
+            if (in[i] != '%') {
+                out.put(in[i]);
+                continue;
+            }
+            int high = i + 2 < in.length ? Character.digit(in[i + 1], 16) : -1;
+            int low = i + 2 < in.length ? Character.digit(in[i + 2], 16) : -1;
+            if (high < 0 || low < 0) {
+                return null;
+            }
+            out.put((byte) (high << 4 | low));
+            i += 2;
+        }
+        try {
+            return StandardCharsets.UTF_8.newDecoder().decode(out.flip()).toString();
+        } catch (CharacterCodingException e) {
+            return null;
+        }
+    }
+}

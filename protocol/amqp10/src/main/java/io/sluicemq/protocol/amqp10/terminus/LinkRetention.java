@@ -1,0 +1,46 @@
+package io.sluicemq.protocol.amqp10.terminus;
+
+import org.apache.qpid.protonj2.types.UnsignedInteger;
+import org.apache.qpid.protonj2.types.messaging.Source;
+import org.apache.qpid.protonj2.types.messaging.Target;
+import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
+
+/**
+ * Derives the retention time of a suspended link from its terminus expiry policy and timeout (part 3, §3.5.3, §3.5.4).
+ * Nothing is retained for dynamic nodes, which end with the connection, or for shared subscriptions, whose unsettled
+ * deliveries go to the other consumers.
+ */
+public final class LinkRetention {
+
+    /** Unlimited retention. */
+    public static final long FOREVER = -1;
+
+    /** 100 years. */
+    private static final long MAX_TIMEOUT_SECONDS = 3_155_760_000L;
+
+    private LinkRetention() {}
+
+    /** Returns the retention time, {@link #FOREVER}, or 0 if the state does not outlive the connection. */
+    public static long seconds(Source requested) {
+        return requested.isDynamic() || TopicSubscriptionResolver.has(requested, TopicSubscriptionResolver.SHARED)
+                ? 0
+                : seconds(requested.getExpiryPolicy(), requested.getTimeout());
+    }
+
+    /** Returns the retention time as for a source. The target may be null. */
+    public static long seconds(Target requested) {
+        return requested == null || requested.isDynamic() ? 0 : seconds(requested.getExpiryPolicy(), requested.getTimeout());
+    }
+
+    private static long seconds(TerminusExpiryPolicy expiry, UnsignedInteger timeout) {
+        if (expiry == TerminusExpiryPolicy.NEVER) {
+            return FOREVER;
+        }
+        return timeout == null ? 0 : Math.min(timeout.longValue(), MAX_TIMEOUT_SECONDS);
+    }
+
+    /** Returns the timeout for the attach response. */
+    static UnsignedInteger timeout(UnsignedInteger requested) {
+        return requested == null ? UnsignedInteger.ZERO : requested;
+    }
+}

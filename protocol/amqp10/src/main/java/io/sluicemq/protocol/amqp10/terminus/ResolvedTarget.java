@@ -1,0 +1,21 @@
+package io.sluicemq.protocol.amqp10.terminus;
+
+import org.apache.qpid.protonj2.types.messaging.Target;
+
+/** The destination that a producer link's target resolves to. */
+public sealed interface ResolvedTarget permits ResolvedTarget.Fixed, AnonymousRelay {
+
+    String linkName();
+
+    /** Returns the target for the attach response. */
+    Target response();
+
+    /** Returns whether a detached link may leave state that must be cleaned up when the session ends. */
+    default boolean endsWithSession() {
+        return this instanceof Fixed fixed && fixed.dynamic() != null;
+    }
+
+    /** A single queue, topic or exchange. {@code dynamic} is null unless it is a dynamic node of this connection. */
+    record Fixed(String linkName, Target response, PublishDestination destination, TemporaryDestination.LinkRef dynamic)
+            implements ResolvedTarget {}
+}

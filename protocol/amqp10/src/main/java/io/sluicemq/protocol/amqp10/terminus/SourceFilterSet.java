@@ -1,0 +1,111 @@
+package io.sluicemq.protocol.amqp10.terminus;
+
+import io.sluicemq.api.MessageFilter;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.function.Function;
+import org.apache.qpid.protonj2.types.DescribedType;
+import org.apache.qpid.protonj2.types.Symbol;
+import org.apache.qpid.protonj2.types.UnsignedLong;
+
+/**
+ * A source's parsed filter set (part 3, §3.5.8). Unknown filters are ignored and omitted from the attach response.
+ *
+ * @param selector null to match all messages
+ * @param noLocal whether to exclude messages published by this connection
+ * @param bindingKey the binding key for an exchange subscription; null to match all keys
+ * @param recognized the original entries of the recognized filters
+ */
+record SourceFilterSet(MessageFilter selector, boolean noLocal, String bindingKey,
+        Map<Kind, Map.Entry<Symbol, Object>> recognized) {
+
+    /** The supported filters, with the numeric and symbolic descriptors registered by Apache Qpid. */
+    enum Kind {
+        DIRECT_BINDING(0, "legacy-amqp-direct-binding:string"),
+        TOPIC_BINDING(1, "legacy-amqp-topic-binding:string"),
+        NO_LOCAL(3, "no-local-filter:list"),
+        SELECTOR(4, "selector-filter:string");
+
+        private static final long DOMAIN = 0x0000468CL << 32;
+
+        private final UnsignedLong code;
+        private final Symbol symbol;
+
+        Kind(int number, String symbol) {
+            this.code = UnsignedLong.valueOf(DOMAIN | number);
+            this.symbol = Symbol.valueOf("apache.org:" + symbol);
+        }
+
+        UnsignedLong code() {
+            return code;
+        }
+
+        private static Kind of(Object descriptor) {
+            for (Kind kind : values()) {
+                if (kind.code.equals(descriptor) || kind.symbol.equals(descriptor)) {
+                    return kind;
+                }
+            }
+            return null;
+        }
+    }
+
+    /** @param filters may be null */
+    static SourceFilterSet read(Map<Symbol, Object> filters, Function<String, MessageFilter> selectors) throws InvalidTerminusException {
+        Map<Kind, Map.Entry<Symbol, Object>> recognized = new LinkedHashMap<>();
+        MessageFilter selector = null;
+        String bindingKey = null;
+        for (Map.Entry<Symbol, Object> each : filters == null
+                ? Map.<Symbol, Object>of().entrySet()
+                : filters.entrySet()) {
+            Kind kind = each.getValue() instanceof DescribedType described ? Kind.of(described.getDescriptor()) : null;
+            if (kind == null || recognized.containsKey(kind)) {
+                continue;
+            }
+            Object value = ((DescribedType) each.getValue()).getDescribed();
+            switch (kind) {
+                case SELECTOR -> selector = selector(each.getKey(), text(each.getKey(), value), selectors);
+                case DIRECT_BINDING, TOPIC_BINDING -> {
+                    if (bindingKey != null) {
+                        continue;
+                    }
+                    bindingKey = text(each.getKey(), value);
+                }
+                case NO_LOCAL -> {}
+            }
+            recognized.put(kind, Map.entry(each.getKey(), each.getValue()));
+        }
+        return new SourceFilterSet(selector, recognized.containsKey(Kind.NO_LOCAL), bindingKey, recognized);
+    }
+
+    private static String text(Symbol key, Object value) throws InvalidTerminusException {
+        if (value instanceof String text) {
+            return text;
+        }
+        throw new InvalidTerminusException(Amqp10Error.invalid("filter '" + key + "' needs a string, got '" + value + "'"));
+    }
+
+    private static MessageFilter selector(Symbol key, String text, Function<String, MessageFilter> selectors)
+            throws InvalidTerminusException {
+        if (text.isBlank()) {
+            return null;
+        }
+        try {
+            return selectors.apply(text);
+        } catch (IllegalArgumentException e) {
+            throw new InvalidTerminusException(Amqp10Error.invalid("filter '" + key + "': " + e.getMessage()));
+        }
+    }
+
+    /** Returns the filters for the attach response, or null if none. {@code bindings} includes binding key filters. */
+    Map<Symbol, Object> honoured(boolean bindings) {
+        Map<Symbol, Object> honoured = new LinkedHashMap<>();
+        recognized.forEach((kind, filter) -> {
+            boolean binding = kind == Kind.DIRECT_BINDING || kind == Kind.TOPIC_BINDING;
+            if (!binding || bindings) {
+                honoured.put(filter.getKey(), filter.getValue());
+            }
+        });
+        return honoured.isEmpty() ? null : honoured;
+    }
+}

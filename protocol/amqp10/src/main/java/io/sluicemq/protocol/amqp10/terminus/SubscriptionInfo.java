@@ -1,0 +1,55 @@
+package io.sluicemq.protocol.amqp10.terminus;
+
+import io.sluicemq.api.BrokerSession.QueueSpec;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
+
+/**
+ * A subscription's definition. It is stored in the queue arguments, so it shares the queue's lifetime:
+ *
+ * <pre>
+ * x-topic      the topic, or the exchange
+ * x-key        the binding key, if one was requested
+ * x-filter     a selector, as text
+ * x-no-local   the container whose messages are excluded
+ * x-shared     true, if several links may share it
+ * </pre>
+ *
+ * <p>{@code key}, {@code selector} and {@code noLocal} are null if not set.
+ */
+record SubscriptionInfo(String topic, String key, String selector, String noLocal, boolean shared) {
+
+    private static final String TOPIC = QueueSpec.SUBSCRIPTION_TOPIC;
+    private static final String KEY = QueueSpec.SUBSCRIPTION_KEY;
+    private static final String FILTER = "x-filter";
+    private static final String NO_LOCAL = "x-no-local";
+    private static final String SHARED = "x-shared";
+
+    /** Reads the queue arguments. The topic is null if the queue is not a subscription. */
+    static SubscriptionInfo of(Map<String, Object> arguments) {
+        return new SubscriptionInfo(
+                text(arguments, TOPIC), text(arguments, KEY), text(arguments, FILTER), text(arguments, NO_LOCAL),
+                Boolean.TRUE.equals(arguments.get(SHARED)));
+    }
+
+    private static String text(Map<String, Object> arguments, String name) {
+        return Objects.toString(arguments.get(name), null);
+    }
+
+    Map<String, Object> arguments() {
+        Map<String, Object> arguments = new HashMap<>(QueueAutoCreator.WITH_PRIORITIES);
+        arguments.put(TOPIC, topic);
+        put(arguments, KEY, key);
+        put(arguments, FILTER, selector);
+        put(arguments, NO_LOCAL, noLocal);
+        put(arguments, SHARED, shared ? true : null);
+        return arguments;
+    }
+
+    private static void put(Map<String, Object> arguments, String name, Object value) {
+        if (value != null) {
+            arguments.put(name, value);
+        }
+    }
+}

@@ -1,0 +1,336 @@
+package io.sluicemq.protocol.amqp10.terminus;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.amqp10.terminus.TemporaryDestination.LinkKey;
+import io.sluicemq.protocol.amqp10.terminus.ResolvedSource.QueueLifetime;
+import java.util.Map;
+import org.apache.qpid.protonj2.types.Symbol;
+import org.apache.qpid.protonj2.types.UnsignedInteger;
+import org.apache.qpid.protonj2.types.messaging.Source;
+import org.apache.qpid.protonj2.types.messaging.Target;
+import org.apache.qpid.protonj2.types.messaging.TerminusDurability;
+import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
+
+/**
+ * Maps the sources and targets of one connection's links (part 3, §3.5) to queues, exchanges and subscriptions.
+ * Callbacks run on the connection's event loop.
+ */
+@LoopOwned
+public final class TerminusResolver {
+
+    private static final Symbol MOVE = Symbol.valueOf("move");
+
+    private final BrokerSession client;
+    private final TerminusOptions options;
+    private final DestinationResolver destinations;
+    private final TemporaryDestinationRegistry dynamicNodes;
+    private final TopicSubscriptionResolver subscriptions;
+
+    /** @param containerId the client's container-id, which scopes its durable subscriptions */
+    public TerminusResolver(BrokerSession client, String containerId, TerminusOptions options) {
+        this.client = client;
+        this.options = options;
+        QueueAutoCreator queueCreator = new QueueAutoCreator(client);
+        this.destinations = new DestinationResolver(client, options.autoCreateQueues(), queueCreator);
+        this.dynamicNodes = new TemporaryDestinationRegistry(client, options.names());
+        this.subscriptions = new TopicSubscriptionResolver(client, containerId, destinations, queueCreator);
+    }
+
+    // ---- targets
+
+    /** Resolves the target of a producer link, creating the destination if necessary. */
+    public void target(String linkName, Target requested, TerminusCallback<ResolvedTarget> callback) {
+        DestinationKind kind = DestinationKind.of(requested.getCapabilities());
+        if (requested.isDynamic()) {
+            dynamicTarget(linkName, requested, kind, callback);
+            return;
+        }
+        String address = requested.getAddress();
+        if (address == null || address.isEmpty()) {
+            callback.onSuccess(new AnonymousRelay(linkName, responseTarget(requested, null), destinations));
+            return;
+        }
+        destinations.resolve(address, kind, new TerminusCallback<>() {
+            @Override
+            public void onSuccess(PublishDestination destination) {
+                TemporaryDestination.LinkRef link = dynamicNodes.link(
+                        nodeName(destination), new LinkKey(linkName, true), expiry(requested));
+                boolean queue = destination.exchange().isEmpty();
+                Symbol echoed = (queue ? kind.isQueue() : kind.isTopic()) ? kind.capability() : null;
+                callback.onSuccess(new ResolvedTarget.Fixed(linkName, responseTarget(requested, echoed), destination, link));
+            }
+
+            @Override
+            public void onFailure(Amqp10Error error) {
+                callback.onFailure(error);
+            }
+        });
+    }
+
+    private void dynamicTarget(String linkName, Target requested, DestinationKind kind, TerminusCallback<ResolvedTarget> callback) {
+        LinkKey creator = new LinkKey(linkName, true);
+        dynamicNodes.create(kind, requested.getDynamicNodeProperties(), creator, new TerminusCallback<>() {
+            @Override
+            public void onSuccess(TemporaryDestination node) {
+                TerminusExpiryPolicy expiry = dynamicExpiry(expiry(requested));
+                Target response = responseTarget(requested, kind.capability());
+                response.setAddress(node.name());
+                response.setDynamic(true);
+                response.setDynamicNodeProperties(lifetime(node));
+                response.setExpiryPolicy(expiry);
+                response.setTimeout(UnsignedInteger.ZERO);
+                PublishDestination destination = node.isTopic()
+                        ? new PublishDestination(node.name(), null, PublishDestination.UnroutableOutcome.ACCEPTED)
+                        : PublishDestination.queue(node.name());
+                callback.onSuccess(new ResolvedTarget.Fixed(linkName, response, destination, node.link(creator, expiry)));
+            }
+
+            @Override
+            public void onFailure(Amqp10Error error) {
+                callback.onFailure(error);
+            }
+        });
+    }
+
+    /** Targets are never durable: their only state is unsettled deliveries, which are retained in memory. */
+    private static Target responseTarget(Target requested, Symbol capability) {
+        Target response = new Target();
+        response.setAddress(requested.getAddress());
+        response.setDurable(TerminusDurability.NONE);
+        response.setExpiryPolicy(expiry(requested));
+        response.setTimeout(LinkRetention.timeout(requested.getTimeout()));
+        if (capability != null) {
+            response.setCapabilities(capability);
+        }
+        return response;
+    }
+
+    // ---- sources
+
+    /**
+     * Resolves the source of a consumer link, creating the queue if necessary. Subscribing may still fail, for example
+     * with {@link BrokerError.ExclusiveUse} for the second link of an unshared subscription; the caller must then call
+     * {@code onLinkEnded}. If the queue was deleted in the meantime, it calls {@link #onQueueLost} and may retry.
+     */
+    public void source(String linkName, Source requested, TerminusCallback<ResolvedSource> callback) {
+        DestinationKind kind = DestinationKind.of(requested.getCapabilities());
+        SourceFilterSet filters;
+        try {
+            filters = SourceFilterSet.read(requested.getFilter(), options.selectors());
+        } catch (InvalidTerminusException e) {
+            callback.onFailure(e.error());
+            return;
+        }
+        if (requested.isDynamic()) {
+            dynamicSource(linkName, requested, kind, filters, callback);
+            return;
+        }
+        String address = requested.getAddress();
+        if (address == null) {
+            callback.onFailure(Amqp10Error.invalid("a link source must have an address or be dynamic"));
+            return;
+        }
+        TerminusCallback<ResolvedSource> linked = new TerminusCallback<>() {
+            @Override
+            public void onSuccess(ResolvedSource node) {
+                String name = node.lifetime() == QueueLifetime.INDEPENDENT ? node.queue() : address;
+                TemporaryDestination.LinkRef link = dynamicNodes.link(
+                        name, new LinkKey(linkName, false), node.response().getExpiryPolicy());
+                callback.onSuccess(link == null ? node : withLink(node, link));
+            }
+
+            @Override
+            public void onFailure(Amqp10Error error) {
+                callback.onFailure(error);
+            }
+        };
+        switch (LinkAddress.parse(address, kind)) {
+            case LinkAddress.Invalid invalid -> callback.onFailure(Amqp10Error.invalid(invalid.reason()));
+            case LinkAddress.Name name when destinations.isExchangeOnly(name.name()) -> subscriptions.toExchange(
+                    linkName, requested, kind, new LinkAddress.Exchange(name.name(), null, false), filters, linked);
+            case LinkAddress.Name name -> queue(linkName, requested, kind, name.name(), true, filters, linked);
+            case LinkAddress.Queue queue -> queue(linkName, requested, kind, queue.name(), queue.create(), filters, linked);
+            case LinkAddress.Topic topic -> subscriptions.toTopic(linkName, requested, kind, topic, filters, linked);
+            case LinkAddress.Exchange exchange when exchange.rabbit() -> callback.onFailure(Amqp10Error.invalid(
+                    "cannot consume from '" + address + "'; use /queues/:queue"));
+            case LinkAddress.Exchange exchange ->
+                subscriptions.toExchange(linkName, requested, kind, exchange, filters, linked);
+        }
+    }
+
+    private void queue(
+            String linkName, Source requested, DestinationKind kind, String name, boolean create, SourceFilterSet filters,
+            TerminusCallback<ResolvedSource> callback) {
+        Runnable found = () -> callback.onSuccess(queueNode(linkName, requested, kind, name, filters));
+        client.findQueue(name, new BrokerCallbackAdapter<>(status -> found.run(), error -> {
+            if (!(error instanceof BrokerError.NotFound)) {
+                callback.onFailure(Amqp10Error.of(error));
+                return;
+            }
+            destinations.create(name, create, error, new TerminusCallback<>() {
+                @Override
+                public void onSuccess(Void result) {
+                    found.run();
+                }
+
+                @Override
+                public void onFailure(Amqp10Error refusal) {
+                    callback.onFailure(refusal);
+                }
+            });
+        }));
+    }
+
+    private static ResolvedSource queueNode(
+            String linkName, Source requested, DestinationKind kind, String queue, SourceFilterSet filters) {
+        boolean browses = TopicSubscriptionResolver.COPY.equals(requested.getDistributionMode());
+        Source response = new Source();
+        response.setAddress(requested.getAddress());
+        response.setDurable(TerminusDurability.NONE);
+        response.setExpiryPolicy(expiry(requested));
+        response.setTimeout(LinkRetention.timeout(requested.getTimeout()));
+        response.setDistributionMode(browses ? TopicSubscriptionResolver.COPY : MOVE);
+        response.setFilter(filters.honoured(false));
+        if (kind.isQueue()) {
+            response.setCapabilities(kind.capability());
+        }
+        OutcomeNegotiator.negotiate(requested, response);
+        return new ResolvedSource(
+                linkName, queue, response, browses, filters.noLocal(), false, filters.selector(), QueueLifetime.INDEPENDENT, null);
+    }
+
+    private void dynamicSource(
+            String linkName, Source requested, DestinationKind kind, SourceFilterSet filters, TerminusCallback<ResolvedSource> callback) {
+        LinkKey creator = new LinkKey(linkName, false);
+        dynamicNodes.create(kind, requested.getDynamicNodeProperties(), creator, new TerminusCallback<>() {
+            @Override
+            public void onSuccess(TemporaryDestination node) {
+                Source named = requested.copy();
+                TerminusExpiryPolicy expiry = dynamicExpiry(expiry(requested));
+                named.setAddress(node.name());
+                named.setDurable(TerminusDurability.NONE);
+                named.setExpiryPolicy(expiry);
+                named.setTimeout(UnsignedInteger.ZERO);
+                TemporaryDestination.LinkRef link = node.link(creator, expiry);
+                if (!node.isTopic()) {
+                    callback.onSuccess(dynamic(queueNode(linkName, named, kind, node.name(), filters), link));
+                    return;
+                }
+                subscriptions.toTopic(
+                        linkName, named, kind, new LinkAddress.Topic(node.name(), true), filters, new TerminusCallback<>() {
+                            @Override
+                            public void onSuccess(ResolvedSource subscription) {
+                                callback.onSuccess(dynamic(subscription, link));
+                            }
+
+                            @Override
+                            public void onFailure(Amqp10Error error) {
+                                dynamicNodes.onLinkEnded(link, LinkEndCause.CLOSED, new TerminusCallback<>() {
+                                    @Override
+                                    public void onSuccess(Void result) {
+                                        callback.onFailure(error);
+                                    }
+
+                                    @Override
+                                    public void onFailure(Amqp10Error second) {
+                                        callback.onFailure(error);
+                                    }
+                                });
+                            }
+                        });
+            }
+
+            @Override
+            public void onFailure(Amqp10Error error) {
+                callback.onFailure(error);
+            }
+        });
+    }
+
+    private static ResolvedSource dynamic(ResolvedSource node, TemporaryDestination.LinkRef link) {
+        node.response().setDynamic(true);
+        node.response().setDynamicNodeProperties(lifetime(link.node()));
+        return withLink(node, link);
+    }
+
+    private static ResolvedSource withLink(ResolvedSource node, TemporaryDestination.LinkRef link) {
+        return new ResolvedSource(
+                node.linkName(), node.queue(), node.response(), node.browses(), node.noLocal(), node.exclusive(),
+                node.filter(), node.lifetime(), link);
+    }
+
+    /**
+     * Finds the durable subscription for an attach without a source, or fails with {@code amqp:not-found}. The link
+     * cannot consume; closing it deletes the subscription.
+     */
+    public void lookup(String linkName, TerminusCallback<ResolvedSource> callback) {
+        subscriptions.lookup(linkName, callback);
+    }
+
+    /** Called when the source queue was deleted before the link could subscribe. */
+    public void onQueueLost(ResolvedSource source) {
+        subscriptions.onQueueLost(source);
+        if (source.dynamic() != null) {
+            source.dynamic().release();
+        }
+    }
+
+    // ---- cleanup
+
+    /**
+     * Deletes the resources that expire with a link, whose consumer must already be cancelled. Call this on detach, and
+     * again at session end if the link was not closed.
+     */
+    public void onLinkEnded(ResolvedSource source, LinkEndCause cause, TerminusCallback<Void> callback) {
+        subscriptions.onLinkEnded(source, cause, new TerminusCallback<>() {
+            @Override
+            public void onSuccess(Void result) {
+                dynamicNodes.onLinkEnded(source.dynamic(), cause, callback);
+            }
+
+            @Override
+            public void onFailure(Amqp10Error error) {
+                callback.onFailure(error);
+            }
+        });
+    }
+
+    /** Deletes the resources that expire with a producer link. Called at the same points as for a source. */
+    public void onLinkEnded(ResolvedTarget target, LinkEndCause cause, TerminusCallback<Void> callback) {
+        switch (target) {
+            case ResolvedTarget.Fixed fixed -> dynamicNodes.onLinkEnded(fixed.dynamic(), cause, callback);
+            case AnonymousRelay relay -> callback.onSuccess(null);
+        }
+    }
+
+    /** Releases connection-scoped resources. Call after cancelling consumers and before closing the broker session. */
+    public void close() {
+        dynamicNodes.clear();
+        subscriptions.clear();
+    }
+
+
+    private static String nodeName(PublishDestination destination) {
+        return destination.exchange().isEmpty() ? destination.routingKey() : destination.exchange();
+    }
+
+    /** §3.5.3, §3.5.4: session-end is the default. */
+    private static TerminusExpiryPolicy expiry(Target target) {
+        return target.getExpiryPolicy() == null ? TerminusExpiryPolicy.SESSION_END : target.getExpiryPolicy();
+    }
+
+    static TerminusExpiryPolicy expiry(Source source) {
+        return source.getExpiryPolicy() == null ? TerminusExpiryPolicy.SESSION_END : source.getExpiryPolicy();
+    }
+
+    /** A dynamic node never outlives its connection. */
+    private static TerminusExpiryPolicy dynamicExpiry(TerminusExpiryPolicy requested) {
+        return requested == TerminusExpiryPolicy.NEVER ? TerminusExpiryPolicy.CONNECTION_CLOSE : requested;
+    }
+
+    private static Map<Symbol, Object> lifetime(TemporaryDestination node) {
+        return Map.of(TemporaryDestinationRegistry.LIFETIME_POLICY, node.lifetime().policy());
+    }
+}

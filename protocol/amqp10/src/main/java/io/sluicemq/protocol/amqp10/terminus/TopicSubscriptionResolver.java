@@ -1,0 +1,378 @@
+package io.sluicemq.protocol.amqp10.terminus;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.BrokerSession.ExchangeSpec;
+import io.sluicemq.api.BrokerSession.QueueSpec;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.amqp10.terminus.ResolvedSource.QueueLifetime;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+import org.apache.qpid.protonj2.types.Symbol;
+import org.apache.qpid.protonj2.types.UnknownDescribedType;
+import org.apache.qpid.protonj2.types.UnsignedInteger;
+import org.apache.qpid.protonj2.types.messaging.Source;
+import org.apache.qpid.protonj2.types.messaging.TerminusDurability;
+import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
+import org.apache.qpid.protonj2.types.transport.AmqpError;
+
+/**
+ * Creates, resumes and deletes topic subscriptions, each of which is a bound queue. A subscription that outlives the
+ * connection is described entirely by its queue's name and arguments.
+ */
+@LoopOwned
+final class TopicSubscriptionResolver {
+
+    static final Symbol SHARED = Symbol.valueOf("shared");
+    static final Symbol GLOBAL = Symbol.valueOf("global");
+    static final Symbol COPY = Symbol.valueOf("copy");
+
+    private static final Symbol SELECTOR_KEY = Symbol.valueOf("jms-selector");
+    private static final Symbol NO_LOCAL_KEY = Symbol.valueOf("no-local");
+
+    private static final String EXPIRES = "x-expires";
+
+    /** 100 years, which is within the range of the queue expiry timer. */
+    private static final long MAX_TIMEOUT_SECONDS = 3_155_760_000L;
+
+    private final BrokerSession client;
+    private final String container;
+    private final DestinationResolver destinations;
+    private final QueueAutoCreator queueCreator;
+    private final Map<String, PrivateSubscription> privateByLink = new HashMap<>();
+
+    /** @param holder the owning link's attach response, whose identity distinguishes it from earlier links */
+    private record PrivateSubscription(QueueSpec queue, SubscriptionInfo info, Source holder) {}
+
+    private record Binding(String exchange, String key) {}
+
+    private record Request(
+            String linkName, Source requested, DestinationKind kind, SubscriptionInfo info, SourceFilterSet filters, boolean keyHonoured,
+            Binding binding,
+            boolean global) {}
+
+    TopicSubscriptionResolver(BrokerSession client, String container, DestinationResolver destinations, QueueAutoCreator queueCreator) {
+        this.client = client;
+        this.container = container;
+        this.destinations = destinations;
+        this.queueCreator = queueCreator;
+    }
+
+    /** Subscribes to the exchange named after the topic, or otherwise to that key of {@code amq.topic}. */
+    void toTopic(
+            String linkName, Source requested, DestinationKind kind, LinkAddress.Topic topic, SourceFilterSet filters,
+            TerminusCallback<ResolvedSource> callback) {
+        if (topic.exchangeOnly() || destinations.exchangeExists(topic.name())) {
+            toExchange(linkName, requested, kind, new LinkAddress.Exchange(topic.name(), null, false), filters, callback);
+        } else {
+            open(request(linkName, requested, kind, topic.name(), null, filters, false,
+                    new Binding(LinkAddress.TOPIC_EXCHANGE, topic.name())), callback);
+        }
+    }
+
+    /** Subscribes to an exchange with the requested binding key, or with a match-all key by default. */
+    void toExchange(
+            String linkName, Source requested, DestinationKind kind, LinkAddress.Exchange address, SourceFilterSet filters,
+            TerminusCallback<ResolvedSource> callback) {
+        client.describeExchange(address.name(), BrokerCallbackAdapter.chain(callback, exchange -> {
+            boolean byKey = exchange.type().equals("topic") || exchange.type().equals("direct");
+            boolean keyHonoured = byKey && address.key() == null && filters.bindingKey() != null;
+            String key = keyHonoured ? filters.bindingKey() : address.key();
+            if (key != null && !PublishDestination.fits(key)) {
+                callback.onFailure(Amqp10Error.invalid(
+                        "the binding key is longer than " + PublishDestination.MAX_KEY_BYTES + " bytes"));
+                return;
+            }
+            Binding binding = new Binding(exchange.name(), key == null ? keyForAll(exchange) : key);
+            open(request(linkName, requested, kind, exchange.name(), key, filters, keyHonoured, binding), callback);
+        }));
+    }
+
+    private static String keyForAll(ExchangeSpec exchange) {
+        return exchange.type().equals("topic") ? "#" : "";
+    }
+
+    private Request request(
+            String linkName, Source requested, DestinationKind kind, String topic, String key, SourceFilterSet filters,
+            boolean keyHonoured,
+            Binding binding) {
+        boolean shared = has(requested, SHARED);
+        SubscriptionInfo info = new SubscriptionInfo(
+                topic, key, filters.selector() == null ? null : filters.selector().text(),
+                filters.noLocal() ? container : null, shared);
+        return new Request(
+                linkName, requested, kind, info, filters, keyHonoured, binding, shared && has(requested, GLOBAL));
+    }
+
+    static boolean has(Source source, Symbol capability) {
+        return source.getCapabilities() != null && Arrays.asList(source.getCapabilities()).contains(capability);
+    }
+
+    private void open(Request request, TerminusCallback<ResolvedSource> callback) {
+        boolean durable = request.requested.getDurable() != null
+                && request.requested.getDurable() != TerminusDurability.NONE
+                && request.requested.getExpiryPolicy() == TerminusExpiryPolicy.NEVER;
+        String scope = request.global ? null : container;
+        if (request.info.shared()) {
+            String name = SubscriptionName.ofShared(request.linkName);
+            QueueSpec queue = durable
+                    ? new QueueSpec(SubscriptionName.durable(scope, name), true, false, false,
+                            request.info.arguments())
+                    : new QueueSpec(
+                            SubscriptionName.sharedVolatile(scope, name), false, false, true,
+                            request.info.arguments());
+            openNamed(request, queue, durable ? QueueLifetime.SHARED : QueueLifetime.SHARED_VOLATILE, callback);
+        } else if (durable) {
+            String name = SubscriptionName.durable(container, request.linkName);
+            openNamed(request, new QueueSpec(name, true, false, false, request.info.arguments()), QueueLifetime.DURABLE, callback);
+        } else
+            if (request.requested.getExpiryPolicy() == TerminusExpiryPolicy.NEVER || timeoutSeconds(request.requested) > 0) {
+                Map<String, Object> arguments = request.info.arguments();
+                if (request.requested.getExpiryPolicy() != TerminusExpiryPolicy.NEVER) {
+                    arguments.put(EXPIRES, timeoutSeconds(request.requested) * 1_000);
+                }
+                String name = SubscriptionName.resumable(container, request.linkName);
+                openNamed(request, new QueueSpec(name, false, false, false, arguments), QueueLifetime.NAMED, callback);
+            } else {
+                openPrivate(request, callback);
+            }
+    }
+
+    private static long timeoutSeconds(Source requested) {
+        UnsignedInteger timeout = requested.getTimeout();
+        return timeout == null ? 0 : Math.min(timeout.longValue(), MAX_TIMEOUT_SECONDS);
+    }
+
+    // ---- private subscriptions
+
+    private void openPrivate(Request request, TerminusCallback<ResolvedSource> callback) {
+        PrivateSubscription existing = privateByLink.get(request.linkName);
+        boolean resumed = existing != null && existing.info.equals(request.info);
+        if (existing != null && !resumed) {
+            privateByLink.remove(request.linkName);
+            client.deleteQueue(existing.queue.name(), false, false, BrokerCallbackAdapter.ignore());
+        }
+        if (resumed) {
+            declarePrivate(request, existing.queue, callback);
+        } else {
+            configure(request, new QueueSpec("", false, true, false, request.info.arguments()), callback,
+                    queue -> declarePrivate(request, queue, callback));
+        }
+    }
+
+    private void declarePrivate(Request request, QueueSpec queue, TerminusCallback<ResolvedSource> callback) {
+        declare(request, queue, callback, name -> {
+            ResolvedSource node = node(request, name, QueueLifetime.PRIVATE, 0);
+            QueueSpec declared = new QueueSpec(name, false, true, false, queue.arguments());
+            privateByLink.put(request.linkName, new PrivateSubscription(declared, request.info, node.response()));
+            callback.onSuccess(node);
+        });
+    }
+
+    // ---- named subscriptions
+
+    /** Resumes the subscription if its definition is unchanged; otherwise replaces it with an empty one. */
+    private void openNamed(Request request, QueueSpec requested, QueueLifetime lifetime, TerminusCallback<ResolvedSource> callback) {
+        client.describeQueue(requested.name(), new BrokerCallbackAdapter<>(
+                found -> {
+                    SubscriptionInfo info = SubscriptionInfo.of(found.arguments());
+                    if (info.topic() == null) {
+                        callback.onFailure(new Amqp10Error(
+                                AmqpError.PRECONDITION_FAILED, "queue '" + found.name() + "' is not a subscription"));
+                    } else if (info.shared() != request.info.shared()) {
+                        callback.onFailure(new Amqp10Error(
+                                AmqpError.NOT_ALLOWED,
+                                "a subscription with this name exists and is " + (info.shared() ? "" : "not ")
+                                        + "shared"));
+                    } else if (info.equals(request.info)) {
+                        declareNamed(request, found, lifetime, callback);
+                    } else {
+                        replace(request, requested, lifetime, callback);
+                    }
+                },
+                missing -> createNamed(request, requested, lifetime, callback)));
+    }
+
+    private void replace(Request request, QueueSpec requested, QueueLifetime lifetime, TerminusCallback<ResolvedSource> callback) {
+        client.deleteQueue(requested.name(), true, false, new BrokerCallbackAdapter<>(
+                count -> createNamed(request, requested, lifetime, callback),
+                error -> {
+                    if (error instanceof BrokerError.NotFound) {
+                        createNamed(request, requested, lifetime, callback);
+                    } else if (error instanceof BrokerError.InUse) {
+                        callback.onFailure(new Amqp10Error(
+                                AmqpError.RESOURCE_LOCKED,
+                                "the subscription is in use with another topic, selector or no-local"));
+                    } else {
+                        callback.onFailure(Amqp10Error.of(error));
+                    }
+                }));
+    }
+
+    private void createNamed(Request request, QueueSpec queue, QueueLifetime lifetime, TerminusCallback<ResolvedSource> callback) {
+        configure(request, queue, callback, configured -> declareNamed(request, configured, lifetime, callback));
+    }
+
+    /** Applies the topic's address settings to a new queue. */
+    private void configure(Request request, QueueSpec queue, TerminusCallback<?> callback, Consumer<QueueSpec> then) {
+        queueCreator.arguments(
+                request.info.topic(), queue.arguments(),
+                TerminusCallback.chain(callback, arguments -> then.accept(new QueueSpec(
+                        queue.name(), queue.durable(), queue.exclusive(), queue.autoDelete(), arguments))));
+    }
+
+    private void declareNamed(Request request, QueueSpec queue, QueueLifetime lifetime, TerminusCallback<ResolvedSource> callback) {
+        declare(request, queue, callback, name -> callback.onSuccess(node(request, name, lifetime, expirySeconds(queue))));
+    }
+
+    /**
+     * Declares and binds the queue. An existing queue is redeclared because it may be about to be deleted, and rebound
+     * because the topic may now map to a different exchange.
+     */
+    private void declare(Request request, QueueSpec queue, TerminusCallback<?> callback, Consumer<String> then) {
+        client.declareBoundQueue(
+                queue, request.binding.exchange, request.binding.key,
+                BrokerCallbackAdapter.chain(callback, status -> then.accept(status.name())));
+    }
+
+    private static long expirySeconds(QueueSpec queue) {
+        return queue.arguments().get(EXPIRES) instanceof Number millis ? millis.longValue() / 1_000 : 0;
+    }
+
+    // ---- attach responses
+
+    private ResolvedSource node(Request request, String queue, QueueLifetime lifetime, long timeoutSeconds) {
+        Source requested = request.requested;
+        Source response = new Source();
+        response.setAddress(requested.getAddress());
+        response.setDistributionMode(COPY);
+        response.setFilter(request.filters.honoured(request.keyHonoured));
+        boolean durable = lifetime == QueueLifetime.DURABLE || lifetime == QueueLifetime.SHARED;
+        response.setDurable(durable ? TerminusDurability.CONFIGURATION : TerminusDurability.NONE);
+        response.setExpiryPolicy(switch (lifetime) {
+            case DURABLE, SHARED, LOOKED_UP -> TerminusExpiryPolicy.NEVER;
+            case NAMED -> timeoutSeconds > 0 ? TerminusExpiryPolicy.LINK_DETACH : TerminusExpiryPolicy.NEVER;
+            case SHARED_VOLATILE -> TerminusExpiryPolicy.LINK_DETACH;
+            case PRIVATE, INDEPENDENT -> TerminusResolver.expiry(requested);
+        });
+        response.setTimeout(UnsignedInteger.valueOf(timeoutSeconds));
+        response.setCapabilities(capabilities(request));
+        OutcomeNegotiator.negotiate(requested, response);
+        boolean exclusive = lifetime == QueueLifetime.DURABLE || lifetime == QueueLifetime.NAMED;
+        return new ResolvedSource(request.linkName, queue, response, false, false, exclusive, null, lifetime, null);
+    }
+
+    private static Symbol[] capabilities(Request request) {
+        List<Symbol> capabilities = new ArrayList<>();
+        if (request.kind.isTopic()) {
+            capabilities.add(request.kind.capability());
+        }
+        if (request.info.shared()) {
+            capabilities.add(SHARED);
+        }
+        if (request.global) {
+            capabilities.add(GLOBAL);
+        }
+        return capabilities.isEmpty() ? null : capabilities.toArray(Symbol[]::new);
+    }
+
+    // ---- lookup
+
+    /** Finds the durable subscription for a link name, or fails with {@code amqp:not-found}. */
+    void lookup(String linkName, TerminusCallback<ResolvedSource> callback) {
+        lookup(linkName, container, linkName, callback, () -> {
+            String name = SubscriptionName.ofShared(linkName);
+            boolean global = SubscriptionName.isGlobal(linkName);
+            lookup(linkName, global ? null : container, name, callback,
+                    () -> callback.onFailure(Amqp10Error.notFound("subscription", linkName)));
+        });
+    }
+
+    private void lookup(String linkName, String scope, String name, TerminusCallback<ResolvedSource> callback, Runnable otherwise) {
+        client.describeQueue(SubscriptionName.durable(scope, name), new BrokerCallbackAdapter<>(
+                found -> {
+                    if (SubscriptionInfo.of(found.arguments()).topic() == null) {
+                        otherwise.run();
+                    } else {
+                        callback.onSuccess(lookedUp(linkName, found, scope == null));
+                    }
+                },
+                missing -> otherwise.run()));
+    }
+
+    private static ResolvedSource lookedUp(String linkName, QueueSpec queue, boolean global) {
+        SubscriptionInfo info = SubscriptionInfo.of(queue.arguments());
+        Source response = new Source();
+        response.setAddress(info.topic());
+        response.setDistributionMode(COPY);
+        response.setDurable(TerminusDurability.CONFIGURATION);
+        response.setExpiryPolicy(TerminusExpiryPolicy.NEVER);
+        Map<Symbol, Object> filter = new HashMap<>();
+        if (info.selector() != null) {
+            filter.put(SELECTOR_KEY, new UnknownDescribedType(SourceFilterSet.Kind.SELECTOR.code(), info.selector()));
+        }
+        if (info.noLocal() != null) {
+            filter.put(NO_LOCAL_KEY, new UnknownDescribedType(SourceFilterSet.Kind.NO_LOCAL.code(), List.of()));
+        }
+        response.setFilter(filter.isEmpty() ? null : filter);
+        List<Symbol> capabilities = new ArrayList<>(List.of(DestinationKind.TOPIC.capability()));
+        if (info.shared()) {
+            capabilities.add(SHARED);
+        }
+        if (global) {
+            capabilities.add(GLOBAL);
+        }
+        response.setCapabilities(capabilities.toArray(Symbol[]::new));
+        return new ResolvedSource(
+                linkName, queue.name(), response, false, false, !info.shared(), null, QueueLifetime.LOOKED_UP, null);
+    }
+
+    // ---- cleanup
+
+    /** Deletes the subscription if it ends with the link. The consumer must already be cancelled. */
+    void onLinkEnded(ResolvedSource source, LinkEndCause cause, TerminusCallback<Void> callback) {
+        boolean delete = switch (source.lifetime()) {
+            case INDEPENDENT -> false;
+            case PRIVATE -> ownsSubscription(source) && cause.expires(source.response().getExpiryPolicy());
+            case NAMED, DURABLE, SHARED, LOOKED_UP -> cause == LinkEndCause.CLOSED;
+            case SHARED_VOLATILE -> true;
+        };
+        if (!delete) {
+            callback.onSuccess(null);
+            return;
+        }
+        if (source.lifetime() == QueueLifetime.PRIVATE) {
+            privateByLink.remove(source.linkName());
+        }
+        client.deleteQueue(source.queue(), true, false, new BrokerCallbackAdapter<>(count -> callback.onSuccess(null), error -> {
+            boolean othersMayUseIt = error instanceof BrokerError.InUse && source.lifetime() != QueueLifetime.LOOKED_UP;
+            if (othersMayUseIt || error instanceof BrokerError.NotFound) {
+                callback.onSuccess(null);
+            } else {
+                callback.onFailure(Amqp10Error.of(error));
+            }
+        }));
+    }
+
+    /** Called when the queue was deleted before the link could subscribe. */
+    void onQueueLost(ResolvedSource source) {
+        if (source.lifetime() == QueueLifetime.PRIVATE && ownsSubscription(source)) {
+            privateByLink.remove(source.linkName());
+        }
+    }
+
+    /** Returns false if a later link with the same name has resumed or replaced the subscription. */
+    private boolean ownsSubscription(ResolvedSource source) {
+        PrivateSubscription current = privateByLink.get(source.linkName());
+        return current != null && current.holder == source.response();
+    }
+
+    /** Called on connection close. The broker session deletes the exclusive queues. */
+    void clear() {
+        privateByLink.clear();
+    }
+}

@@ -1,0 +1,110 @@
+package io.sluicemq.protocol.amqp10;
+
+import io.sluicemq.api.UserAccess;
+import io.sluicemq.api.Broker.SessionSpec;
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.SessionListener;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.Callback;
+import io.sluicemq.broker.engine.BrokerConfig;
+import io.sluicemq.broker.engine.BrokerCounters;
+import io.sluicemq.broker.engine.BrokerEngine;
+import io.sluicemq.broker.flow.AddressSettings;
+import io.sluicemq.protocol.amqp10.terminus.TerminusOptions;
+import io.sluicemq.testkit.ManualLoop;
+import io.sluicemq.testkit.ManualLoopGroup;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.IntStream;
+
+/** A real broker on manually driven event loops. */
+final class Amqp10BrokerFixture {
+
+    /** Queues are auto-created, and selectors match nothing. */
+    static final Amqp10Options OPTIONS = Amqp10Options.defaults(
+            "1.2.3", Set.of("/", "other"), new TerminusOptions(true, MatchNothingFilter::new, () -> "made up"));
+
+    private record MatchNothingFilter(String text) implements MessageFilter {
+
+        @Override
+        public boolean matches(Message message) {
+            return false;
+        }
+    }
+
+    final ManualLoopGroup loops = new ManualLoopGroup(2);
+    final BrokerEngine broker;
+    /** Shared by all connections. */
+    final ResumableLinkRegistry links;
+
+    Amqp10BrokerFixture() {
+        this(AddressSettings.NONE);
+    }
+
+    Amqp10BrokerFixture(AddressSettings settings) {
+        broker = new BrokerEngine(
+                new BrokerConfig(List.of("/", "other"), 64 << 20)
+                        .withFormats(List.of(io.sluicemq.protocol.amqp10.message.Amqp10MessageFormat.INSTANCE))
+                        .withAddressSettings(settings),
+                IntStream.range(0, 2).mapToObj(loops::get).toList());
+        links = new ResumableLinkRegistry(broker);
+    }
+
+    /** Deletes a queue from a separate session. */
+    void deleteQueue(String name) {
+        ManualLoop loop = loops.get(0);
+        loop.run(() -> broker.connect(
+                new SessionSpec("/", UserPrincipal.named("admin", UserAccess.ALL), "admin", "test", "", new NoOpListener()), loop,
+                new Callback<>() {
+                    @Override
+                    public void onSuccess(BrokerSession client) {
+                        client.deleteQueue(name, false, false, new Callback<>() {
+                            @Override
+                            public void onSuccess(Long messages) {
+                                client.close(new Callback<>() {
+                                    @Override
+                                    public void onSuccess(Void result) {}
+
+                                    @Override
+                                    public void onFailure(BrokerError error) {
+                                        throw new AssertionError(error.toString());
+                                    }
+                                });
+                            }
+
+                            @Override
+                            public void onFailure(BrokerError error) {
+                                throw new AssertionError(error.toString());
+                            }
+                        });
+                    }
+
+                    @Override
+                    public void onFailure(BrokerError error) {
+                        throw new AssertionError(error.toString());
+                    }
+                }));
+        loops.runAll();
+    }
+
+    private static final class NoOpListener implements SessionListener {
+
+        @Override
+        public void onCloseRequested(String reason) {}
+
+        @Override
+        public void onResourceAlarm(String reason) {}
+
+        @Override
+        public void onResourceAlarmCleared() {}
+    }
+
+    BrokerCounters counters() {
+        var counters = broker.counters();
+        loops.runAll();
+        return counters.join();
+    }
+}

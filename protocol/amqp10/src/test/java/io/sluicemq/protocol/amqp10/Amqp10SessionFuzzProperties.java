@@ -1,0 +1,20 @@
+package io.sluicemq.protocol.amqp10;
+
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import net.jqwik.api.ForAll;
+import net.jqwik.api.Property;
+import org.slf4j.LoggerFactory;
+
+/** A few seconds of {@link Amqp10SessionFuzzer}. */
+class Amqp10SessionFuzzProperties {
+
+    static {
+        ((Logger) LoggerFactory.getLogger(Amqp10Connection.class)).setLevel(Level.OFF);
+    }
+
+    @Property(tries = 150)
+    void shouldSurviveHostilePeers(@ForAll long seed) {
+        Amqp10SessionFuzzer.run(seed);
+    }
+}

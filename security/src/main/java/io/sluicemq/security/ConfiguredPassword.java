@@ -1,0 +1,77 @@
+package io.sluicemq.security;
+
+import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.security.SecureRandom;
+import java.util.EnumMap;
+import java.util.Map;
+
+/**
+ * A plaintext password from the configuration, kept as a salted digest so that it does not appear in heap dumps. A fast
+ * hash is sufficient, because an attacker who can read the digest can also read the configuration. Immutable.
+ *
+ * <p>PLAIN compares the raw UTF-8 bytes; only SCRAM applies SASLprep (RFC 4013).
+ */
+final class ConfiguredPassword {
+
+    private static final SecureRandom RANDOM = new SecureRandom();
+    private static final int SALT_BYTES = 16;
+    /** Derives SCRAM salts from user names, so that they are stable across reloads. */
+    private static final DecoyKeyGenerator SALTS = new DecoyKeyGenerator(null, false);
+
+    private final byte[] salt = new byte[SALT_BYTES];
+    private final byte[] digest;
+    /** Empty if SASLprep rejects the name or the password. */
+    private final Map<ScramHash, ScramKeys> scramKeys = new EnumMap<>(ScramHash.class);
+
+    /** Derives SCRAM keys, which is too slow for an event loop. The name is null if SASLprep rejects it. */
+    ConfiguredPassword(String preparedName, String text) {
+        RANDOM.nextBytes(salt);
+        byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
+        digest = digest(bytes, 0, bytes.length);
+        String prepared = SaslPrep.prepare(text);
+        if (preparedName != null && prepared != null) {
+            for (ScramHash hash : ScramHash.values()) {
+                scramKeys.put(hash, ScramKeys.of(
+                        hash, prepared, ScramKeys.MIN_ITERATIONS, SALTS.keys(hash, preparedName).salt()));
+            }
+        }
+    }
+
+    static ConfiguredPassword random() {
+        byte[] text = DecoyKeyGenerator.newSecret();
+        return new ConfiguredPassword(null, new String(text, StandardCharsets.ISO_8859_1));
+    }
+
+    /** Returns the SCRAM keys, or null if SASLprep rejected the name or the password. */
+    ScramKeys keys(ScramHash hash) {
+        return scramKeys.get(hash);
+    }
+
+    /** Returns a generator whose salts are indistinguishable from those of configured users. */
+    static DecoyKeyGenerator decoys() {
+        return SALTS;
+    }
+
+    /** Compares a password in time that depends only on its length. */
+    boolean matches(byte[] bytes, int from, int length) {
+        return MessageDigest.isEqual(digest, digest(bytes, from, length));
+    }
+
+    private byte[] digest(byte[] bytes, int from, int length) {
+        try {
+            MessageDigest sha = MessageDigest.getInstance("SHA-256");
+            sha.update(salt);
+            sha.update(bytes, from, length);
+            return sha.digest();
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException("SHA-256 is not available in this JVM", e);
+        }
+    }
+
+    @Override
+    public String toString() {
+        return "a password";
+    }
+}

@@ -1,0 +1,116 @@
+package io.sluicemq.security;
+
+import java.security.MessageDigest;
+import java.util.Objects;
+
+/**
+ * A password stored as SCRAM keys (RFC 5802, RFC 7677), which also verify PLAIN logins. Thread-safe.
+ *
+ * <p>Verification is deliberately slow, so the last correct password is cached as an HMAC with a per-process key.
+ * Changing a password creates a new instance with an empty cache.
+ */
+public final class HashedPassword {
+
+    /** Verifies plaintext logins. SHA-256 is the faster hash on CPUs with SHA instructions. */
+    private static final ScramHash VERIFICATION_HASH = ScramHash.SHA_256;
+
+    private static final byte[] PROCESS_KEY = DecoyKeyGenerator.newSecret();
+
+    private final ScramKeys sha256;
+    private final ScramKeys sha512;
+    private volatile byte[] cachedMac;
+
+    private HashedPassword(ScramKeys sha256, ScramKeys sha512) {
+        this.sha256 = sha256;
+        this.sha512 = sha512;
+    }
+
+    /**
+     * Hashes a password. Takes up to a second; do not call on an event loop.
+     *
+     * @throws IllegalArgumentException if the password is empty or SASLprep rejects it
+     */
+    public static HashedPassword of(String password) {
+        return of(password, ScramHash.SHA_256.iterations(), ScramHash.SHA_512.iterations());
+    }
+
+    static HashedPassword of(String password, int iterations256, int iterations512) {
+        String prepared = SaslPrep.prepare(password);
+        if (prepared == null) {
+            throw new IllegalArgumentException("invalid password: it must not be empty or contain control"
+                    + " characters or other characters prohibited by SASLprep (RFC 4013)");
+        }
+        return new HashedPassword(
+                ScramKeys.of(ScramHash.SHA_256, prepared, iterations256),
+                ScramKeys.of(ScramHash.SHA_512, prepared, iterations512));
+    }
+
+    /**
+     * Parses the output of {@link #sha256()} and {@link #sha512()}.
+     *
+     * @throws IllegalArgumentException if it is malformed; the message does not quote the input
+     */
+    public static HashedPassword parse(String sha256, String sha512) {
+        return new HashedPassword(
+                ScramKeys.parse(ScramHash.SHA_256, sha256), ScramKeys.parse(ScramHash.SHA_512, sha512));
+    }
+
+    /** Returns the SCRAM-SHA-256 keys in the format of the users file. */
+    public String sha256() {
+        return sha256.text();
+    }
+
+    /** Returns the SCRAM-SHA-512 keys in the format of the users file. */
+    public String sha512() {
+        return sha512.text();
+    }
+
+    ScramKeys keys(ScramHash hash) {
+        return switch (hash) {
+            case SHA_256 -> sha256;
+            case SHA_512 -> sha512;
+        };
+    }
+
+    /** Compares with the last verified password. Fast enough for an event loop. */
+    boolean matchesCached(byte[] password) {
+        byte[] last = cachedMac;
+        return last != null && MessageDigest.isEqual(last, ScramHash.SHA_256.hmac(PROCESS_KEY, password));
+    }
+
+    /**
+     * Verifies a UTF-8 password and caches it on success. Do not call on an event loop.
+     *
+     * @param prepared the password after SASLprep; null, which never matches, if SASLprep rejected it
+     */
+    boolean matches(byte[] password, String prepared) {
+        ScramKeys keys = keys(VERIFICATION_HASH);
+        // Hash even an invalid password, so that timing reveals nothing.
+        boolean valid = keys.matches(VERIFICATION_HASH, prepared == null ? "\0" : prepared) && prepared != null;
+        if (valid) {
+            cachedMac = ScramHash.SHA_256.hmac(PROCESS_KEY, password);
+        }
+        return valid;
+    }
+
+    /** Spends as much time as {@link #matches}, for an unknown user. */
+    static void verifyDecoy(DecoyKeyGenerator decoys, String name) {
+        decoys.keys(VERIFICATION_HASH, name).matches(VERIFICATION_HASH, "\0");
+    }
+
+    @Override
+    public boolean equals(Object other) {
+        return other instanceof HashedPassword password && sha256.equals(password.sha256)
+                && sha512.equals(password.sha512);
+    }
+
+    @Override
+    public int hashCode() {
+        return Objects.hash(sha256, sha512);
+    }
+
+    @Override
+    public String toString() {
+        return "a stored password";
+    }
+}

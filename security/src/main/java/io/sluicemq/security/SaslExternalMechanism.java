@@ -1,0 +1,61 @@
+package io.sluicemq.security;
+
+import io.sluicemq.api.Authenticator.Peer;
+import io.sluicemq.base.SnapshotRef;
+import java.util.ArrayList;
+import java.util.List;
+import javax.naming.InvalidNameException;
+import javax.naming.ldap.LdapName;
+import javax.naming.ldap.Rdn;
+import javax.security.auth.x500.X500Principal;
+
+/**
+ * SASL EXTERNAL (RFC 4422 appendix A). The user name is the common name (CN) of the verified TLS client certificate,
+ * whose subject must have exactly one.
+ */
+final class SaslExternalMechanism implements SaslMechanism {
+
+    private final SnapshotRef<UserSnapshot> users;
+    private final Peer peer;
+
+    /** The peer must have a certificate. */
+    SaslExternalMechanism(SnapshotRef<UserSnapshot> users, Peer peer) {
+        this.users = users;
+        this.peer = peer;
+    }
+
+    @Override
+    public AuthenticationResult evaluate(byte[] response) {
+        if (response == null) {
+            return SaslMechanism.emptyChallenge();
+        }
+        String name = commonName(peer.certificate());
+        String authzid = Credentials.text(response, 0, response.length);
+        if (!authzid.isEmpty() && !authzid.equals(name)) {
+            throw new AuthenticationException(name, "authorization identity differs from the user name");
+        }
+        User user = users.get().find(name);
+        if (user == null) {
+            throw new AuthenticationException(name, "unknown user");
+        }
+        return AuthenticationResult.success(user.admit(peer));
+    }
+
+    private static String commonName(X500Principal subject) {
+        List<String> names = new ArrayList<>();
+        try {
+            for (Rdn part : new LdapName(subject.getName(X500Principal.RFC2253)).getRdns()) {
+                if (part.size() == 1 && part.getType().equalsIgnoreCase("CN")
+                        && part.getValue() instanceof String name) {
+                    names.add(name);
+                }
+            }
+        } catch (InvalidNameException e) {
+            throw new AuthenticationException(null, "cannot parse the client certificate subject");
+        }
+        if (names.size() != 1) {
+            throw new AuthenticationException(null, "client certificate must have one common name, but has " + names.size());
+        }
+        return names.getFirst();
+    }
+}

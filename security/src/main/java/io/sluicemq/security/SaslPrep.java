@@ -1,0 +1,37 @@
+package io.sluicemq.security;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.ongres.saslprep.SASLprep;
+import java.nio.ByteBuffer;
+import java.nio.charset.CharacterCodingException;
+
+/**
+ * Normalizes user names and passwords with SASLprep (RFC 4013). Code points unassigned in Unicode 3.2 are allowed in
+ * both stored and received strings, following the rule for queries in RFC 3454 §7.
+ */
+final class SaslPrep {
+
+    private static final SASLprep PROFILE = new SASLprep();
+
+    private SaslPrep() {}
+
+    /** Returns the normalized text, or null if it contains prohibited characters or becomes empty. */
+    static String prepare(String text) {
+        try {
+            String prepared = PROFILE.prepareQuery(text);
+            return prepared.isEmpty() ? null : prepared;
+        } catch (IllegalArgumentException e) {
+            return null;
+        }
+    }
+
+    /** Decodes and normalizes UTF-8 bytes; returns null if either step fails. */
+    static String prepareUtf8(byte[] bytes) {
+        try {
+            return prepare(UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes)).toString());
+        } catch (CharacterCodingException e) {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,67 @@
+package io.sluicemq.selector;
+
+import io.sluicemq.api.Message;
+
+/**
+ * A left-associative chain of operations of equal precedence, with Java's numeric promotion (§3.8.1.2). Evaluates to
+ * null for a non-numeric operand or an integer division by zero.
+ *
+ * @param operators the operators between the operands: {@code + - * /}
+ */
+record ArithmeticExpression(SelectorExpression[] operands, char[] operators) implements SelectorExpression {
+
+    @Override
+    public Object evaluate(Message message) {
+        Object first = operands[0].evaluate(message);
+        if (!NumericTypes.isNumber(first)) {
+            return null;
+        }
+        boolean exact = NumericTypes.isExact(first);
+        long longResult = ((Number) first).longValue();
+        double doubleResult = ((Number) first).doubleValue();
+        for (int i = 0; i < operators.length; i++) {
+            Object operand = operands[i + 1].evaluate(message);
+            if (!NumericTypes.isNumber(operand)) {
+                return null;
+            }
+            Number number = (Number) operand;
+            if (exact && NumericTypes.isExact(number)) {
+                if (operators[i] == '/' && number.longValue() == 0) {
+                    return null;
+                }
+                longResult = compute(longResult, operators[i], number.longValue());
+                doubleResult = longResult;
+            } else {
+                exact = false;
+                doubleResult = compute(doubleResult, operators[i], number.doubleValue());
+            }
+        }
+        if (exact) {
+            return longResult;
+        }
+        return doubleResult;
+    }
+
+    private static long compute(long left, char operator, long right) {
+        return switch (operator) {
+            case '+' -> left + right;
+            case '-' -> left - right;
+            case '*' -> left * right;
+            default -> left / right;
+        };
+    }
+
+    private static double compute(double left, char operator, double right) {
+        return switch (operator) {
+            case '+' -> left + right;
+            case '-' -> left - right;
+            case '*' -> left * right;
+            default -> left / right;
+        };
+    }
+
+    @Override
+    public Type type() {
+        return Type.NUMBER;
+    }
+}

@@ -1,0 +1,28 @@
+package io.sluicemq.selector;
+
+import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageFilter;
+
+/** A parsed selector. Equality is based on the source text. */
+record CompiledSelector(String text, SelectorExpression condition) implements MessageFilter {
+
+    @Override
+    public boolean matches(Message message) {
+        return Boolean.TRUE.equals(condition.evaluate(message));
+    }
+
+    @Override
+    public boolean equals(Object other) {
+        return other instanceof CompiledSelector that && text.equals(that.text);
+    }
+
+    @Override
+    public int hashCode() {
+        return text.hashCode();
+    }
+
+    @Override
+    public String toString() {
+        return text;
+    }
+}

@@ -1,0 +1,21 @@
+package io.sluicemq.selector;
+
+import io.sluicemq.api.Message;
+
+/** [NOT] LIKE (§3.8.1.2): unknown if the property is absent. */
+record LikeExpression(IdentifierExpression identifier, boolean negated, LikePattern pattern) implements SelectorExpression {
+
+    @Override
+    public Object evaluate(Message message) {
+        Object value = identifier.evaluate(message);
+        if (value == null) {
+            return null;
+        }
+        return (value instanceof String string && pattern.matches(string)) != negated;
+    }
+
+    @Override
+    public Type type() {
+        return Type.BOOLEAN;
+    }
+}

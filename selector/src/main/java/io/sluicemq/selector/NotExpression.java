@@ -1,0 +1,22 @@
+package io.sluicemq.selector;
+
+import io.sluicemq.api.Message;
+
+/** NOT (§3.8.1.2): unknown stays unknown. */
+record NotExpression(SelectorExpression condition) implements SelectorExpression {
+
+    @Override
+    public Object evaluate(Message message) {
+        return of(condition.evaluate(message));
+    }
+
+    static Boolean of(Object value) {
+        Boolean truth = SelectorExpression.asBoolean(value);
+        return truth == null ? null : truth ? Boolean.FALSE : Boolean.TRUE;
+    }
+
+    @Override
+    public Type type() {
+        return Type.BOOLEAN;
+    }
+}

@@ -1,0 +1,41 @@
+package io.sluicemq.selector;
+
+import io.sluicemq.api.MessageFilter;
+
+/**
+ * Compiles message selectors (Jakarta Messaging §3.8.1, without extensions). Thread-safe. Edge cases are handled as
+ * follows:
+ * <ul>
+ * <li>Every comparison of different types is false. Ordering strings or booleans is an error if detectable at parse
+ * time, and false otherwise.
+ * <li>Integer arithmetic uses {@code long} and wraps on overflow; a floating-point operand promotes it to
+ * {@code double}. Integer division by zero is unknown.
+ * <li>An arithmetic or logical operand of the wrong type is unknown.
+ * <li>{@code _} matches one code point. Any character after the escape character matches itself.
+ * </ul>
+ */
+public final class SelectorCompiler {
+
+    /** The maximum selector length in {@code char}s. */
+    public static final int MAX_LENGTH = 16 * 1024;
+
+    /** The maximum nesting depth of parentheses, NOT and signs, which prevents stack overflow. */
+    public static final int MAX_DEPTH = 100;
+
+    private SelectorCompiler() {}
+
+    /**
+     * Compiles a selector. Returns null if the text is null or blank (§3.8.1).
+     *
+     * @throws InvalidSelectorException if the text is invalid or exceeds {@link #MAX_LENGTH} or {@link #MAX_DEPTH}
+     */
+    public static MessageFilter parse(String text) throws InvalidSelectorException {
+        if (text == null || text.isBlank()) {
+            return null;
+        }
+        if (text.length() > MAX_LENGTH) {
+            throw new InvalidSelectorException("selector length " + text.length() + " exceeds the limit of " + MAX_LENGTH, MAX_LENGTH);
+        }
+        return new CompiledSelector(text, new SelectorParser(text).parse());
+    }
+}

@@ -1,0 +1,37 @@
+package io.sluicemq.selector;
+
+import io.sluicemq.api.Message;
+
+/** An immutable node of a selector's syntax tree. Evaluation allocates only arithmetic results and property values. */
+sealed interface SelectorExpression permits
+        LiteralExpression, IdentifierExpression, AndExpression, OrExpression, NotExpression, ComparisonExpression, BetweenExpression, InExpression, LikeExpression, IsNullExpression, ArithmeticExpression, UnaryMinusExpression {
+
+    /** The type of an expression as known at parse time. */
+    enum Type {
+        /** The type depends on the message. */
+        ANY("a property"),
+        BOOLEAN("a condition"),
+        NUMBER("a number"),
+        STRING("a string");
+
+        final String description;
+
+        Type(String description) {
+            this.description = description;
+        }
+
+        boolean mayBe(Type other) {
+            return this == ANY || this == other;
+        }
+    }
+
+    /** Returns a String, Boolean, number, incomparable object, or null for SQL NULL (unknown). Never throws. */
+    Object evaluate(Message message);
+
+    Type type();
+
+    /** Returns null (unknown) for a non-boolean value. */
+    static Boolean asBoolean(Object value) {
+        return value instanceof Boolean truth ? truth : null;
+    }
+}

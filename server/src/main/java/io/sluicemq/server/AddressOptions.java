@@ -1,0 +1,127 @@
+package io.sluicemq.server;
+
+import io.sluicemq.base.option.InvalidOptionValueException;
+import io.sluicemq.base.option.Option;
+import io.sluicemq.base.option.ConfigLocation;
+import io.sluicemq.base.option.ConfigProblem;
+import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.server.config.AddressConfigKeys;
+import io.sluicemq.server.config.AddressConfigKeys.UncooperativeProducerAction;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * One {@code address-settings} entry: limits and dead-letter settings for the addresses that match a pattern.
+ * Immutable; each method returns a copy. Values are validated when the setting is applied.
+ *
+ * <pre>{@code
+ * AddressSetting.match("orders.#").maxSizeBytes(10 << 20).fullPolicy(AddressFullPolicy.BLOCK)
+ * }</pre>
+ */
+public final class AddressOptions {
+
+    private final String match;
+    private final List<OptionValue<?>> values;
+    /** Null if not set. */
+    private final SlowConsumerOptions slowConsumer;
+
+    private record OptionValue<T>(Option<T> option, T value) {}
+
+    private AddressOptions(String match, List<OptionValue<?>> values, SlowConsumerOptions slowConsumer) {
+        this.match = match;
+        this.values = values;
+        this.slowConsumer = slowConsumer;
+    }
+
+    /** @param pattern dot-separated words; {@code *} matches one word, {@code #} zero or more */
+    public static AddressOptions match(String pattern) {
+        return new AddressOptions(pattern, List.of(), null);
+    }
+
+    /** Limits the total message size; with {@link AddressFullPolicy#PAGE}, the size in memory. */
+    public AddressOptions maxSizeBytes(long bytes) {
+        return with(AddressConfigKeys.MAX_SIZE_BYTES, bytes);
+    }
+
+    /** Limits the message count; with {@link AddressFullPolicy#PAGE}, the count in memory. */
+    public AddressOptions maxSizeMessages(long messages) {
+        return with(AddressConfigKeys.MAX_SIZE_MESSAGES, messages);
+    }
+
+    public AddressOptions fullPolicy(AddressFullPolicy policy) {
+        return with(AddressConfigKeys.ADDRESS_FULL_POLICY, policy);
+    }
+
+    /** Blocked producers resume when usage falls to this percentage of the limit. */
+    public AddressOptions resumeThresholdPercent(int percent) {
+        return with(AddressConfigKeys.RESUME_THRESHOLD, percent);
+    }
+
+    /** Limits the total message size in memory and on disk. */
+    public AddressOptions pageLimitBytes(long bytes) {
+        return with(AddressConfigKeys.PAGE_LIMIT_BYTES, bytes);
+    }
+
+    /** Rejects a publish that has been blocked for this long. At least one second. */
+    public AddressOptions blockTimeout(Duration timeout) {
+        return with(AddressConfigKeys.BLOCK_TIMEOUT, timeout);
+    }
+
+    public AddressOptions uncooperativeProducers(UncooperativeProducerAction action) {
+        return with(AddressConfigKeys.UNCOOPERATIVE_PRODUCERS, action);
+    }
+
+    /** Limits deliveries per message. Like the next two, applies to queues created by AMQP 1.0 clients. */
+    public AddressOptions maxDeliveryAttempts(int attempts) {
+        return with(AddressConfigKeys.MAX_DELIVERY_ATTEMPTS, attempts);
+    }
+
+    /** Sets the queue, created on demand, for messages that are rejected or exceed their delivery attempts. */
+    public AddressOptions deadLetterAddress(String queue) {
+        return with(AddressConfigKeys.DEAD_LETTER_ADDRESS, queue);
+    }
+
+    /** Sets the queue, created on demand, for expired messages. */
+    public AddressOptions expiryAddress(String queue) {
+        return with(AddressConfigKeys.EXPIRY_ADDRESS, queue);
+    }
+
+    /** Sets the slow-consumer thresholds and policy of matching queues. */
+    public AddressOptions slowConsumer(SlowConsumerOptions setting) {
+        return new AddressOptions(match, values, setting);
+    }
+
+    private <T> AddressOptions with(Option<T> option, T value) {
+        List<OptionValue<?>> copy = new ArrayList<>(values);
+        copy.add(new OptionValue<>(option, value));
+        return new AddressOptions(match, List.copyOf(copy), slowConsumer);
+    }
+
+    void addTo(ConfigValues settings, ConfigLocation location, List<ConfigProblem> problems) {
+        if (settings.list(AddressConfigKeys.ADDRESS_SETTINGS).stream()
+                .anyMatch(other -> other.find(AddressConfigKeys.MATCH).equals(Optional.ofNullable(match)))) {
+            problems.add(ConfigProblem.of(location, AddressConfigKeys.ADDRESS_SETTINGS.key(),
+                    AddressConfigKeys.ADDRESS_SETTINGS.key() + " contains '" + match + "' twice"));
+        }
+        ConfigValues section = settings.add(AddressConfigKeys.ADDRESS_SETTINGS, location);
+        put(section, new OptionValue<>(AddressConfigKeys.MATCH, match), location, problems);
+        for (OptionValue<?> each : values) {
+            put(section, each, location, problems);
+        }
+        if (slowConsumer != null) {
+            slowConsumer.addTo(section, location, problems);
+        }
+    }
+
+    private <T> void put(ConfigValues section, OptionValue<T> each, ConfigLocation location, List<ConfigProblem> problems) {
+        try {
+            section.set(each.option(), each.value(), location);
+        } catch (InvalidOptionValueException e) {
+            problems.add(ConfigProblem.invalidValue(location, each.option().key() + " of '" + match + "'", each.option(),
+                    String.valueOf(each.value()), e.expected()));
+        }
+    }
+}

@@ -1,0 +1,69 @@
+package io.sluicemq.server;
+
+import io.sluicemq.base.option.ConfigProblem;
+import io.sluicemq.server.config.ConfigException;
+import io.sluicemq.server.config.EffectiveConfigWriter;
+import io.sluicemq.server.config.ConfigKeyExplainer;
+import io.sluicemq.server.config.ConfigSchemaWriter;
+import io.sluicemq.server.config.ServerConfigKeys;
+import java.io.PrintWriter;
+
+/** Implements {@code sluicemq config}: inspects a configuration without starting a broker. */
+public final class ConfigInspector {
+
+    private static final int EXIT_USAGE = 2;
+
+    private ConfigInspector() {}
+
+    /** Validates a configuration and the files it refers to. Returns 0 if valid, otherwise 2. */
+    public static int check(ServeOptions options, PrintWriter out, PrintWriter err) {
+        return read(options, err, loaded -> out.println(options.config() == null
+                ? "No --config file given; the defaults, with command-line and environment overrides, are valid."
+                : options.config() + " is valid."));
+    }
+
+    /** Prints the effective configuration. Returns the same exit codes as {@link #check}. */
+    public static int showEffective(ServeOptions options, PrintWriter out, PrintWriter err) {
+        return read(options, err, loaded -> {
+            out.print(EffectiveConfigWriter.of(loaded.settings(), StandaloneServer.OPTIONS));
+            out.flush();
+        });
+    }
+
+    /** Describes a key. Returns 2 if the key is unknown. */
+    public static int explain(String key, PrintWriter out, PrintWriter err) {
+        try {
+            out.print(ConfigKeyExplainer.explain(key));
+            out.flush();
+            return 0;
+        } catch (ConfigException e) {
+            return printErrors(e, err);
+        }
+    }
+
+    /** Prints the JSON Schema of the configuration file. */
+    public static int schema(PrintWriter out) {
+        out.print(ConfigSchemaWriter.of(ServerConfigKeys.ROOT));
+        out.flush();
+        return 0;
+    }
+
+    private interface ConfigAction {
+        void accept(ConfigSource.LoadedConfig loaded);
+    }
+
+    private static int read(ServeOptions options, PrintWriter err, ConfigAction action) {
+        try {
+            action.accept(StandaloneServer.source(options).read());
+            return 0;
+        } catch (ConfigException e) {
+            return printErrors(e, err);
+        }
+    }
+
+    private static int printErrors(ConfigException e, PrintWriter err) {
+        e.problems().stream().map(ConfigProblem::toString).forEach(err::println);
+        err.flush();
+        return EXIT_USAGE;
+    }
+}

@@ -1,0 +1,74 @@
+package io.sluicemq.server;
+
+import io.sluicemq.base.option.InvalidOptionValueException;
+import io.sluicemq.base.option.ConfigLocation;
+import io.sluicemq.base.option.ConfigProblem;
+import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.server.config.ConfigKeyPath;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/**
+ * Applies configuration overrides from environment variables and the command line.
+ *
+ * <p>A double underscore separates levels: {@code SLUICEMQ__HTTP__PORT}. This avoids clashes with variables such as
+ * {@code SLUICEMQ_PORT}, which Kubernetes sets for a service of that name.
+ */
+final class ConfigOverrideParser {
+
+    static final String PREFIX = "SLUICEMQ__";
+
+    private ConfigOverrideParser() {}
+
+    static ConfigSource.ConfigOverride environment(Map<String, String> variables) {
+        Map<String, String> own = new TreeMap<>(variables);
+        own.keySet().removeIf(name -> !name.startsWith(PREFIX));
+        return (settings, problems) -> own.forEach(
+                (name, value) -> ConfigKeyPath.ofVariable(name.substring(PREFIX.length()), ConfigLocation.of(name))
+                        .set(settings, value, problems));
+    }
+
+    /** Parses assignments such as {@code limits.heartbeat=30s}, given with the command-line {@code option}. */
+    static ConfigSource.ConfigOverride commandLine(String option, List<String> assignments) {
+        List<String> all = List.copyOf(assignments);
+        return (settings, problems) -> all.forEach(assignment -> set(option, assignment, settings, problems));
+    }
+
+    private static void set(String option, String assignment, ConfigValues settings, List<ConfigProblem> problems) {
+        ConfigLocation location = ConfigLocation.of(option);
+        int equals = indexOfEquals(assignment);
+        if (equals < 0) {
+            // Do not echo the argument: it may be a password.
+            problems.add(ConfigProblem.of(location, "", "expected KEY=VALUE, such as limits.heartbeat=30s"));
+            return;
+        }
+        String key = assignment.substring(0, equals);
+        try {
+            ConfigKeyPath path = ConfigKeyPath.of(key, location);
+            if (path.isSecret()) {
+                problems.add(ConfigProblem.of(
+                        location, key,
+                        key + " is secret and command lines are visible to all local users: set it in"
+                                + " the configuration file or an environment variable"));
+                return;
+            }
+            path.set(settings, assignment.substring(equals + 1), problems);
+        } catch (InvalidOptionValueException e) {
+            problems.add(ConfigProblem.of(location, key, "invalid key '" + key + "': expected " + e.expected()));
+        }
+    }
+
+    /** Returns the index of the first {@code =} outside brackets, or -1. */
+    private static int indexOfEquals(String assignment) {
+        boolean inBrackets = false;
+        for (int i = 0; i < assignment.length(); i++) {
+            char c = assignment.charAt(i);
+            if (c == '=' && !inBrackets) {
+                return i;
+            }
+            inBrackets = c == '[' || inBrackets && c != ']';
+        }
+        return -1;
+    }
+}

@@ -1,0 +1,164 @@
+package io.sluicemq.server;
+
+import io.sluicemq.api.Authenticator;
+import io.sluicemq.api.Authenticator.Peer;
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.SaslStep;
+import io.sluicemq.api.admin.AdminCaller;
+import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.api.admin.AdminLogin;
+import io.sluicemq.api.admin.NotReadyReason;
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.OperationRejectedException;
+import io.sluicemq.api.admin.ServerMetricsSnapshot;
+import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.api.users.UserDirectory;
+import io.sluicemq.api.users.UserView;
+import io.sluicemq.base.AuditLogger;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.option.ConfigProblem;
+import io.sluicemq.server.config.ConfigException;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Collectors;
+
+/** Admin operations on the server process in this JVM. Immutable; must not be called on an event loop. */
+final class LocalServerAdmin implements ServerAdmin {
+
+    private final SluiceMQ broker;
+    private final Authenticator authenticator;
+    private final Loop loop;
+    private final BrokerAdmin admin;
+    private final ServerMetricsCollector metrics;
+    private final long startedMillis = System.currentTimeMillis();
+    private final String nodeName = "sluicemq@" + hostName();
+
+    /** @param loop the event loop that authenticates logins */
+    LocalServerAdmin(SluiceMQ broker, Authenticator authenticator, Loop loop, BrokerAdmin admin, ServerMetricsCollector metrics) {
+        this.broker = broker;
+        this.authenticator = authenticator;
+        this.loop = loop;
+        this.admin = admin;
+        this.metrics = metrics;
+    }
+
+    private static String hostName() {
+        try {
+            return InetAddress.getLocalHost().getHostName();
+        } catch (UnknownHostException e) {
+            return "localhost"; // the host name does not resolve
+        }
+    }
+
+    @Override
+    public String version() {
+        return ProductVersion.get();
+    }
+
+    @Override
+    public String nodeName() {
+        return nodeName;
+    }
+
+    @Override
+    public long startedMillis() {
+        return startedMillis;
+    }
+
+    @Override
+    public List<ListenerView> listeners() {
+        return broker.listenerViews();
+    }
+
+    @Override
+    public CompletableFuture<ServerMetricsSnapshot> metrics() {
+        return metrics.collect();
+    }
+
+    @Override
+    public List<NotReadyReason> notReadyReasons() {
+        return broker.isStopped() ? List.of(NotReadyReason.STOPPING) : metrics.notReadyReasons();
+    }
+
+    @Override
+    public CompletableFuture<AdminLogin> login(String name, String password, Peer peer) {
+        CompletableFuture<AdminLogin> login = new CompletableFuture<>();
+        byte[] response = ("\0" + name + "\0" + password).getBytes(StandardCharsets.UTF_8);
+        loop.execute(() -> authenticator.begin("PLAIN", peer, loop).respond(response, new Callback<>() {
+            @Override
+            public void onSuccess(SaslStep step) {
+                if (step instanceof SaslStep.Success success) {
+                    login.complete(new AdminLogin(success.user(), role(success.user())));
+                } else {
+                    login.completeExceptionally(new IllegalStateException("unexpected SASL PLAIN challenge"));
+                }
+            }
+
+            @Override
+            public void onFailure(BrokerError error) {
+                login.completeExceptionally(new OperationRejectedException(error));
+            }
+        }));
+        return login;
+    }
+
+    private Optional<AdminRole> role(UserPrincipal user) {
+        return user.anonymous() ? Optional.empty() : broker.users().find(user.name()).flatMap(UserView::role);
+    }
+
+    @Override
+    public UserDirectory users() {
+        return broker.users();
+    }
+
+    @Override
+    public Map<String, String> settings() {
+        return SettingsFlattener.flatten(broker.settings());
+    }
+
+    @Override
+    public ReloadView reload(AdminCaller actor) {
+        try {
+            ReloadResult reload = broker.reload(actor.toString());
+            admin.recordEvent(BrokerEvent.Kind.RELOADED, "", reload.file().toString(), reload.toString());
+            return new ReloadView(reload.file().toString(), reload.applied(), reload.needRestart());
+        } catch (ConfigException e) {
+            throw new IllegalArgumentException(
+                    e.problems().stream().map(ConfigProblem::toString).collect(Collectors.joining("\n")), e);
+        }
+    }
+
+    @Override
+    public void setAddressLimits(AdminCaller actor, String match, Map<String, String> limits) {
+        broker.limitAddresses(match, limits);
+        AuditLogger.logChange(LogEvent.LIMITS_SET, actor.toString(), "set limits of addresses '" + match + "': " + limits);
+    }
+
+    @Override
+    public Map<String, Map<String, String>> runtimeLimits() {
+        return broker.runtimeLimits();
+    }
+
+    @Override
+    public Map<String, Map<String, Long>> virtualHostLimits() {
+        return broker.hostLimits().all();
+    }
+
+    @Override
+    public void setVirtualHostLimit(AdminCaller actor, String virtualHost, String limit, Optional<Long> max) {
+        broker.hostLimits().set(virtualHost, limit, max);
+        String text = "set the limit " + limit + " of vhost '" + virtualHost + "': "
+                + max.map(String::valueOf).orElse("none");
+        AuditLogger.logChange(LogEvent.LIMITS_SET, actor.toString(), text);
+        admin.recordEvent(BrokerEvent.Kind.RELOADED, virtualHost, limit, actor + " " + text);
+    }
+}

@@ -1,0 +1,178 @@
+package io.sluicemq.server;
+
+import io.sluicemq.api.users.UserView;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.option.ConfigLocation;
+import io.sluicemq.server.config.ConfigException;
+import io.sluicemq.server.config.ServerConfig;
+import java.io.PrintWriter;
+import java.lang.management.ManagementFactory;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs a broker as its own process. Prints one line to standard output when ready, logs changed statistics every five
+ * minutes, and on SIGTERM or SIGINT shuts down gracefully with exit code 0.
+ */
+public final class StandaloneServer {
+
+    /** Startup, shutdown or the journal failed. */
+    public static final int EXIT_FAILED = 1;
+
+    /** The command line or the configuration is invalid. */
+    public static final int EXIT_USAGE = 2;
+
+    private static final Logger LOG = LoggerFactory.getLogger(StandaloneServer.class);
+    private static final Logger COUNTERS_LOG = LoggerFactory.getLogger(StandaloneServer.class.getPackageName() + ".Counters");
+    private static final Duration COUNTERS_INTERVAL = Duration.ofMinutes(5);
+    private static final int MAX_LOGGED_USERS = 10;
+    private static final Path DEFAULT_DATA = Path.of("data");
+
+    private final ServeOptions options;
+    private final PrintWriter out;
+    private final PrintWriter err;
+
+    private StandaloneServer(ServeOptions options, PrintWriter out, PrintWriter err) {
+        this.options = options;
+        this.out = out;
+        this.err = err;
+    }
+
+    /**
+     * Runs a broker. Returns only if startup or the journal fails.
+     *
+     * @param out receives the ready line
+     * @param err receives startup errors
+     * @return {@link #EXIT_USAGE} or {@link #EXIT_FAILED}
+     */
+    public static int run(ServeOptions options, PrintWriter out, PrintWriter err) {
+        return new StandaloneServer(options, out, err).run();
+    }
+
+    private int run() {
+        ServerConfig config;
+        SluiceMQ broker;
+        try {
+            ConfigSource.LoadedConfig loaded = source(options).read();
+            config = loaded.config();
+            broker = SluiceMQ.start(loaded);
+        } catch (ConfigException e) {
+            e.problems().forEach(err::println);
+            err.flush();
+            return EXIT_USAGE;
+        } catch (StartupException e) {
+            err.println("sluicemq: " + e.getMessage());
+            err.flush();
+            return EXIT_FAILED;
+        }
+        // The hook halts the JVM, which would otherwise exit with its own code (143 for SIGTERM).
+        Runtime.getRuntime()
+                .addShutdownHook(new Thread(() -> Runtime.getRuntime().halt(stop(broker)), "sluicemq-exit"));
+        SighupHandler.install(() -> reload(broker));
+        LogEvent.BROKER_STARTED.log(LOG,
+                "{}", startLine(config, broker.users().list().stream().map(UserView::name).toList()));
+        out.println(readyLine(broker, ManagementFactory.getRuntimeMXBean().getUptime()));
+        out.flush();
+        return awaitFailure(broker, config.limits().messageMemory());
+    }
+
+    /** The source reported for options such as {@code --port}, so that their errors start with the command name. */
+    static final ConfigLocation OPTIONS = ConfigLocation.of("sluicemq");
+
+    static ConfigSource source(ServeOptions options) {
+        SluiceMQBuilder builder = new SluiceMQBuilder(OPTIONS, "--");
+        if (options.config() != null) {
+            builder.config(options.config());
+        }
+        builder.override(ConfigOverrideParser.environment(options.environment()));
+        builder.override(ConfigOverrideParser.commandLine("--set", options.set()));
+        if (options.host() != null) {
+            builder.host(options.host());
+        }
+        if (options.port() != null) {
+            builder.port(options.port());
+        }
+        if (options.ioThreads() != null) {
+            builder.ioThreads(options.ioThreads());
+        }
+        if (options.data() != null) {
+            builder.data(options.data());
+        }
+        return builder.defaultData(DEFAULT_DATA).defaultHttp(true).source();
+    }
+
+    /** @param millis the time since the JVM started */
+    static String readyLine(SluiceMQ broker, long millis) {
+        String addresses = String.join(", ", broker.uris());
+        Path data = broker.data().orElseThrow();
+        String shown =
+                data.isAbsolute() || data.startsWith(".") || data.startsWith("..") ? data.toString() : "./" + data;
+        return "SluiceMQ ready in " + millis + " ms: " + addresses + " (data in " + shown + ")";
+    }
+
+    /** Handles SIGHUP; the outcome is only logged. */
+    private static void reload(SluiceMQ broker) {
+        try {
+            broker.reload("SIGHUP");
+        } catch (ConfigException e) {
+            LogEvent.CONFIGURATION_INVALID.log(LOG, "Configuration is invalid; reload applied no changes:");
+            e.problems().forEach(problem -> LogEvent.CONFIGURATION_ERROR.log(LOG, "{}", problem));
+        } catch (IllegalStateException e) {
+            LogEvent.RELOAD_SKIPPED.log(LOG, "Cannot reload the configuration: {}", e.getMessage());
+        }
+    }
+
+    private static int stop(SluiceMQ broker) {
+        LogEvent.BROKER_STOPPING.log(LOG, "Broker stopping");
+        try {
+            broker.stop();
+            LogEvent.BROKER_STOPPED.log(LOG, "Broker stopped");
+            return broker.failure().isDone() ? EXIT_FAILED : 0;
+        } catch (RuntimeException e) {
+            LogEvent.STOP_FAILED.log(LOG, "Broker did not shut down cleanly", e);
+            return EXIT_FAILED;
+        }
+    }
+
+    static String startLine(ServerConfig config, List<String> users) {
+        return "SluiceMQ " + ProductVersion.get() + " on Java " + Runtime.version() + ": I/O threads " + config.ioThreads()
+                + ", heap " + (Runtime.getRuntime().maxMemory() >> 20) + " MiB, message memory "
+                + (config.limits().messageMemory() >> 20) + " MiB, virtual hosts "
+                + String.join(", ", config.virtualHosts()) + ", users "
+                + users.stream().limit(MAX_LOGGED_USERS).collect(Collectors.joining(", "))
+                + (users.size() > MAX_LOGGED_USERS ? " and " + (users.size() - MAX_LOGGED_USERS) + " more" : "");
+    }
+
+    private static void logCounters(SluiceMQ broker, StatisticsLogFormatter counters) {
+        try {
+            String line = counters.next(broker.counters(), broker.listenerCounters().values());
+            if (line != null) {
+                LogEvent.COUNTERS.log(COUNTERS_LOG, "{}", line);
+            }
+        } catch (IllegalStateException e) {
+            // An unresponsive event loop is worth logging but is no reason to exit.
+            LogEvent.COUNTERS_TIMEOUT.log(COUNTERS_LOG, "Cannot collect broker statistics: {}", e.getMessage());
+        }
+    }
+
+    private static int awaitFailure(SluiceMQ broker, long messageMemoryBytes) {
+        StatisticsLogFormatter counters = new StatisticsLogFormatter(messageMemoryBytes);
+        CountDownLatch failed = new CountDownLatch(1);
+        broker.failure().thenAccept(reason -> failed.countDown());
+        try {
+            while (!failed.await(COUNTERS_INTERVAL.toSeconds(), TimeUnit.SECONDS)) {
+                logCounters(broker, counters);
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return 0;
+        }
+        return EXIT_FAILED;
+    }
+}

@@ -1,0 +1,231 @@
+package io.sluicemq.server.config;
+
+import io.sluicemq.api.ConsumerTarget;
+import io.sluicemq.api.DeadLetterSettings;
+import io.sluicemq.base.option.Option;
+import io.sluicemq.base.option.OptionType;
+import io.sluicemq.base.option.ConfigSection;
+import io.sluicemq.base.option.ConfigSectionList;
+import io.sluicemq.broker.flow.AddressLimits;
+import io.sluicemq.broker.flow.AddressSettings;
+import io.sluicemq.broker.flow.SlowConsumerPolicy;
+import io.sluicemq.broker.flow.SlowConsumerSettings;
+import io.sluicemq.broker.flow.AddressFullPolicy;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.time.temporal.ChronoUnit;
+
+/** Declares the {@code address-settings} and {@code topics} options. */
+public final class AddressConfigKeys {
+
+    /** The action taken when a blocked producer keeps publishing. */
+    public enum UncooperativeProducerAction {
+        /** Read from its connection only as capacity becomes available. */
+        PAUSE,
+        CLOSE_CHANNEL
+    }
+
+    /** The value of {@link #BLOCK_TIMEOUT} that disables the timeout. */
+    public static final Duration NO_BLOCK_TIMEOUT = ChronoUnit.FOREVER.getDuration();
+
+    public static final Option<String> MATCH = Option.of(
+            "match",
+            // In YAML an unquoted # starts a comment and * an alias.
+            OptionType.STRING.where("a pattern such as \"orders.#\", in quotes if it begins with # or *", text -> true),
+            "Pattern of address (queue and exchange) names: dot-separated words, where `*` matches one word and `#`"
+                    + " zero or more. Each key is taken from the most specific matching entry that sets it.")
+            .required()
+            .example("orders.#");
+
+    public static final Option<Long> MAX_SIZE_BYTES = Option.of(
+            "max-size-bytes",
+            OptionType.SIZE.orNone(AddressLimits.NONE),
+            "Maximum total size of the messages in an address, including headers and per-message overhead. With"
+                    + " the `page` policy, the maximum in memory.")
+            .atLeast(1L)
+            .example("10MiB");
+
+    public static final Option<Long> MAX_SIZE_MESSAGES = Option.of(
+            "max-messages",
+            OptionType.LONG.orNone(AddressLimits.NONE),
+            "Maximum number of messages in an address. With the `page` policy, the maximum in memory.")
+            .atLeast(1L)
+            .example("100000");
+
+    public static final Option<AddressFullPolicy> ADDRESS_FULL_POLICY = Option.of(
+            "address-full-policy",
+            OptionType.oneOf(AddressFullPolicy.class),
+            "Action when a message arrives at a full address. `block`: block the producer. `page`: page the body out"
+                    + " to disk. `drop`: discard the message. `fail`: reject it. `ring`: discard the oldest messages."
+                    + " Defaults to `page` if no matching entry sets it.")
+            .example("page");
+
+    public static final Option<Integer> RESUME_THRESHOLD = Option.of(
+            "low-water",
+            OptionType.PERCENT,
+            "Blocked producers resume when usage falls to this percentage of the limits. Defaults to `80%` if no"
+                    + " matching entry sets it.")
+            .example("80%");
+
+    public static final Option<Long> PAGE_LIMIT_BYTES = Option.of(
+            "page-limit-bytes",
+            OptionType.SIZE.orNone(AddressLimits.NONE),
+            "With the `page` policy, the maximum total size in memory and on disk. Producers are blocked beyond it.")
+            .atLeast(1L)
+            .example("1GiB");
+
+    public static final Option<Duration> BLOCK_TIMEOUT = Option.of(
+            "hold-limit",
+            OptionType.DURATION
+                    .where("a duration such as 30s or 5m, 365d at most",
+                            duration -> duration.compareTo(Duration.ofDays(365)) <= 0)
+                    .orNone(NO_BLOCK_TIMEOUT),
+            "Maximum time a publish may be blocked before it is rejected.")
+            .atLeast(Duration.ofSeconds(1))
+            .example("none");
+
+    public static final Option<UncooperativeProducerAction> UNCOOPERATIVE_PRODUCERS = Option.of(
+            "uncooperative-producers",
+            OptionType.oneOf(UncooperativeProducerAction.class),
+            "Action when a blocked producer keeps publishing. `pause`: read from its connection only as capacity"
+                    + " becomes available. `close-channel`: close its channel. Defaults to `pause` if no matching"
+                    + " entry sets it.")
+            .example("pause");
+
+    public static final Option<Integer> MAX_DELIVERY_ATTEMPTS = Option.of(
+            "max-delivery-attempts",
+            OptionType.INT.orNone(DeadLetterSettings.UNLIMITED),
+            "Maximum deliveries of a message before it is dead-lettered. Like `dead-letter-address` and"
+                    + " `expiry-address`, it applies to queues auto-created by AMQP 1.0 clients and to subscriptions"
+                    + " (matched by topic name). Changes affect only queues created afterwards.")
+            .atLeast(1)
+            .example("10");
+
+    private static final OptionType<String> QUEUE_NAME = NameOptionType.NAME.where(
+            "a queue name that does not begin with amq.",
+            name -> !name.startsWith("amq."));
+
+    public static final Option<String> DEAD_LETTER_ADDRESS = Option.of(
+            "dead-letter-address",
+            QUEUE_NAME.orNone(AddressSettings.NO_ADDRESS),
+            "Queue for messages that are rejected or exceed their delivery attempts; created on demand. If unset,"
+                    + " these messages are discarded.")
+            .example("DLQ");
+
+    public static final Option<String> EXPIRY_ADDRESS = Option.of(
+            "expiry-address",
+            QUEUE_NAME.orNone(AddressSettings.NO_ADDRESS),
+            "Queue for expired messages; created on demand. If unset, they go to `dead-letter-address`.")
+            .example("EXPIRED");
+
+    public static final Option<Long> CONSUMER_DEPTH = Option.of(
+            "depth",
+            OptionType.SIZE,
+            "Maximum size of a consumer's pending and unacknowledged messages, including headers and overhead.")
+            .atLeast(1L)
+            .example("10MiB");
+
+    public static final Option<Long> CONSUMER_MESSAGE_COUNT = Option.of(
+            "message-count",
+            OptionType.LONG,
+            "Maximum number of a consumer's pending and unacknowledged messages.")
+            .withUnit("messages")
+            .atLeast(1L)
+            .example("10000");
+
+    public static final Option<Duration> CONSUMER_MESSAGE_AGE = Option.of(
+            "message-age",
+            OptionType.DURATION,
+            "Maximum age of a consumer's oldest pending or unacknowledged message.")
+            .between(Duration.ofMillis(1), Duration.ofDays(365))
+            .example("10m");
+
+    public static final Option<Long> CONSUMER_RATE = Option.of(
+            "rate",
+            OptionType.LONG,
+            "Minimum consumption rate while messages are available.")
+            .withUnit("messages per second")
+            .between(1L, 1_000_000L)
+            .example("10");
+
+    public static final Option<Duration> CHECK_PERIOD = Option.of(
+            "check-period",
+            OptionType.DURATION,
+            "Interval between checks. A consumer is slow if it violates a threshold for an entire period.")
+            .between(Duration.ofMillis(100), Duration.ofHours(1))
+            .defaultsTo(Duration.ofNanos(SlowConsumerSettings.DEFAULT_PERIOD_NANOS));
+
+    public static final Option<SlowConsumerPolicy> CONSUMER_POLICY = Option.of(
+            "name",
+            OptionType.oneOf(SlowConsumerPolicy.class),
+            "`delete`: disconnect the consumer and delete the queue of a transient subscription. `cycle`: discard the"
+                    + " oldest messages to stay within `depth` and `message-count`. `flow`: block the queue's"
+                    + " producers. `notify`: only report the consumer.")
+            .required()
+            .example("delete");
+
+    public static final Option<Boolean> DELETE_PERSISTENT = Option.of(
+            "delete-persistent",
+            OptionType.BOOLEAN,
+            "With `delete`, also delete the queue of a durable subscription, even while its subscriber is offline.")
+            .defaultsTo(false);
+
+    public static final Option<ConsumerTarget.DisconnectScope> DISCONNECT_SCOPE = Option.of(
+            "cut",
+            OptionType.oneOf(ConsumerTarget.DisconnectScope.class),
+            "With `delete`, how an AMQP 0-9-1 consumer is disconnected. `channel`: close its channel with code 506."
+                    + " `consumer`: send basic.cancel, if the client supports it. AMQP 1.0 always closes the link.")
+            .defaultsTo(ConsumerTarget.DisconnectScope.CHANNEL);
+
+    public static final ConfigSection CONSUMER_POLICY_SECTION = new ConfigSection(
+            "policy", "Action taken on a slow consumer.", CONSUMER_POLICY, DELETE_PERSISTENT, DISCONNECT_SCOPE);
+
+    public static final ConfigSection SLOW_CONSUMER = new ConfigSection(
+            "consumer",
+            "Slow-consumer thresholds and policy. The section is taken as a whole from one entry, never merged.",
+            CONSUMER_DEPTH,
+            CONSUMER_MESSAGE_COUNT,
+            CONSUMER_MESSAGE_AGE,
+            CONSUMER_RATE,
+            CHECK_PERIOD,
+            CONSUMER_POLICY_SECTION);
+
+    public static final Option<String> TOPIC_KEY = Option.of(
+            "key",
+            OptionType.STRING.where(
+                    "a topic such as \"stocks.us.*\", in quotes if it begins with # or *",
+                    key -> key.getBytes(StandardCharsets.UTF_8).length <= NameOptionType.MAX_NAME_BYTES),
+            "Topic pattern, where `*` matches one word and `#` zero or more. It applies to queues with a binding that"
+                    + " it covers, meaning that it matches every topic the binding matches. The first such entry wins.")
+            .required()
+            .example("stocks.us.*");
+
+    public static final ConfigSectionList TOPICS = new ConfigSectionList(
+            "topics",
+            "Slow-consumer rules for queues bound to topic exchanges. They apply where `address-settings` has no"
+                    + " slow-consumer rule. Reloadable.",
+            TOPIC_KEY,
+            new ConfigSection("TOPIC", "One topic pattern.", TOPIC_KEY, SLOW_CONSUMER));
+
+    public static final ConfigSectionList ADDRESS_SETTINGS = new ConfigSectionList(
+            "address-settings",
+            "Limits, full policies and dead-letter settings by address pattern. Reloadable.",
+            MATCH,
+            new ConfigSection(
+                    "ADDRESSES",
+                    "One address pattern.",
+                    MATCH,
+                    MAX_SIZE_BYTES,
+                    MAX_SIZE_MESSAGES,
+                    ADDRESS_FULL_POLICY,
+                    RESUME_THRESHOLD,
+                    PAGE_LIMIT_BYTES,
+                    BLOCK_TIMEOUT,
+                    UNCOOPERATIVE_PRODUCERS,
+                    MAX_DELIVERY_ATTEMPTS,
+                    DEAD_LETTER_ADDRESS,
+                    EXPIRY_ADDRESS,
+                    SLOW_CONSUMER));
+
+    private AddressConfigKeys() {}
+}

@@ -1,0 +1,104 @@
+package io.sluicemq.server.config;
+
+import io.sluicemq.base.option.Option;
+import io.sluicemq.base.option.OptionType;
+import io.sluicemq.base.option.ConfigSection;
+import java.time.Duration;
+
+/** Declares the {@code limits} options. */
+public final class LimitConfigKeys {
+
+    public static final Option<Integer> MAX_CONNECTIONS = Option.of(
+            "max-connections",
+            OptionType.INT,
+            "Maximum open connections per listener. Further connections are closed immediately.")
+            .withUnit("connections")
+            .between(1, 1_000_000)
+            .defaultsTo(65_536);
+
+    public static final Option<Integer> MAX_UNAUTHENTICATED_CONNECTIONS = Option.of(
+            "max-unauthenticated-connections",
+            OptionType.INT,
+            "Maximum connections per listener that have not logged in. Further connections are closed immediately.")
+            .withUnit("connections")
+            .between(1, 1_000_000)
+            .defaultsTo(4_096);
+
+    public static final Option<Duration> HANDSHAKE_TIMEOUT = Option.of(
+            "handshake-time-limit",
+            OptionType.DURATION,
+            "Maximum time for a new connection to log in and open a virtual host.")
+            .between(Duration.ofMillis(100), Duration.ofMinutes(10))
+            .defaultsTo(Duration.ofSeconds(10));
+
+    public static final Option<Integer> MAX_LOGIN_FAILURES = Option.of(
+            "login-failures",
+            OptionType.INT,
+            "Failed logins allowed per client address (IPv6: per /64), as a burst and then per minute. Beyond that,"
+                    + " only users who have logged in from that address before are accepted. After ten times as many"
+                    + " failures for one user name, its logins are delayed by a second.")
+            .between(1, 1_000_000)
+            .defaultsTo(20);
+
+    public static final Option<Integer> CHANNEL_MAX = Option.of(
+            "channel-max",
+            OptionType.INT,
+            "Maximum channels (AMQP 1.0: sessions) per connection. Clients may negotiate fewer.")
+            .withUnit("channels")
+            .between(1, 65_535)
+            .defaultsTo(2_047);
+
+    public static final Option<Long> FRAME_MAX = Option.of(
+            "frame-max",
+            OptionType.SIZE,
+            "Maximum frame size. Clients may negotiate a smaller one.")
+            .between(4L << 10, 16L << 20)
+            .defaultsTo(128L << 10);
+
+    public static final Option<Duration> HEARTBEAT = Option.of(
+            "heartbeat",
+            OptionType.DURATION.where(
+                    "a duration in whole seconds such as 60s or 5m",
+                    duration -> duration.toMillis() % 1000 == 0),
+            "Heartbeat interval proposed to clients, which may override it; 0 proposes none. A peer that is silent"
+                    + " for two intervals is disconnected. For AMQP 1.0 this is the idle timeout.")
+            .between(Duration.ZERO, Duration.ofSeconds(65_535))
+            .defaultsTo(Duration.ofSeconds(60));
+
+    public static final Option<Long> MAX_MESSAGE_SIZE = Option.of(
+            "max-message-size",
+            OptionType.SIZE,
+            "Maximum size of a message body.")
+            .between(1L, 512L << 20)
+            .defaultsTo(128L << 20);
+
+    private static final int DEFAULT_MESSAGE_MEMORY_PERCENT = 40;
+
+    public static final Option<Long> MESSAGE_MEMORY = Option.of(
+            "message-memory",
+            OptionType.sizeOrPercentOf(LimitConfigKeys::maxHeap, "the heap"),
+            "Maximum memory used by messages. Above it producers are blocked; consumers are never blocked.")
+            .atLeast(1L << 20)
+            .defaultsTo(
+                    () -> OptionType.percentOf(maxHeap(), DEFAULT_MESSAGE_MEMORY_PERCENT),
+                    DEFAULT_MESSAGE_MEMORY_PERCENT + "%");
+
+    public static final ConfigSection LIMITS = new ConfigSection(
+            "limits",
+            "Broker-wide resource limits.",
+            MAX_CONNECTIONS,
+            MAX_UNAUTHENTICATED_CONNECTIONS,
+            HANDSHAKE_TIMEOUT,
+            MAX_LOGIN_FAILURES,
+            CHANNEL_MAX,
+            FRAME_MAX,
+            HEARTBEAT,
+            MAX_MESSAGE_SIZE,
+            MESSAGE_MEMORY);
+
+    private LimitConfigKeys() {}
+
+    private static long maxHeap() {
+        return Runtime.getRuntime().maxMemory();
+    }
+}

@@ -1,0 +1,80 @@
+package io.sluicemq.server.config;
+
+import io.sluicemq.base.option.ConfigEntry;
+import io.sluicemq.base.option.Option;
+import io.sluicemq.base.option.OptionType;
+import io.sluicemq.base.option.ConfigSection;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+
+/**
+ * Declares the configuration's structure. The YAML reader, the builder, the command line, the JSON Schema and the
+ * reference in {@code docs/configuration.md} are all derived from these declarations.
+ */
+public final class ServerConfigKeys {
+
+    public static final String DEFAULT_VIRTUAL_HOST = "/";
+
+    public static final Option<Path> DATA = Option.of(
+            "data",
+            OptionType.PATH,
+            "Data directory, used by this broker only and created if missing. A relative path is resolved against the"
+                    + " working directory. If unset, `sluicemq serve` uses `data` and an embedded broker keeps"
+                    + " everything in memory.")
+            .example("data");
+
+    public static final Option<Integer> IO_THREADS = Option.of(
+            "loops",
+            OptionType.INT,
+            "Number of event loop threads that serve connections and queues.")
+            .between(1, 1024)
+            .defaultsTo(() -> Runtime.getRuntime().availableProcessors(), "one per processor")
+            .example("4");
+
+    public static final Option<Duration> MAX_READ_DELAY = Option.of(
+            "longest-rest",
+            OptionType.DURATION,
+            "Maximum time an event loop may delay socket reads to batch many small pipelined writes, which saves CPU."
+                    + " Reads are delayed only while throughput does not suffer; latency can rise by up to twice this"
+                    + " value. `0s` disables it.")
+            .between(Duration.ZERO, Duration.ofMillis(100))
+            .defaultsTo(Duration.ofMillis(1));
+
+    public static final Option<Boolean> ANONYMOUS_LOGIN = Option.of(
+            "anonymous-login",
+            OptionType.BOOLEAN,
+            "Allow loopback clients to log in with SASL ANONYMOUS.")
+            .defaultsTo(false);
+
+    public static final Option<List<String>> VIRTUAL_HOSTS = Option.of(
+            "virtual-hosts",
+            OptionType.listOf(NameOptionType.NAME),
+            "Virtual hosts: isolated namespaces of queues and exchanges. Clients use `/` by default.")
+            .defaultsTo(List.of(DEFAULT_VIRTUAL_HOST));
+
+    public static final ConfigSection ROOT = new ConfigSection(
+            "",
+            "Broker configuration.",
+            DATA,
+            StorageConfigKeys.STORAGE,
+            ListenerConfigKeys.LISTENERS,
+            HttpConfigKeys.HTTP,
+            VIRTUAL_HOSTS,
+            UserConfigKeys.USERS,
+            UserConfigKeys.USERS_FILE,
+            ANONYMOUS_LOGIN,
+            IO_THREADS,
+            MAX_READ_DELAY,
+            LimitConfigKeys.LIMITS,
+            Amqp10ConfigKeys.AMQP10,
+            AddressConfigKeys.ADDRESS_SETTINGS,
+            AddressConfigKeys.TOPICS,
+            VhostConfigKeys.VIRTUAL_HOST_LIMITS);
+
+    /** The entries that a reload applies; all others require a restart. */
+    public static final List<ConfigEntry> RELOADABLE = List.of(AddressConfigKeys.ADDRESS_SETTINGS, AddressConfigKeys.TOPICS,
+            VhostConfigKeys.VIRTUAL_HOST_LIMITS, UserConfigKeys.USERS, UserConfigKeys.USERS_FILE);
+
+    private ServerConfigKeys() {}
+}

@@ -1,0 +1,255 @@
+package io.sluicemq.server.data;
+
+import io.sluicemq.server.config.UserConfigKeys;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.channels.FileLock;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.ReadOnlyFileSystemException;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.util.List;
+import java.util.Properties;
+import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/**
+ * A data directory, locked exclusively by this process until {@link #close}. Not thread-safe.
+ *
+ * <pre>
+ * sluicemq.format   "sluicemq data folder, format 1" and a line feed
+ * log/              the journal
+ * admin.sock        the admin socket, while a broker runs
+ * users.yaml        users and password hashes; users.yaml.lock guards updates
+ * sluicemq.lock     the owner's process id in decimal; the locked byte is at offset 2^62
+ * </pre>
+ *
+ * <p>Invariant: a non-empty directory is never written to unless it has a valid format file.
+ */
+public final class DataDirectory implements AutoCloseable {
+
+    static final String FORMAT_FILE = "sluicemq.format";
+    static final String LOCK_FILE = "sluicemq.lock";
+    private static final String NEW_FORMAT_FILE = FORMAT_FILE + ".new";
+
+    private static final int FORMAT = 1;
+    private static final String FORMAT_TEXT = "sluicemq data folder, format ";
+    private static final Pattern FORMAT_PATTERN = Pattern.compile(FORMAT_TEXT + "(\\d{1,9})\\s*");
+    private static final int MAX_FORMAT_BYTES = 1024;
+
+    /** An "empty" directory may be a file system root, or hold users or leftovers of an interrupted start. */
+    private static final Set<String> IGNORED = Set.of(
+            LOCK_FILE, NEW_FORMAT_FILE, "lost+found", UserConfigKeys.DEFAULT_USERS_FILE,
+            UserConfigKeys.DEFAULT_USERS_FILE + ".lock");
+
+    /** Past the text, so that the process id stays readable on systems with mandatory locks. */
+    static final long LOCK_POSITION = 1L << 62;
+
+    private static final int MAX_PID_BYTES = 20;
+
+    private final Path path;
+    private final String openKey;
+    private final FileChannel lockChannel;
+
+    private DataDirectory(Path path, String openKey, FileChannel lockChannel) {
+        this.path = path;
+        this.openKey = openKey;
+        this.lockChannel = lockChannel;
+    }
+
+    /**
+     * Opens the directory, creating it if necessary.
+     *
+     * @throws DataDirectoryException if it is in use, foreign, read-only or in an unknown format; it is left unchanged
+     */
+    public static DataDirectory open(Path path) throws DataDirectoryException {
+        try {
+            return openDirectory(path);
+        } catch (ReadOnlyFileSystemException e) {
+            throw new DataDirectoryException("cannot use data directory " + path + ": read-only file system", e);
+        } catch (IOException e) {
+            throw unusable(path, e);
+        }
+    }
+
+    static DataDirectoryException unusable(Path path, IOException failure) {
+        String reason = switch (failure) {
+            case AccessDeniedException e -> "permission denied for " + e.getFile();
+            case FileSystemException e ->
+                e.getFile() + ": " + (e.getReason() == null ? e.getClass().getSimpleName() : e.getReason());
+            default -> failure.getMessage();
+        };
+        return new DataDirectoryException("cannot use data directory " + path + ": " + reason, failure);
+    }
+
+    private static DataDirectory openDirectory(Path path) throws IOException, DataDirectoryException {
+        if (!Files.isDirectory(path)) {
+            create(path);
+        }
+        if (!Files.isWritable(path)) {
+            throw new DataDirectoryException("cannot use data directory " + path + ": not writable");
+        }
+        boolean initialized = checkFormat(path);
+        String openKey = claim(path);
+        FileChannel channel = null;
+        try {
+            channel = lock(path);
+            // Another process may have initialized the directory between the check above and the lock.
+            if (!initialized && !checkFormat(path)) {
+                writeFormat(path);
+            }
+            DataDirectory dir = new DataDirectory(path, openKey, channel);
+            channel = null;
+            openKey = null;
+            return dir;
+        } finally {
+            if (channel != null) {
+                channel.close();
+            }
+            if (openKey != null) {
+                System.getProperties().remove(openKey);
+            }
+        }
+    }
+
+    private static void create(Path path) throws IOException, DataDirectoryException {
+        try {
+            Files.createDirectories(path);
+        } catch (FileAlreadyExistsException e) {
+            throw new DataDirectoryException(
+                    "cannot use data directory " + path + ": " + e.getFile() + " is not a directory", e);
+        }
+    }
+
+    /** Returns true if the directory is initialized, false if it is empty. */
+    static boolean checkFormat(Path path) throws IOException, DataDirectoryException {
+        Path file = path.resolve(FORMAT_FILE);
+        if (Files.exists(file)) {
+            String text = Files.size(file) > MAX_FORMAT_BYTES ? "" : readLatin1(file);
+            Matcher matcher = FORMAT_PATTERN.matcher(text);
+            if (!matcher.matches()) {
+                throw new DataDirectoryException("cannot use data directory " + path + ": " + file
+                        + " is corrupt: expected '" + FORMAT_TEXT + FORMAT + "'");
+            }
+            int format = Integer.parseInt(matcher.group(1));
+            if (format != FORMAT) {
+                throw new DataDirectoryException("data directory " + path + " has format " + format
+                        + ", but this version of SluiceMQ supports only format " + FORMAT);
+            }
+            return true;
+        }
+        try (Stream<Path> files = Files.list(path)) {
+            List<String> foreign = files.map(each -> each.getFileName().toString().replace("/", ""))
+                    .filter(name -> !IGNORED.contains(name))
+                    .sorted()
+                    .limit(1)
+                    .toList();
+            if (!foreign.isEmpty()) {
+                throw new DataDirectoryException(path + " is not a SluiceMQ data directory: it contains "
+                        + foreign.getFirst() + " but no " + FORMAT_FILE + "; use an empty or new directory");
+            }
+        }
+        return false;
+    }
+
+    private static String readLatin1(Path file) throws IOException {
+        return new String(Files.readAllBytes(file), StandardCharsets.ISO_8859_1);
+    }
+
+    /**
+     * Claims the directory within this JVM before the lock file is opened. POSIX locks belong to the process, so
+     * closing any channel to that file would release the lock. System properties are shared by all class loaders.
+     *
+     * @return the system property to remove on close
+     */
+    static String claim(Path path) throws IOException, DataDirectoryException {
+        Object fileKey = Files.readAttributes(path, BasicFileAttributes.class).fileKey();
+        String key = "io.sluicemq.data.open:" + (fileKey != null ? fileKey : path.toRealPath());
+        Properties shared = System.getProperties();
+        if (shared.putIfAbsent(key, path.toString()) != null) {
+            throw DataDirectoryException.inUse(
+                    "data directory " + path + " is already in use by this process (" + ownPid() + ")");
+        }
+        return key;
+    }
+
+    private static FileChannel lock(Path path) throws IOException, DataDirectoryException {
+        FileChannel channel = FileChannel.open(
+                path.resolve(LOCK_FILE), StandardOpenOption.READ, StandardOpenOption.WRITE, StandardOpenOption.CREATE);
+        boolean locked = false;
+        try {
+            FileLock lock = channel.tryLock(LOCK_POSITION, 1, false);
+            if (lock == null) {
+                throw inUse(path, channel);
+            }
+            channel.truncate(0);
+            channel.write(ByteBuffer.wrap((ownPid() + "\n").getBytes(StandardCharsets.US_ASCII)), 0);
+            locked = true;
+            return channel;
+        } finally {
+            if (!locked) {
+                channel.close();
+            }
+        }
+    }
+
+    /** Read-only holders do not record their process id, so the id in the file may be stale. */
+    static DataDirectoryException inUse(Path path, FileChannel lockFile) throws IOException {
+        String pid = readPid(lockFile);
+        boolean alive = !pid.isEmpty() && ProcessHandle.of(Long.parseLong(pid)).isPresent();
+        return DataDirectoryException.inUse(
+                "data directory " + path + " is in use by " + (alive ? "process " + pid : "another process"));
+    }
+
+    private static long ownPid() {
+        return ProcessHandle.current().pid();
+    }
+
+    /** The process id in the lock file; empty if its owner has not written it yet. */
+    private static String readPid(FileChannel channel) throws IOException {
+        ByteBuffer text = ByteBuffer.allocate(MAX_PID_BYTES);
+        channel.read(text, 0);
+        String pid = new String(text.array(), 0, text.position(), StandardCharsets.US_ASCII).strip();
+        return pid.matches("\\d{1,18}") ? pid : "";
+    }
+
+    /** Writes the format file atomically. */
+    private static void writeFormat(Path path) throws IOException {
+        Path temp = path.resolve(NEW_FORMAT_FILE);
+        ByteBuffer text = ByteBuffer.wrap((FORMAT_TEXT + FORMAT + "\n").getBytes(StandardCharsets.US_ASCII));
+        try (FileChannel channel = FileChannel.open(
+                temp, StandardOpenOption.WRITE, StandardOpenOption.CREATE, StandardOpenOption.TRUNCATE_EXISTING)) {
+            while (text.hasRemaining()) {
+                channel.write(text);
+            }
+            channel.force(true);
+        }
+        Files.move(temp, path.resolve(FORMAT_FILE), StandardCopyOption.ATOMIC_MOVE);
+    }
+
+    public Path path() {
+        return path;
+    }
+
+    /** Releases the lock. The file is truncated, not deleted, because the next owner may already have opened it. */
+    @Override
+    public void close() throws IOException {
+        if (!lockChannel.isOpen()) {
+            return;
+        }
+        try (lockChannel) {
+            lockChannel.truncate(0);
+        } finally {
+            System.getProperties().remove(openKey);
+        }
+    }
+}

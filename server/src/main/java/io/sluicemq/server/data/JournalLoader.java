@@ -1,0 +1,105 @@
+package io.sluicemq.server.data;
+
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.broker.engine.BrokerStore;
+import io.sluicemq.server.config.LimitsConfig;
+import io.sluicemq.server.config.StorageConfig;
+import io.sluicemq.store.CorruptJournalException;
+import io.sluicemq.store.UnsupportedJournalFormatException;
+import io.sluicemq.store.JournalOptions;
+import io.sluicemq.store.RecoveryReport;
+import io.sluicemq.store.SyncMode;
+import io.sluicemq.store.ThreadWorkerScheduler;
+import io.sluicemq.store.disk.FileSystemDisk;
+import java.io.IOException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Opens the journal in the {@code log} subdirectory of a data directory. */
+public final class JournalLoader {
+
+    private static final Logger LOG = LoggerFactory.getLogger(JournalLoader.class);
+
+    private static final String JOURNAL_DIRECTORY = "log";
+    /** Record space for routing keys, queue ids and history, in addition to the message body and header. */
+    private static final int MAX_RECORD_OVERHEAD_BYTES = 4 << 20;
+
+    private JournalLoader() {}
+
+    /**
+     * Opens and recovers the journal.
+     *
+     * @throws DataDirectoryException if it is corrupt, has an unsupported format or refers to unknown virtual hosts
+     */
+    public static BrokerStore open(
+            DataDirectory dir, StorageConfig config, List<String> virtualHosts, LimitsConfig limits)
+            throws DataDirectoryException {
+        Path path = dir.path().resolve(JOURNAL_DIRECTORY);
+        String prefix = "cannot use the journal in " + path + ": ";
+        long startNanos = System.nanoTime();
+        BrokerStore store;
+        try {
+            Files.createDirectories(path);
+            store = BrokerStore.open(
+                    new FileSystemDisk(path), options(config, limits), new ThreadWorkerScheduler("sluicemq-"));
+        } catch (CorruptJournalException e) {
+            throw new DataDirectoryException(e.getMessage() + "; nothing was changed", e);
+        } catch (UnsupportedJournalFormatException e) {
+            throw new DataDirectoryException(prefix + e.getMessage(), e);
+        } catch (IOException e) {
+            throw new DataDirectoryException(prefix + reason(e), e);
+        }
+        for (String host : store.virtualHosts()) {
+            if (!virtualHosts.contains(host)) {
+                store.close();
+                throw new DataDirectoryException(prefix + "it contains queues or exchanges of virtual host '" + host
+                        + "', which is not listed in virtual-hosts");
+            }
+        }
+        report(store, path, System.nanoTime() - startNanos);
+        return store;
+    }
+
+    private static String reason(IOException e) {
+        return switch (e) {
+            case AccessDeniedException denied -> "permission denied for " + denied.getFile();
+            case FileSystemException failure when failure.getReason() == null ->
+                failure.getFile() + ": " + failure.getClass().getSimpleName();
+            default -> e.getMessage() == null ? e.getClass().getSimpleName() : e.getMessage();
+        };
+    }
+
+    private static JournalOptions options(StorageConfig config, LimitsConfig limits) {
+        SyncMode sync =
+                switch (config.sync()) {
+                    case "always" -> new SyncMode.Always();
+                    case "interval" -> new SyncMode.Interval(config.syncInterval().toMillis());
+                    case "os" -> new SyncMode.Os();
+                    default -> throw new IllegalArgumentException("unknown storage.sync mode: " + config.sync());
+                };
+        return JournalOptions.defaults()
+                .withSync(sync)
+                .withSegmentBytes(config.segmentSize())
+                .withDiskFreeLimitBytes(config.diskFreeLimit())
+                .withMaxBytes(config.maxSize())
+                .withMaxRecordBytes(limits.maxMessageSize() + limits.frameMax() + MAX_RECORD_OVERHEAD_BYTES);
+    }
+
+    private static void report(BrokerStore store, Path path, long nanos) {
+        RecoveryReport found = store.report();
+        LogEvent.JOURNAL_RECOVERED.log(LOG,
+                "Recovered journal {}: {} queues, {} messages; checkpoint at {}, replayed {} MiB in {} ms",
+                path,
+                store.queues(),
+                store.messages(),
+                found.checkpoint(),
+                found.scannedBytes() >> 20,
+                TimeUnit.NANOSECONDS.toMillis(nanos));
+    }
+}

@@ -1,0 +1,232 @@
+package io.sluicemq.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.sluicemq.broker.flow.AddressLimits;
+import io.sluicemq.broker.flow.AddressState;
+import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.management.AdminSocketClient;
+import io.sluicemq.management.AdminRequestFailedException;
+import io.sluicemq.management.AdminSocket;
+import io.sluicemq.server.config.ConfigException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Reload and runtime changes, through the embedding API and the admin socket. */
+class ConfigReloadTest {
+
+    private static final JsonMapper JSON = JsonMapper.builder().build();
+
+    @TempDir
+    Path dir;
+
+    @Test
+    void shouldApplyReloadableKeysAndListTheRest() throws Exception {
+        Path file = Files.writeString(dir.resolve("a.yaml"), "limits: {heartbeat: 60s}\n");
+        try (SluiceMQ broker = SluiceMQ.builder().config(file).port(0).start()) {
+            assertThat(broker.reload()).isEqualTo(new ReloadResult(file, List.of(), List.of()));
+
+            Files.writeString(file, """
+                    limits: {heartbeat: 30s}
+                    users: [{name: a, password: b}]
+                    address-settings: [{match: a, max-messages: 1, address-full-policy: block}]
+                    """);
+            assertThat(broker.reload())
+                    .isEqualTo(new ReloadResult(file, List.of("users", "address-settings"), List.of("limits.heartbeat")));
+            // Applied keys are not reported again; keys that need a restart are.
+            assertThat(broker.reload())
+                    .isEqualTo(new ReloadResult(file, List.of(), List.of("limits.heartbeat")))
+                    .hasToString(
+                            "Reloaded " + file + ": no changes applied; restart required for: limits.heartbeat");
+
+            Files.writeString(file, "virtual-host-limits: [{name: /, max-messages: 10}]");
+            assertThat(broker.reload())
+                    .isEqualTo(new ReloadResult(file, List.of("users", "address-settings", "virtual-host-limits"),
+                            List.of("virtual-host-limits of '/', which had none")));
+        }
+    }
+
+    @Test
+    void shouldReportRevertedRuntimeLimits() throws Exception {
+        Path file = Files.writeString(dir.resolve("a.yaml"),
+                "address-settings: [{match: orders, max-messages: 10, address-full-policy: block}]\n");
+        try (SluiceMQ broker = SluiceMQ.builder().config(file).port(0).start()) {
+            broker.limitAddresses("orders", Map.of("max-messages", "40"));
+            broker.limitAddresses("bills", Map.of("max-size-bytes", "1MiB"));
+            broker.hostLimits().set("/", "max-queues", Optional.of(5L));
+            assertThat(broker.runtimeLimits()).isEqualTo(
+                    Map.of("orders", Map.of("max-messages", "40"), "bills", Map.of("max-size-bytes", "1MiB")));
+
+            assertThat(broker.reload()).hasToString("Reloaded " + file + ": changed address-settings of orders"
+                    + " (reverted: max-messages=40, set at run time), address-settings of bills (reverted:"
+                    + " max-size-bytes=1MiB, set at run time), virtual-host-limits of / (reverted: max-queues=5, set at"
+                    + " run time)");
+            assertThat(broker.runtimeLimits()).isEmpty();
+            assertThat(broker.hostLimits().all().get("/")).isEmpty();
+
+            broker.limitAddresses("orders", Map.of("max-messages", "20"));
+            Files.writeString(file,
+                    "address-settings: [{match: orders, max-messages: 20, address-full-policy: block}]\n");
+            assertThat(broker.reload().applied()).as("an override that matches the file is not reverted")
+                    .containsExactly("address-settings");
+
+            broker.addressSettings(List.of(AddressOptions.match("b").maxSizeBytes(5)));
+            assertThat(broker.reload().applied())
+                    .containsExactly("address-settings (reverted: settings of the embedding application)");
+        }
+    }
+
+    @Test
+    void shouldChangeNothingForInvalidFile() throws Exception {
+        Path file = Files.writeString(dir.resolve("a.yaml"), "loops: 1\n");
+        try (SluiceMQ broker = SluiceMQ.builder().config(file).port(0).data(dir.resolve("d")).start()) {
+            Files.writeString(file, "loops: 1\naddress-settings: [{match: a*, max-messages: 1}, {match: b}]");
+
+            assertThatThrownBy(broker::reload)
+                    .isInstanceOf(ConfigException.class)
+                    .hasMessageStartingWith(file + ":2:28: address-settings[0].match 'a*' has a wildcard inside");
+            JsonNode response = ask("{\"command\": \"reload\"}");
+            assertThat(response.get("problems").get(0).asString()).startsWith(file + ":2:28: address-settings[0].match");
+
+            Files.writeString(file, "loops: 1\naddress-settings: [{match: b, max-messages: 1}]");
+            assertThat(ask("{\"command\": \"reload\"}"))
+                    .isEqualTo(JSON.readTree("{\"file\": \"" + file
+                            + "\", \"applied\": [\"address-settings\"], \"needRestart\": []}"));
+        }
+    }
+
+    @Test
+    void shouldRejectReloadWithoutFile() {
+        try (SluiceMQ broker = SluiceMQ.builder().port(0).data(dir.resolve("d")).start()) {
+            assertThatThrownBy(broker::reload)
+                    .isInstanceOf(IllegalStateException.class)
+                    .hasMessage("this broker was started without a configuration file");
+            assertThatThrownBy(() -> ask("{\"command\": \"reload\"}"))
+                    .isInstanceOf(AdminRequestFailedException.class)
+                    .hasMessage("this broker was started without a configuration file");
+        }
+    }
+
+    @Test
+    void shouldApplyAddressSettingsFromApplication() {
+        AddressOptions one = AddressOptions.match("a.#")
+                .maxSizeBytes(1 << 20)
+                .maxSizeMessages(10)
+                .fullPolicy(AddressFullPolicy.BLOCK)
+                .resumeThresholdPercent(50)
+                .blockTimeout(Duration.ofSeconds(25));
+        try (SluiceMQ broker = SluiceMQ.builder().port(0).addressSettings(one).start()) {
+            broker.addressSettings(List.of(AddressOptions.match("b").maxSizeBytes(5)));
+            broker.addressSettings(List.of());
+            assertThatThrownBy(() -> broker.addressSettings(List.of(one, one)))
+                    .isInstanceOf(IllegalArgumentException.class)
+                    .hasMessage("the call: address-settings has 'a.#' twice");
+            assertThatThrownBy(() -> broker.addressSettings(List.of(AddressOptions.match("a").maxSizeMessages(0))))
+                    .isInstanceOf(IllegalArgumentException.class)
+                    .hasMessage("the call: max-messages of 'a' is '0': expected a whole number, or none, at least 1");
+        }
+        assertThatThrownBy(() -> SluiceMQ.builder().addressSettings(one, one).start())
+                .isInstanceOf(StartupException.class)
+                .hasMessage("the builder: address-settings has 'a.#' twice");
+    }
+
+    @Test
+    void shouldApplyBuilderSettings() throws Exception {
+        var config = SluiceMQ.builder()
+                .virtualHosts("/", "orders")
+                .addressSettings(AddressOptions.match("a.#").maxSizeBytes(7).fullPolicy(AddressFullPolicy.FAIL))
+                .virtualHostLimit("orders", 1L << 30, null)
+                .toConfig();
+
+        assertThat(config.addressSettings().limitsOf("a.b").policy()).isEqualTo(AddressFullPolicy.FAIL);
+        assertThat(config.addressSettings().limitsOf("a.b").maxBytes()).isEqualTo(7);
+        assertThat(config.virtualHostLimits().get("orders").maxBytes()).isEqualTo(1 << 30);
+        assertThatThrownBy(() -> SluiceMQ.builder().virtualHostLimit("ordres", 5L, null).toConfig())
+                .hasMessageContaining("virtual-host-limits[0].name is 'ordres', which does not exist");
+    }
+
+    @Test
+    void shouldServeAdminSocketWhileRunning() throws Exception {
+        Path data = dir.resolve("d");
+        try (SluiceMQ broker = SluiceMQ.builder().port(0).data(data).start()) {
+            assertThat(ask("{\"command\": \"why\"}"))
+                    .isEqualTo(JSON.readTree("{\"addresses\": [], \"leftOff\": 0}"));
+            assertThat(ask("{\"command\": \"why\", \"subject\": \"nothing\"}").get("addresses")).isEmpty();
+            assertThat(ask("{\"command\": \"addresses\"}").get("leftOff").asInt()).isZero();
+            assertThat(broker.addressStates()).isEmpty();
+            assertThatThrownBy(() -> ask("{\"command\": \"dance\"}"))
+                    .isInstanceOf(AdminRequestFailedException.class)
+                    .hasMessage("unknown command 'dance': expected one of why, addresses, reload, users");
+            assertThatThrownBy(() -> ask("{}")).isInstanceOf(AdminRequestFailedException.class);
+        }
+        assertThat(data.resolve(AdminSocket.FILE)).doesNotExist();
+    }
+
+    @Test
+    void shouldRunWithoutSocketIfPathIsTooLong() throws Exception {
+        Path deep = dir;
+        while (deep.toString().length() < 120) {
+            deep = deep.resolve("a-rather-long-name");
+        }
+        try (SluiceMQ broker = SluiceMQ.builder().port(0).data(deep).start()) {
+            assertThat(broker.counters().connections()).isZero();
+            assertThat(deep.resolve(AdminSocket.FILE)).doesNotExist();
+            assertThat(deep.resolve(".admin")).doesNotExist();
+        }
+    }
+
+    @Test
+    void shouldReloadOnSighup() throws Exception {
+        Path file = Files.writeString(dir.resolve("a.yaml"), "loops: 1\n");
+        try (JavaProcess process = JavaProcess.start(dir, ServeMain.class, "port=0", "config=" + file)) {
+            assertThat(process.nextLine()).startsWith("SluiceMQ ready");
+            Files.writeString(file, "loops: none\n");
+
+            assertThat(new ProcessBuilder("kill", "-HUP", Long.toString(process.pid())).start().waitFor()).isZero();
+            // The file is invalid, so the error is logged. The log is complete once the process exits.
+            String problem = file + ":1:8: loops is 'none'";
+            process.awaitErr(problem);
+
+            process.terminate();
+            assertThat(process.exitCode()).isZero();
+            assertThat(process.err()).contains("Configuration is invalid; reload applied no changes:");
+        }
+    }
+
+    @Test
+    void shouldSelectBlockingOrFullAddressesForWhy() {
+        AddressState empty = state("empty", 0, AddressFullPolicy.BLOCK);
+        AddressState nearlyFull = state("ring", 96, AddressFullPolicy.RING);
+        AddressState paged = state("paged", 200, AddressFullPolicy.PAGE);
+        AddressState waiting = state("waiting", 50, AddressFullPolicy.BLOCK, "1.2.3.4:5 -> b", "1.2.3.4:6 -> b");
+        List<AddressState> all = List.of(empty, nearlyFull, paged, waiting);
+
+        assertThat(AdminCommands.why(all, null)).containsExactly(nearlyFull, waiting);
+        assertThat(AdminCommands.why(all, "empty")).containsExactly(empty);
+        assertThat(AdminCommands.why(all, "4:6"))
+                .containsExactly(state("waiting", 50, AddressFullPolicy.BLOCK, "1.2.3.4:6 -> b"));
+        assertThat(AdminCommands.why(all, "nobody")).isEmpty();
+    }
+
+    private static AddressState state(String name, long bytes, AddressFullPolicy policy, String... connections) {
+        AddressLimits limits = new AddressLimits(100, -1, policy, 80, -1, -1, false);
+        List<AddressState.BlockedProducer> waiting = List.of(connections).stream()
+                .map(each -> new AddressState.BlockedProducer(each, "channel 1", "max-size-bytes 100", 10, 1, 2, 30))
+                .toList();
+        return new AddressState("/", name, "queue", limits, bytes, 1, bytes, 0, 0, 0, 0, waiting, List.of());
+    }
+
+    private JsonNode ask(String request) throws Exception {
+        return AdminSocketClient.request(dir.resolve("d"), (ObjectNode) JSON.readTree(request), Duration.ofSeconds(20));
+    }
+}

@@ -1,0 +1,201 @@
+package io.sluicemq.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.UserAccess;
+import io.sluicemq.api.Authenticator.Peer;
+import io.sluicemq.api.Broker.SessionSpec;
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.BrokerSession.QueueSpec;
+import io.sluicemq.api.SessionListener;
+import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.admin.AdminCaller;
+import io.sluicemq.api.admin.AdminLogin;
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.AdminPublishRequest;
+import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.api.users.UserDirectory;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.TaskFailureHandler;
+import io.sluicemq.broker.engine.BrokerConfig;
+import io.sluicemq.broker.engine.BrokerEngine;
+import io.sluicemq.management.http.ApiResponse;
+import io.sluicemq.management.http.HttpApi;
+import io.sluicemq.transport.NettyLoopGroup;
+import io.sluicemq.transport.SocketIoBackend;
+import java.lang.reflect.Proxy;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+
+/** Checks the results and scan cost of queue listings and the flow map with 100,000 idle queues. */
+class LargeQueueListingTest {
+
+    private static final int QUEUES = 100_000;
+    private static final AdminCaller ANN = new AdminCaller(UserPrincipal.named("ann", UserAccess.ALL), "10.0.0.1:5");
+    private static final JsonMapper JSON = JsonMapper.builder().build();
+
+    private static NettyLoopGroup loops;
+    private static HttpApi api;
+    private static final AtomicLong SCANNED = new AtomicLong();
+    private static final AtomicLong MAX_BATCH = new AtomicLong();
+
+    @BeforeAll
+    static void declare() throws Exception {
+        loops = new NettyLoopGroup(2, SocketIoBackend.preferred(), new TaskFailureHandler(), Duration.ZERO);
+        BrokerEngine engine = new BrokerEngine(new BrokerConfig(List.of("/"), 64L << 20), loops.all());
+        BrokerAdmin operations = engine.operations(ProtocolFactory::toMessage);
+        CompletableFuture<Void> declared = new CompletableFuture<>();
+        Loop loop = loops.all().getFirst();
+        loop.execute(() -> engine.connect(
+                new SessionSpec("/", ANN.user(), "test", "test", "test", "", false, new NoOpSessionListener()), loop,
+                callback(declared, client -> declareNext(client, 0, declared))));
+        declared.get(60, TimeUnit.SECONDS);
+        for (int i = 0; i < 5; i++) {
+            operations.publish(ANN, "/", new AdminPublishRequest(
+                    "", "q077777", false, null, null, null, Map.of(), Map.of(), new byte[10]))
+                    .get(10, TimeUnit.SECONDS);
+        }
+        api = new HttpApi(counted(operations), server(), List.of(), Duration.ofSeconds(30));
+    }
+
+    @AfterAll
+    static void stop() {
+        loops.close();
+    }
+
+    /** Declares queues sequentially, one batch per loop iteration. */
+    private static void declareNext(BrokerSession client, int from, CompletableFuture<Void> end) {
+        int to = Math.min(QUEUES, from + 1000);
+        for (int i = from; i < to; i++) {
+            boolean isLast = i == to - 1;
+            client.declareQueue(
+                    new QueueSpec(String.format("q%06d", i), false, false, false, Map.of()),
+                    callback(end, status -> {
+                        if (isLast && to == QUEUES) {
+                            end.complete(null);
+                        } else if (isLast) {
+                            declareNext(client, to, end);
+                        }
+                    }));
+        }
+    }
+
+    private static <T> Callback<T> callback(CompletableFuture<?> end, Consumer<T> then) {
+        return new Callback<>() {
+            @Override
+            public void onSuccess(T result) {
+                then.accept(result);
+            }
+
+            @Override
+            public void onFailure(BrokerError error) {
+                end.completeExceptionally(new AssertionError(error.toString()));
+            }
+        };
+    }
+
+    private static final class NoOpSessionListener implements SessionListener {
+
+        @Override
+        public void onCloseRequested(String reason) {
+            throw new AssertionError(reason);
+        }
+
+        @Override
+        public void onResourceAlarm(String reason) {
+            throw new AssertionError(reason);
+        }
+
+        @Override
+        public void onResourceAlarmCleared() {
+            throw new AssertionError();
+        }
+    }
+
+    private static BrokerAdmin counted(BrokerAdmin operations) {
+        return (BrokerAdmin) Proxy.newProxyInstance(
+                BrokerAdmin.class.getClassLoader(), new Class<?>[] {BrokerAdmin.class}, (proxy, method, arguments) -> {
+                    if (method.getName().equals("look")) {
+                        int count = ((java.util.Collection<?>) arguments[0]).size();
+                        SCANNED.addAndGet(count);
+                        MAX_BATCH.accumulateAndGet(count, Math::max);
+                    }
+                    return method.invoke(operations, arguments);
+                });
+    }
+
+    private static ServerAdmin server() {
+        Map<String, Object> answers = Map.of(
+                "nodeName", "n", "version", "v",
+                "users", Proxy.newProxyInstance(
+                        UserDirectory.class.getClassLoader(), new Class<?>[] {UserDirectory.class},
+                        (proxy, method, arguments) -> {
+                            throw new AssertionError("not to be asked: " + method);
+                        }),
+                "login", CompletableFuture.completedFuture(new AdminLogin(ANN.user(), Optional.of(AdminRole.MONITOR))));
+        return (ServerAdmin) Proxy.newProxyInstance(
+                ServerAdmin.class.getClassLoader(), new Class<?>[] {ServerAdmin.class},
+                (proxy, method, arguments) -> Optional.ofNullable(answers.get(method.getName())).orElseThrow());
+    }
+
+    private static JsonNode get(String path, Map<String, String> query) {
+        ApiResponse response = api.respond(new HttpApi.Request(
+                "GET", path, query, Map.of("authorization", "Basic YW5uOmE="), HttpApi.Body.NONE,
+                new Peer("10.0.0.1:5", true)));
+        assertThat(response.status()).isEqualTo(200);
+        return JSON.readTree(new String(response.body(), StandardCharsets.UTF_8));
+    }
+
+    @Test
+    void shouldScanOnlyOnePageWhenSortedByName() {
+        long before = SCANNED.get();
+        JsonNode page = get("/api/queues", Map.of("page", "500", "page_size", "100"));
+
+        assertThat(page.path("total_count").asInt()).isEqualTo(QUEUES);
+        assertThat(page.path("items").get(0).path("name").asString()).isEqualTo("q049900");
+        assertThat(page.path("items")).hasSize(100);
+        assertThat(SCANNED.get() - before).isEqualTo(100);
+    }
+
+    /** Later requests reuse the first scan for at least one second. */
+    @Test
+    void shouldShareOneFullScanBetweenSortedListsAndFlowMap() {
+        long before = SCANNED.get();
+        Map<String, String> longest =
+                Map.of("page", "1", "page_size", "50", "sort", "messages", "sort_reverse", "true");
+        for (int console = 0; console < 5; console++) {
+            JsonNode page = get("/api/queues", longest);
+            assertThat(page.path("items").get(0).path("name").asString()).isEqualTo("q077777");
+            assertThat(page.path("items").get(0).path("messages").asInt()).isEqualTo(5);
+            assertThat(page.path("items")).hasSize(50);
+        }
+        assertThat(SCANNED.get() - before).isEqualTo(QUEUES + 5 * 50);
+
+        before = SCANNED.get();
+        for (int console = 0; console < 5; console++) {
+            JsonNode flow = get("/api/flow", Map.of());
+            assertThat(flow.path("queues")).hasSize(1);
+            assertThat(flow.path("queues").get(0).path("name").asString()).isEqualTo("q077777");
+            assertThat(flow.path("left_out").path("queues").asInt()).isEqualTo(QUEUES - 1);
+            assertThat(flow.path("rest").path("messages").asInt()).isZero();
+        }
+        assertThat(SCANNED.get() - before).isEqualTo(QUEUES + 5);
+        assertThat(MAX_BATCH.get()).as("of one call").isLessThanOrEqualTo(4096);
+        assertThat(get("/api/why", Map.of()).path("addresses")).isEmpty();
+    }
+}

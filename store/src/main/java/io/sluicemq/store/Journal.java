@@ -1,0 +1,446 @@
+package io.sluicemq.store;
+
+import io.sluicemq.base.HistogramData;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LogRateLimiter;
+import io.sluicemq.base.Loop;
+import io.sluicemq.store.disk.Disk;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicReference;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * An append-only journal in one directory, to which the caller must guarantee exclusive access. To use it,
+ * {@link #open} it, {@link #attach} each event loop, {@link #retain} the recovered records that are still live, and
+ * {@link #start} the writer, housekeeping, checkpoint and reader threads.
+ *
+ * <p>A record is identified by its byte position, which increases across segments and restarts. A position is reused
+ * only if a crash lost the record before it was durable.
+ *
+ * <p>Thread-safe unless noted. The state alternates between open and full until it becomes failed or closed.
+ */
+public final class Journal {
+
+    private static final String FAILED_LINE =
+            "Journal I/O failed; rejecting further writes. Confirmed messages are on disk. Cause: {}";
+
+    private static final Logger LOG = LoggerFactory.getLogger(Journal.class);
+
+    private static final long FULL_LOG_INTERVAL_NANOS = 10_000_000_000L;
+
+    /** Per event type and interval. */
+    private static final int MAX_WARNINGS = 5;
+    private static final long WARNING_INTERVAL_NANOS = 10_000_000_000L;
+
+    private final JournalOptions options;
+    private final Disk disk;
+    private final WorkerScheduler workers;
+    private final UUID id;
+    private final long journalId;
+    private final RecoveryReport report;
+    private final SegmentIndex segments;
+    private final JournalTail tail;
+    private final JournalWriter writer;
+    private final CheckpointWriter checkpointer;
+    private final List<JournalReader> readers = new ArrayList<>();
+    private final List<JournalClient> clients = new CopyOnWriteArrayList<>();
+    private final Map<LogEvent, LogRateLimiter> logLimiters = new ConcurrentHashMap<>();
+    private final AtomicReference<JournalState> state = new AtomicReference<>(JournalState.OPEN);
+    private volatile long durable;
+    private JournalCompactor compactor;
+    /** This field and the next two are confined to the housekeeping thread. */
+    private boolean fullIsLogged;
+    private int fullNotLogged;
+    private long nextFullLineNanos;
+    private SegmentHousekeeper housekeeper;
+    private volatile WorkerScheduler.Worker writerWorker;
+    private volatile WorkerScheduler.Worker housekeeperWorker;
+    private volatile WorkerScheduler.Worker checkpointWorker;
+    private final List<WorkerScheduler.Worker> readerWorkers = new ArrayList<>();
+
+    private Journal(Disk disk, JournalOptions options, WorkerScheduler workers, JournalRecovery recovery) {
+        this.disk = disk;
+        this.options = options;
+        this.workers = workers;
+        this.id = recovery.journalId();
+        this.journalId = SegmentHeader.maskOf(id);
+        this.report = recovery.report();
+        this.segments = new SegmentIndex(recovery.segments());
+        this.tail = new JournalTail(options, segments, recovery.last(), recovery.end());
+        this.tail.setListeners(this::signalCapacity, this::wakeHousekeeper);
+        if (recovery.spare() != null) {
+            tail.offerSpare(null, recovery.spare());
+        }
+        this.writer = new JournalWriter(this, disk, options, workers, tail, recovery.end());
+        this.checkpointer = new CheckpointWriter(this, disk, recovery.checkpoints(), recovery.corruptCheckpoints());
+        this.durable = recovery.end();
+        for (int i = 0; i < options.readers(); i++) {
+            readers.add(new JournalReader(this, disk, segments, options));
+        }
+    }
+
+    /**
+     * Opens the journal, or creates one in an empty directory. Blocks while it replays the latest checkpoint and the
+     * subsequent records to the visitor.
+     *
+     * @throws CorruptJournalException if synced data is missing or corrupt
+     * @throws UnsupportedJournalFormatException if the directory holds foreign files or an unsupported format
+     */
+    public static Journal open(Disk disk, JournalOptions options, WorkerScheduler workers, JournalReplayVisitor visitor) throws IOException {
+        return open(disk, options, workers, visitor, UUID.randomUUID());
+    }
+
+    /** Opens the journal, using the given ID if it has to be created. */
+    public static Journal open(Disk disk, JournalOptions options, WorkerScheduler workers, JournalReplayVisitor visitor, UUID newId)
+            throws IOException {
+        JournalRecovery recovery = new JournalRecovery(disk, visitor);
+        recovery.read();
+        for (String bad : recovery.corruptCheckpoints()) {
+            LogEvent.CHECKPOINT_CORRUPT.log(LOG,
+                    "Ignoring corrupt {} in {}; recovering from an older checkpoint or the full journal", bad,
+                    disk.location());
+        }
+        RecoveryReport report = recovery.report();
+        if (report.truncatedBytes() > 0) {
+            LogEvent.JOURNAL_TRUNCATED.log(LOG,
+                    "Truncated {} bytes of incomplete journal writes at offset {} of {} in {}", report.truncatedBytes(),
+                    report.truncatedOffset(), report.truncatedFile(), disk.location());
+        }
+        recovery.prepare(options, newId);
+        return new Journal(disk, options, workers, recovery);
+    }
+
+    public RecoveryReport recovery() {
+        return report;
+    }
+
+    public UUID id() {
+        return id;
+    }
+
+    public JournalOptions options() {
+        return options;
+    }
+
+    /** Creates the client for an event loop. Call before {@link #start} or on that loop. */
+    public JournalClient attach(Loop loop, JournalListener listener) {
+        JournalClient client = new JournalClient(this, loop, listener);
+        clients.add(client);
+        return client;
+    }
+
+    /**
+     * Starts the background threads. Live recovered records must already be retained.
+     *
+     * @param listener null to disable compaction
+     */
+    public void start(CompactionListener listener) {
+        if (listener != null && options.compactionThreshold() > 0) {
+            compactor = new JournalCompactor(this, disk, segments, tail, options, listener, this::wakeHousekeeper);
+        }
+        housekeeper = new SegmentHousekeeper(this, disk, segments, tail, options, workers, checkpointer, compactor,
+                () -> readers.forEach(JournalReader::wake));
+        for (int i = 0; i < readers.size(); i++) {
+            WorkerScheduler.Worker worker = workers.start("journal-reader-" + i, readers.get(i));
+            readers.get(i).setWorker(worker);
+            readerWorkers.add(worker);
+        }
+        checkpointWorker = workers.start("journal-checkpoints", checkpointer);
+        checkpointer.setWorker(checkpointWorker);
+        housekeeperWorker = workers.start("journal-housekeeper", housekeeper);
+        writerWorker = workers.start("journal-writer", writer);
+    }
+
+    /**
+     * Syncs all committed records and stops the threads; later claims fail. Blocks, so it must not run on an event
+     * loop. The loops must stay alive until it returns, to receive durability events.
+     */
+    public void close() {
+        JournalState before = state.getAndUpdate(now -> now.isFinal() ? now : JournalState.CLOSED);
+        if (before.kind() == JournalState.Kind.CLOSED || housekeeper == null) {
+            return;
+        }
+        checkpointer.close();
+        stop(checkpointWorker);
+        housekeeper.close();
+        stop(housekeeperWorker);
+        readers.forEach(JournalReader::close);
+        readerWorkers.forEach(Journal::stop);
+        writer.close();
+        stop(writerWorker);
+    }
+
+    private static void stop(WorkerScheduler.Worker worker) {
+        worker.wake();
+        worker.awaitTermination();
+    }
+
+    public JournalState state() {
+        return state.get();
+    }
+
+    /** Every record below the returned position is durable as defined by the {@link SyncMode}. Monotonic. */
+    public long durable() {
+        return durable;
+    }
+
+    /** The end of all claims so far. Later records have this position or a higher one. */
+    public long end() {
+        return tail.claimedEnd();
+    }
+
+    /**
+     * Marks records as live until they are {@link #release released}. Records that are never retained are deleted once
+     * checkpoints cover them. Costs a binary search and two atomic adds.
+     *
+     * @param position the position of any of the records, which must share a segment
+     * @param payloadBytes their total payload size
+     */
+    public void retain(long position, long payloadBytes, long records) {
+        JournalSegment segment = segments.find(position);
+        if (segment == null) {
+            throw new IllegalArgumentException("no journal segment contains position " + position);
+        }
+        segment.retain(payloadBytes, records);
+    }
+
+    /**
+     * Reverses {@link #retain}; the record may be deleted immediately. If a checkpoint may reference the record,
+     * release it only after its removal is durable, or a crash could recover a position whose segment is gone.
+     *
+     * @return whether the segment has no live records left
+     */
+    public boolean release(long position, long payloadBytes, long records) {
+        JournalSegment segment = segments.find(position);
+        if (segment == null) {
+            throw new IllegalArgumentException("no journal segment contains position " + position);
+        }
+        long left = segment.retain(-payloadBytes, -records);
+        double sparse = options.compactionThreshold() * segment.sizeBytes();
+        boolean isSparseNow = left < sparse && left + payloadBytes >= sparse;
+        boolean isEmptyNow = segment.retainedRecords() == 0;
+        if ((isSparseNow || isEmptyNow) && housekeeperWorker != null) {
+            housekeeperWorker.wake();
+        }
+        return isEmptyNow;
+    }
+
+    public boolean contains(long position) {
+        return segments.find(position) != null;
+    }
+
+    /**
+     * Begins a checkpoint. Call as soon as the position is chosen, before collecting any state.
+     *
+     * @param position a record position or {@link #end()}; the checkpoint covers all records below it
+     * @throws IllegalStateException if another checkpoint is in progress
+     */
+    public Checkpoint beginCheckpoint(long position) {
+        if (position > end() || !contains(position)) {
+            throw new IllegalArgumentException("checkpoint position " + position + " is outside the journal");
+        }
+        long moves = compactor == null ? Long.MAX_VALUE : compactor.unapplied();
+        return checkpointer.begin(position, Math.min(position, moves));
+    }
+
+    public boolean isCheckpointing() {
+        return checkpointer.isBusy();
+    }
+
+    /** The position range and live data of a segment. */
+    public record SegmentUsage(long start, long end, long retainedBytes, long retainedRecords) {}
+
+    /** Returns all segments except the spare, ordered by position. */
+    public List<SegmentUsage> segmentUsage() {
+        List<SegmentUsage> uses = new ArrayList<>();
+        for (JournalSegment segment : segments.all()) {
+            uses.add(new SegmentUsage(segment.start, segment.end, segment.retainedBytes(), segment.retainedRecords()));
+        }
+        return uses;
+    }
+
+    /** The size of segments that have no live records but are not yet covered by the older checkpoint. */
+    public long bytesAwaitingCheckpoint() {
+        long replayStart = checkpointer.replayStart();
+        long end = end();
+        long bytes = 0;
+        for (JournalSegment segment : segments.all()) {
+            if (segment.end > replayStart && segment.end <= end && segment.isIdle()) {
+                bytes += segment.sizeBytes();
+            }
+        }
+        return bytes;
+    }
+
+    /** Sync durations in nanoseconds. */
+    public HistogramData syncNanos() {
+        return writer.syncNanos();
+    }
+
+    /** Bytes made durable per sync. */
+    public HistogramData syncBytes() {
+        return writer.syncBytes();
+    }
+
+    /** The number of syncs performed by the writer. */
+    public long syncs() {
+        return writer.syncs();
+    }
+
+    long claim(int bytes, RecordReservation claim, boolean reserved) {
+        JournalState.Kind kind = state.get().kind();
+        if (kind == JournalState.Kind.OPEN || reserved && kind == JournalState.Kind.FULL) {
+            return tail.claim(bytes, claim);
+        }
+        return JournalClient.NO_CAPACITY;
+    }
+
+    void read(JournalReadRequest request) {
+        readers.get(request.client.loop().index() % readers.size()).add(request);
+    }
+
+    long journalId() {
+        return journalId;
+    }
+
+    long written() {
+        return writer.written();
+    }
+
+    long synced() {
+        return writer.synced();
+    }
+
+    AppendBuffer oldestBuffer() {
+        return writer.oldest();
+    }
+
+    void requestSync(long position) {
+        writer.requestSync(position);
+        wakeWriter();
+    }
+
+    void wakeWriter() {
+        WorkerScheduler.Worker worker = writerWorker;
+        if (worker != null) {
+            worker.wake();
+        }
+    }
+
+    void wakeHousekeeper() {
+        WorkerScheduler.Worker worker = housekeeperWorker;
+        if (worker != null) {
+            worker.wake();
+        }
+    }
+
+    /** Writer thread only. */
+    void publishDurable(long position) {
+        if (position > durable) {
+            durable = position;
+            for (JournalClient client : clients) {
+                client.publish(position);
+            }
+        }
+    }
+
+    /** Wakes the workers that wait for a physical sync, whatever the sync mode. Writer thread only. */
+    void onSynced(long position) {
+        if (checkpointer.isBusy()) {
+            checkpointWorker.wake();
+        }
+        if (compactor != null && compactor.unapplied() < position) {
+            wakeHousekeeper();
+        }
+    }
+
+    private void signalCapacity() {
+        for (JournalClient client : clients) {
+            client.signalCapacity();
+        }
+    }
+
+    /**
+     * Marks the journal full, or open if the reason is null. Housekeeping thread only.
+     *
+     * @return whether the warning was rate-limited, so that the caller must call again later
+     */
+    boolean setFull(String reason) {
+        JournalState now = state.get();
+        boolean isFull = now.kind() == JournalState.Kind.FULL;
+        if (now.isFinal()) {
+            return false;
+        }
+        if (isFull == (reason != null)) {
+            return isFull && !fullIsLogged && !logFull(now.reason());
+        }
+        JournalState next = reason == null ? JournalState.OPEN : new JournalState(JournalState.Kind.FULL, reason);
+        if (!state.compareAndSet(now, next)) {
+            return false; // failed or closed concurrently
+        }
+        boolean logPending = false;
+        if (reason != null) {
+            logPending = !logFull(reason);
+        } else if (fullIsLogged) {
+            LogEvent.JOURNAL_WRITABLE.log(LOG, "Journal is accepting messages again; disk space is available");
+        } else {
+            fullNotLogged++;
+        }
+        clients.forEach(client -> client.stateChanged(next));
+        if (reason == null) {
+            fullIsLogged = false;
+            signalCapacity();
+        }
+        return logPending;
+    }
+
+    /** Rate-limited, because the state can flap near a limit. Returns whether the warning was logged. */
+    private boolean logFull(String reason) {
+        long now = workers.nanoTime();
+        if (nextFullLineNanos != 0 && now - nextFullLineNanos < 0) {
+            return false;
+        }
+        nextFullLineNanos = now + FULL_LOG_INTERVAL_NANOS;
+        String more = fullNotLogged == 0 ? "" : " (" + fullNotLogged + " similar messages suppressed)";
+        LogEvent.JOURNAL_FULL.log(LOG, "Journal is full; not accepting messages: {}{}", reason, more);
+        fullNotLogged = 0;
+        fullIsLogged = true;
+        return true;
+    }
+
+    /** Stops all writing permanently. */
+    void fail(String reason, Throwable cause) {
+        JournalState failed = new JournalState(JournalState.Kind.FAILED, reason);
+        JournalState before = state.getAndUpdate(now -> now.kind() == JournalState.Kind.FAILED ? now : failed);
+        if (before.kind() == JournalState.Kind.FAILED) {
+            return;
+        }
+        if (cause instanceof IOException) {
+            LogEvent.JOURNAL_FAILED.log(LOG, FAILED_LINE, reason);
+        } else {
+            LogEvent.JOURNAL_FAILED.log(LOG, FAILED_LINE, reason, cause);
+        }
+        clients.forEach(client -> client.stateChanged(failed));
+        wakeWriter();
+        wakeHousekeeper();
+        if (checkpointWorker != null) {
+            checkpointWorker.wake();
+        }
+    }
+
+    /** Logs a non-fatal I/O error, rate-limited. */
+    void warn(LogEvent event, String detail, IOException cause) {
+        long times = logLimiters.computeIfAbsent(event, each -> new LogRateLimiter(WARNING_INTERVAL_NANOS, MAX_WARNINGS)).tryAcquire(workers.nanoTime());
+        if (times > 0) {
+            event.log(LOG, "{} in {}: {}{}", detail, disk.location(), cause.toString(),
+                    times == 1 ? "" : " (" + (times - 1) + " similar messages suppressed)");
+        }
+    }
+}

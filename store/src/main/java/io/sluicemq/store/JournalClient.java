@@ -1,0 +1,205 @@
+package io.sluicemq.store;
+
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import java.nio.ByteBuffer;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * One event loop's handle for appending to and reading from the journal.
+ *
+ * <p>To append, {@link #claim}, fill {@link #payload}, then {@link #commit} or {@link #abort}, all in one loop
+ * iteration. An open claim stalls the whole journal, so guard code that may throw with {@code finally}. The writer is
+ * woken once, at the end of the iteration.
+ */
+@LoopOwned
+public final class JournalClient {
+
+    /** Returned by a failed {@link #claim}. */
+    public static final long NO_CAPACITY = -1;
+
+    private static final int NO_CLAIM = -1;
+
+    private final Journal journal;
+    private final Loop loop;
+    private final JournalListener listener;
+    private final RecordReservation claim = new RecordReservation();
+    private final Runnable wakeWriter;
+    private final Runnable durableEvent;
+    private final Runnable capacityEvent;
+
+    /** The lowest awaited position not yet signalled, or {@link Long#MAX_VALUE}. Shared with the writer. */
+    private final AtomicLong awaited = new AtomicLong(Long.MAX_VALUE);
+    /** Shared with the threads that free capacity. */
+    private volatile boolean awaitsCapacity;
+
+    private int claimedPayload = NO_CLAIM;
+    private boolean wakeScheduled;
+    private int readsInFlight;
+
+    JournalClient(Journal journal, Loop loop, JournalListener listener) {
+        this.journal = journal;
+        this.loop = loop;
+        this.listener = listener;
+        this.wakeWriter = () -> {
+            wakeScheduled = false;
+            journal.wakeWriter();
+        };
+        this.durableEvent = () -> listener.onDurable(journal.durable());
+        this.capacityEvent = listener::onCapacity;
+    }
+
+    /**
+     * Claims space for a record with exactly this payload size.
+     *
+     * @return the position, a positive multiple of 8; or {@link #NO_CAPACITY} if the buffers are full or the journal is not
+     *     open, in which case {@link JournalListener#onCapacity} follows unless the state is final
+     * @throws IllegalArgumentException if the payload exceeds the maximum record size
+     */
+    public long claim(int payloadBytes) {
+        return claim(payloadBytes, false);
+    }
+
+    /**
+     * Like {@link #claim}, for records that free space, such as acknowledgements and deletions. Succeeds on a full disk
+     * as long as the preallocated segments last.
+     */
+    public long claimReserved(int payloadBytes) {
+        return claim(payloadBytes, true);
+    }
+
+    private long claim(int payloadBytes, boolean reserved) {
+        assert loop.isCurrent() : "journal client used outside its event loop";
+        if (claimedPayload != NO_CLAIM) {
+            throw new IllegalStateException("the previous journal record was neither committed nor aborted");
+        }
+        if (payloadBytes < 0 || payloadBytes > journal.options().maxRecordBytes()) {
+            throw new IllegalArgumentException(
+                    "journal record size " + payloadBytes + " is outside 0.." + journal.options().maxRecordBytes());
+        }
+        int bytes = JournalRecordFormat.recordBytes(payloadBytes);
+        long position = journal.claim(bytes, claim, reserved);
+        if (position == NO_CAPACITY) {
+            // Retry after setting the flag, so that capacity freed in between is not missed.
+            awaitsCapacity = true;
+            position = journal.claim(bytes, claim, reserved);
+            if (position == NO_CAPACITY) {
+                return NO_CAPACITY;
+            }
+            // Leave the flag set: earlier failed claims on this loop may still be waiting for the event.
+        }
+        claimedPayload = payloadBytes;
+        return position;
+    }
+
+    /** Returns the little-endian buffer to fill, from position to limit. Invalid after {@link #commit}. */
+    public ByteBuffer payload() {
+        checkClaimed();
+        return claim.payload(claimedPayload);
+    }
+
+    /** Completes the claimed record with a caller-defined type from 1 to {@value JournalRecordFormat#MAX_USER_TYPE}. */
+    public void commit(int type) {
+        checkClaimed();
+        if (type < 1 || type > JournalRecordFormat.MAX_USER_TYPE) {
+            throw new IllegalArgumentException("invalid journal record type " + type);
+        }
+        complete(type);
+    }
+
+    /** Cancels the claim; its bytes become padding. */
+    public void abort() {
+        checkClaimed();
+        complete(JournalRecordFormat.PAD);
+    }
+
+    private void complete(int type) {
+        claim.complete(claimedPayload, type, journal.synced(), journal.journalId());
+        claimedPayload = NO_CLAIM;
+        if (!wakeScheduled) {
+            wakeScheduled = true;
+            loop.atIterationEnd(wakeWriter);
+        }
+    }
+
+    private void checkClaimed() {
+        if (claimedPayload == NO_CLAIM) {
+            throw new IllegalStateException("no journal record is claimed");
+        }
+    }
+
+    /**
+     * Requests one {@link JournalListener#onDurable} event for the record at {@code position}. Pass the lowest position the
+     * loop waits for, and call again from the event for the rest. Positions above a pending request are ignored.
+     *
+     * @return false if the record is already durable, in which case no event follows
+     */
+    public boolean await(long position) {
+        assert loop.isCurrent() : "journal client used outside its event loop";
+        if (position < journal.durable()) {
+            return false;
+        }
+        long before = awaited.get();
+        if (position >= before) {
+            return true;
+        }
+        if (!awaited.compareAndSet(before, position)) {
+            awaited.set(position); // the writer has just signalled the previous position
+        }
+        if (position < journal.durable() && awaited.compareAndSet(position, Long.MAX_VALUE)) {
+            // The writer advanced before it could see this request.
+            if (before == Long.MAX_VALUE) {
+                return false;
+            }
+            loop.execute(durableEvent);
+        }
+        return true;
+    }
+
+    /**
+     * Reads records asynchronously. Callbacks run on this loop in request order. A read may fail if compaction moves
+     * the record concurrently; retry it at the new position.
+     *
+     * @param positions committed, retained records, ideally ascending; must not change until the read completes
+     * @return false if {@link JournalOptions#readsPerLoop} reads are already in flight
+     */
+    public boolean read(long[] positions, int from, int count, JournalReadCallback batch) {
+        assert loop.isCurrent() : "journal client used outside its event loop";
+        java.util.Objects.checkFromIndexSize(from, count, positions.length);
+        if (readsInFlight >= journal.options().readsPerLoop()) {
+            return false;
+        }
+        readsInFlight++;
+        journal.read(new JournalReadRequest(this, positions, from, count, batch));
+        return true;
+    }
+
+    void readDone() {
+        readsInFlight--;
+    }
+
+    Loop loop() {
+        return loop;
+    }
+
+    /** Called by the writer. */
+    void publish(long durable) {
+        long wanted = awaited.get();
+        if (wanted < durable && awaited.compareAndSet(wanted, Long.MAX_VALUE)) {
+            loop.execute(durableEvent);
+        }
+    }
+
+    /** Called from any thread. */
+    void signalCapacity() {
+        if (awaitsCapacity) {
+            awaitsCapacity = false;
+            loop.execute(capacityEvent);
+        }
+    }
+
+    /** Called by the journal's threads. */
+    void stateChanged(JournalState state) {
+        loop.execute(() -> listener.onStateChanged(state));
+    }
+}

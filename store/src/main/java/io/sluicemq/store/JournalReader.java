@@ -1,0 +1,259 @@
+package io.sluicemq.store;
+
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.store.disk.Disk;
+import io.sluicemq.store.disk.DiskFile;
+import java.io.IOException;
+import java.lang.invoke.VarHandle;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.zip.CRC32C;
+
+/**
+ * Serves the reads of its assigned event loops in order, on a dedicated thread. The per-loop limits bound its request
+ * queue. Nearby records are fetched together into {@code window}; scattered records are read individually.
+ */
+final class JournalReader implements WorkerScheduler.Step {
+
+    private static final int MAX_OPEN_FILES = 16;
+
+    private static final int MIN_READ_BYTES = 4 << 10;
+    /** Reading through a gap of this size costs about as much as a separate read. */
+    private static final int MAX_GAP_BYTES = 16 << 10;
+
+    private final Journal journal;
+    private final Disk disk;
+    private final SegmentIndex segments;
+    private final JournalOptions options;
+    private final ConcurrentLinkedQueue<JournalReadRequest> requests = new ConcurrentLinkedQueue<>();
+    private final Map<JournalSegment, DiskFile> files = new LinkedHashMap<>(16, 0.75f, true);
+    private final CRC32C crc = new CRC32C();
+    private final ByteBuffer window;
+    private volatile boolean closing;
+    private WorkerScheduler.Worker worker;
+    private JournalSegment windowSegment;
+    private long windowStart;
+    private int windowBytes;
+    private int readAheadBytes;
+
+    JournalReader(Journal journal, Disk disk, SegmentIndex segments, JournalOptions options) {
+        this.journal = journal;
+        this.disk = disk;
+        this.segments = segments;
+        this.options = options;
+        this.window = ByteBuffer.allocateDirect(options.readAheadBytes()).order(ByteOrder.LITTLE_ENDIAN);
+    }
+
+    void setWorker(WorkerScheduler.Worker runner) {
+        worker = runner;
+    }
+
+    /** Thread-safe. */
+    void add(JournalReadRequest request) {
+        requests.add(request);
+        worker.wake();
+    }
+
+    /** Wakes the reader so that it closes deleted files. */
+    void wake() {
+        worker.wake();
+    }
+
+    void close() {
+        closing = true;
+    }
+
+    @Override
+    public long run() {
+        JournalReadRequest request = requests.poll();
+        if (request == null) {
+            closeFiles(closing);
+            return closing ? WorkerScheduler.TERMINATED : WorkerScheduler.UNTIL_WOKEN;
+        }
+        serve(request);
+        request.send();
+        return 0;
+    }
+
+    private void serve(JournalReadRequest request) {
+        for (int i = 0; i < request.count; i++) {
+            long position = request.positions[request.from + i];
+            JournalSegment segment = segments.find(position);
+            if (segment == null) {
+                request.fail(segmentDeleted(position));
+                return;
+            }
+            segment.beginRead();
+            try {
+                if (segment.deleted) {
+                    throw segmentDeleted(position);
+                }
+                if (i > 0 && request.bytes() >= options.readBatchBytes()) {
+                    return;
+                }
+                readAheadBytes = readAhead(request, i);
+                if (!read(segment, position, request)) {
+                    return;
+                }
+            } catch (IOException e) {
+                request.fail(e);
+                return;
+            } catch (RuntimeException | OutOfMemoryError e) {
+                request.fail(new IOException("failed to read the journal record at position " + position, e));
+                return;
+            } finally {
+                segment.endRead();
+            }
+        }
+    }
+
+    /** Returns the read size that covers this record and the nearby records requested after it. */
+    private int readAhead(JournalReadRequest request, int index) {
+        long start = request.positions[request.from + index];
+        long end = start;
+        for (int i = index + 1; i < request.count; i++) {
+            long next = request.positions[request.from + i];
+            if (next < end || next - end > MAX_GAP_BYTES || next - start > window.capacity() - MIN_READ_BYTES) {
+                break;
+            }
+            end = next;
+        }
+        return (int) (end - start) + MIN_READ_BYTES;
+    }
+
+    private static IOException segmentDeleted(long position) {
+        return new IOException("cannot read journal position " + position + ": its segment was deleted");
+    }
+
+    private boolean read(JournalSegment segment, long position, JournalReadRequest request) throws IOException {
+        if (position >= journal.written() && readFromMemory(position, request)) {
+            return true;
+        }
+        if (position >= journal.written()) {
+            throw new IOException("no complete record at journal position " + position);
+        }
+        ByteBuffer in = window;
+        int offset = load(segment, position, JournalRecordFormat.HEADER_BYTES);
+        int length = JournalRecordFormat.length(window, offset);
+        if (length < JournalRecordFormat.HEADER_BYTES || length > segment.end - position) {
+            throw corrupt(segment, position);
+        }
+        if (request.bytes() > 0 && request.bytes() + (long) length > options.readBatchBytes()) {
+            return false;
+        }
+        if (length > window.capacity()) {
+            in = ByteBuffer.allocateDirect(length).order(ByteOrder.LITTLE_ENDIAN);
+            if (file(segment).read(in, position - segment.start) < length) {
+                throw corrupt(segment, position);
+            }
+            offset = 0;
+        } else {
+            offset = load(segment, position, length);
+        }
+        if (!JournalRecordFormat.isValid(in, offset, length, position, journal.journalId(), crc)) {
+            throw corrupt(segment, position);
+        }
+        deliver(in, offset, length, position, request);
+        return true;
+    }
+
+    private static void deliver(ByteBuffer in, int offset, int length, long position, JournalReadRequest request)
+            throws IOException {
+        int type = JournalRecordFormat.type(in, offset);
+        ByteBuffer payload = in.slice(offset + JournalRecordFormat.HEADER_BYTES, length - JournalRecordFormat.HEADER_BYTES)
+                .order(ByteOrder.LITTLE_ENDIAN);
+        if (type == JournalRecordFormat.MOVED) {
+            RelocatedRecord moved = RelocatedRecord.decode(payload);
+            request.add(moved.type(), moved.payload());
+        } else if (type <= JournalRecordFormat.MAX_USER_TYPE) {
+            request.add(type, payload);
+        } else {
+            throw new IOException("the record at journal position " + position + " is an internal control record");
+        }
+    }
+
+    private CorruptJournalException corrupt(JournalSegment segment, long position) {
+        return new CorruptJournalException(disk.location(), segment.fileName(), position - segment.start,
+                "invalid record");
+    }
+
+    /** Ensures that the range is in the window and returns its offset there. */
+    private int load(JournalSegment segment, long position, int bytes) throws IOException {
+        if (segment != windowSegment || position < windowStart || position + bytes > windowStart + windowBytes) {
+            long available = Math.min(journal.written(), segment.end) - position;
+            int length = Math.min(window.capacity(), Math.max(bytes, readAheadBytes));
+            window.clear().limit((int) Math.min(length, available));
+            windowSegment = null;
+            windowBytes = file(segment).read(window, position - segment.start);
+            window.clear();
+            windowSegment = segment;
+            windowStart = position;
+            if (windowBytes < bytes) {
+                throw corrupt(segment, position);
+            }
+        }
+        return (int) (position - windowStart);
+    }
+
+    /** Reads a record from the append buffers; returns false if it has been written out in the meantime. */
+    private boolean readFromMemory(long position, JournalReadRequest request) throws IOException {
+        for (AppendBuffer buffer = journal.oldestBuffer(); buffer != null; buffer = buffer.next) {
+            int offset = (int) Math.min(Integer.MAX_VALUE, position - buffer.base);
+            if (position < buffer.base || offset >= buffer.claimedBytes()) {
+                continue;
+            }
+            int length = JournalRecordFormat.lengthAcquire(buffer.memory, offset);
+            if (length < JournalRecordFormat.HEADER_BYTES || length > buffer.capacity - offset) {
+                return false;
+            }
+            ByteBuffer copy = ByteBuffer.allocate(length).order(ByteOrder.LITTLE_ENDIAN);
+            copy.put(0, buffer.memory, offset, length);
+            VarHandle.acquireFence();
+            if (buffer.reused || !JournalRecordFormat.isValid(copy, 0, length, position, journal.journalId(), crc)) {
+                return false;
+            }
+            deliver(copy, 0, length, position, request);
+            return true;
+        }
+        return false;
+    }
+
+    private DiskFile file(JournalSegment segment) throws IOException {
+        DiskFile file = files.get(segment);
+        if (file == null) {
+            if (files.size() == MAX_OPEN_FILES) {
+                Iterator<DiskFile> eldest = files.values().iterator();
+                close(eldest.next());
+                eldest.remove();
+            }
+            file = disk.openReadOnly(segment.fileName());
+            files.put(segment, file);
+        }
+        return file;
+    }
+
+    private void closeFiles(boolean all) {
+        files.entrySet().removeIf(each -> {
+            if (all || each.getKey().deleted) {
+                close(each.getValue());
+                return true;
+            }
+            return false;
+        });
+        if (windowSegment != null && windowSegment.deleted) {
+            windowSegment = null;
+        }
+    }
+
+    private void close(DiskFile file) {
+        try {
+            file.close();
+        } catch (IOException e) {
+            journal.warn(LogEvent.FILE_NOT_CLOSED, "Failed to close a journal segment after reading", e);
+        }
+    }
+}

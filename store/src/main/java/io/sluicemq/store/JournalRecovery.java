@@ -1,0 +1,356 @@
+package io.sluicemq.store;
+
+import io.sluicemq.store.disk.Disk;
+import io.sluicemq.store.disk.DiskFile;
+import io.sluicemq.store.disk.DiskFullException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.UUID;
+
+/**
+ * Recovers a journal in two phases. {@link #read} replays the latest intact checkpoint and the later records without
+ * modifying any file. Only if that succeeds does {@link #prepare} make the directory ready for writing.
+ */
+final class JournalRecovery {
+
+    private static final Set<String> IGNORED = Set.of("lost+found");
+    private static final String TEMP_SUFFIX = ".new";
+    private static final long PROGRESS_BYTES = 16 << 20;
+    private static final int ZEROS_BYTES = 1 << 20;
+
+    private final Disk disk;
+    private final JournalReplayVisitor visitor;
+    private final List<JournalSegment> segments = new ArrayList<>();
+    private final List<String> checkpointNames = new ArrayList<>();
+    private final List<String> leftovers = new ArrayList<>();
+    private final List<String> corruptCheckpoints = new ArrayList<>();
+    private final List<CheckpointFile> checkpoints = new ArrayList<>();
+    private UUID journalId;
+    private JournalSegment last;
+    private JournalSegment spare;
+    private long end;
+    private long records;
+    private long scannedBytes;
+    private long truncatedBytes;
+    private long doneBytes;
+    private long totalBytes;
+    private long progressAt;
+
+    JournalRecovery(Disk disk, JournalReplayVisitor visitor) {
+        this.disk = disk;
+        this.visitor = visitor;
+    }
+
+    void read() throws IOException {
+        list();
+        if (segments.isEmpty()) {
+            if (!checkpointNames.isEmpty()) {
+                throw corrupt(checkpointNames.getLast(), 0, "found a checkpoint but no segment");
+            }
+            return;
+        }
+        readIdentity();
+        CheckpointFile checkpoint = chooseCheckpoint();
+        long from;
+        if (checkpoint != null) {
+            from = checkpoint.replayFrom();
+        } else if (segments.getFirst().start == 0) {
+            from = segments.getFirst().firstRecord();
+        } else {
+            throw corrupt(segments.getFirst().fileName(), 0,
+                    "earlier segments are missing and no intact checkpoint covers them");
+        }
+        int first = indexOf(from);
+        if (first < 0) {
+            throw corrupt(checkpoint.name(), 0, "the segment containing replay position " + from + " is missing");
+        }
+        for (int i = first; i < segments.size(); i++) {
+            totalBytes += segments.get(i).sizeBytes();
+        }
+        if (checkpoint != null) {
+            totalBytes += checkpoint.sizeBytes();
+            CheckpointFile.read(disk, checkpoint.name(), chunk -> {
+                progress(chunk.remaining());
+                visitor.checkpoint(checkpoint.position(), chunk);
+            });
+        }
+        scan(first, from, checkpoint == null ? from : checkpoint.position());
+    }
+
+    private void list() throws IOException {
+        for (Disk.Entry entry : disk.list()) {
+            String name = entry.name();
+            long start = SegmentHeader.startOf(name);
+            if (start >= 0) {
+                add(name, start, entry.sizeBytes());
+            } else if (CheckpointFile.isName(name)) {
+                checkpointNames.add(name);
+            } else if (name.endsWith(TEMP_SUFFIX) && isJournalFile(name.substring(0, name.length() - TEMP_SUFFIX.length()))) {
+                leftovers.add(name);
+            } else if (!IGNORED.contains(name)) {
+                throw new UnsupportedJournalFormatException(disk.location(), name + " is not a journal file");
+            }
+        }
+    }
+
+    private static boolean isJournalFile(String name) {
+        return SegmentHeader.startOf(name) >= 0 || CheckpointFile.isName(name);
+    }
+
+    private void add(String name, long start, long sizeBytes) throws IOException {
+        if (sizeBytes < SegmentHeader.BYTES || start % JournalRecordFormat.ALIGNMENT != 0) {
+            throw corrupt(name, 0, "invalid segment size (" + sizeBytes + " bytes) or start position");
+        }
+        if (!segments.isEmpty() && segments.getLast().end > start) {
+            throw corrupt(name, 0, "the segment overlaps with " + segments.getLast().fileName());
+        }
+        segments.add(new JournalSegment(start, start + sizeBytes));
+    }
+
+    private void readIdentity() throws IOException {
+        journalId = header(segments.getLast()).journalId();
+    }
+
+    private SegmentHeader header(JournalSegment segment) throws IOException {
+        try (DiskFile file = disk.openReadOnly(segment.fileName())) {
+            ByteBuffer block = ByteBuffer.allocate(SegmentHeader.BYTES);
+            file.read(block, 0);
+            SegmentHeader header = SegmentHeader.decode(block.flip(), disk.location(), segment.fileName());
+            if (journalId != null && !header.journalId().equals(journalId)) {
+                throw new UnsupportedJournalFormatException(disk.location(), segment.fileName() + " belongs to another journal");
+            }
+            return header;
+        }
+    }
+
+    private CheckpointFile chooseCheckpoint() throws IOException {
+        CheckpointFile chosen = null;
+        for (String name : checkpointNames.reversed()) {
+            CheckpointFile checkpoint = CheckpointFile.read(disk, name, chunk -> {});
+            if (checkpoint == null) {
+                corruptCheckpoints.add(name);
+            } else if (!checkpoint.journalId().equals(journalId)) {
+                throw new UnsupportedJournalFormatException(disk.location(), name + " belongs to another journal");
+            } else {
+                checkpoints.addFirst(checkpoint);
+                if (chosen == null) {
+                    chosen = checkpoint;
+                }
+            }
+        }
+        return chosen;
+    }
+
+    private int indexOf(long position) {
+        for (int i = 0; i < segments.size(); i++) {
+            if (position >= segments.get(i).start && position < segments.get(i).end) {
+                return i;
+            }
+        }
+        return -1;
+    }
+
+    /** Replays consecutive segments. All must exist, and all but the last must be sealed. */
+    private void scan(int first, long from, long snapshot) throws IOException {
+        int index = first;
+        while (true) {
+            JournalSegment segment = segments.get(index);
+            header(segment);
+            long next = scanSegment(segment, Math.max(from, segment.firstRecord()), snapshot, index);
+            if (next < 0) {
+                break;
+            }
+            index++;
+            if (index == segments.size() || segments.get(index).start != next) {
+                throw corrupt(SegmentHeader.fileName(next), 0, "the segment is missing");
+            }
+        }
+        last = segments.get(index);
+        if (index + 1 < segments.size() && segments.get(index + 1).start == last.end) {
+            spare = segments.get(index + 1);
+        }
+        for (JournalSegment unused : segments.subList(index + 1, segments.size())) {
+            if (unused != spare) {
+                leftovers.add(unused.fileName());
+            }
+        }
+        segments.subList(index + 1, segments.size()).clear();
+    }
+
+    /** Returns where the next segment starts; -1 if this is the last one. */
+    private long scanSegment(JournalSegment segment, long from, long snapshot, int index) throws IOException {
+        try (DiskFile file = disk.openReadOnly(segment.fileName())) {
+            SegmentScanner scanner = new SegmentScanner(file, segment, SegmentHeader.maskOf(journalId), from);
+            while (true) {
+                switch (scanner.next()) {
+                    case SEAL -> {
+                        scannedBytes += scanner.endPosition() - from;
+                        progress(segment.end - scanner.position());
+                        return scanner.payload().getLong();
+                    }
+                    case NONE -> {
+                        scannedBytes += scanner.position() - from;
+                        endAt(segment, scanner, index);
+                        return -1;
+                    }
+                    case RECORD -> visit(scanner, snapshot);
+                }
+            }
+        }
+    }
+
+    private void visit(SegmentScanner scanner, long snapshot) {
+        progress(JournalRecordFormat.aligned(JournalRecordFormat.HEADER_BYTES + scanner.payloadBytes()));
+        int type = scanner.type();
+        if (type == JournalRecordFormat.MOVED) {
+            RelocatedRecord moved = RelocatedRecord.decode(scanner.payload());
+            records++;
+            visitor.moved(moved.from(), scanner.position(), moved.type(), moved.payload());
+        } else if (type <= JournalRecordFormat.MAX_USER_TYPE && scanner.position() >= snapshot) {
+            records++;
+            visitor.record(scanner.position(), type, scanner.payload());
+        }
+    }
+
+    private void endAt(JournalSegment segment, SegmentScanner scanner, int index) throws IOException {
+        long hole = scanner.position();
+        String file = segment.fileName();
+        SegmentScanner.TrailingData leftover = scanner.trailingData();
+        if (leftover.provenBy() >= 0) {
+            throw corrupt(file, hole - segment.start, "invalid record, although the record at offset "
+                    + (leftover.provenBy() - segment.start) + " shows that it was synced");
+        }
+        for (JournalSegment later : segments.subList(index + 1, segments.size())) {
+            header(later);
+            try (DiskFile laterFile = disk.openReadOnly(later.fileName())) {
+                var laterScanner =
+                        new SegmentScanner(laterFile, later, SegmentHeader.maskOf(journalId), later.firstRecord());
+                if (!laterScanner.isUnused()) {
+                    throw corrupt(file, hole - segment.start, "invalid record, followed by " + later.fileName());
+                }
+            }
+        }
+        end = hole;
+        truncatedBytes = leftover.bytes();
+        progress(segment.end - hole);
+    }
+
+    private void progress(long bytes) {
+        doneBytes += bytes;
+        if (doneBytes >= progressAt) {
+            progressAt = doneBytes + PROGRESS_BYTES;
+            visitor.progress(doneBytes, Math.max(totalBytes, doneBytes));
+        }
+    }
+
+    private CorruptJournalException corrupt(String file, long offset, String detail) {
+        return new CorruptJournalException(disk.location(), file, offset, detail);
+    }
+
+    /** Deletes temporary files and truncates a torn tail, or creates the first segment. */
+    void prepare(JournalOptions options, UUID newId) throws IOException {
+        for (String name : leftovers) {
+            disk.delete(name);
+        }
+        if (segments.isEmpty()) {
+            journalId = newId;
+            last = new JournalSegment(0, options.segmentBytes());
+            createSegment(disk, journalId, last);
+            segments.add(last);
+            end = last.firstRecord();
+        } else {
+            truncateTail();
+            extendLastSegment();
+        }
+        disk.syncDirectory();
+    }
+
+    /**
+     * Zeroes the torn tail so that no stale bytes follow new records. Always syncs, because after a process crash the
+     * recovered data may exist only in the page cache.
+     */
+    private void truncateTail() throws IOException {
+        try (DiskFile file = disk.open(last.fileName())) {
+            ByteBuffer zeros = ByteBuffer.allocate((int) Math.min(ZEROS_BYTES, truncatedBytes));
+            for (long done = 0; done < truncatedBytes; done += zeros.limit()) {
+                zeros.position(0).limit((int) Math.min(zeros.capacity(), truncatedBytes - done));
+                file.write(zeros, end - last.start + done);
+            }
+            file.sync();
+        }
+    }
+
+    /** Extends a truncated segment to a block boundary, with space for the seal record. */
+    private void extendLastSegment() throws IOException {
+        long blocks = Math.max(last.end - last.start, end + JournalRecordFormat.SEAL_BYTES - last.start)
+                + SegmentHeader.BYTES - 1;
+        JournalSegment fitting = new JournalSegment(last.start, last.start + blocks / SegmentHeader.BYTES * SegmentHeader.BYTES);
+        if (fitting.end == last.end) {
+            return;
+        }
+        try (DiskFile file = disk.open(last.fileName())) {
+            file.allocateZeros(last.sizeBytes(), fitting.end - last.end);
+            file.sync();
+        }
+        if (spare != null) {
+            disk.delete(spare.fileName());
+            spare = null;
+        }
+        segments.set(segments.size() - 1, fitting);
+        last = fitting;
+    }
+
+    /** Creates a segment file atomically. */
+    static void createSegment(Disk disk, UUID journalId, JournalSegment segment) throws IOException {
+        String name = segment.fileName();
+        DiskFile file = disk.create(name + TEMP_SUFFIX);
+        try (file) {
+            file.allocateZeros(0, segment.sizeBytes());
+            file.write(new SegmentHeader(segment.start, journalId).encode(), 0);
+            file.sync();
+        } catch (DiskFullException e) {
+            disk.delete(name + TEMP_SUFFIX); // free the partial allocation
+            throw e;
+        }
+        disk.rename(name + TEMP_SUFFIX, name);
+        disk.syncDirectory();
+    }
+
+    RecoveryReport report() {
+        return new RecoveryReport(checkpoints.isEmpty() ? 0 : checkpoints.getLast().position(), end, records,
+                scannedBytes, truncatedBytes > 0 ? last.fileName() : null, truncatedBytes > 0 ? end - last.start : 0, truncatedBytes,
+                List.copyOf(corruptCheckpoints));
+    }
+
+    UUID journalId() {
+        return journalId;
+    }
+
+    List<JournalSegment> segments() {
+        return segments;
+    }
+
+    JournalSegment last() {
+        return last;
+    }
+
+    JournalSegment spare() {
+        return spare;
+    }
+
+    long end() {
+        return end;
+    }
+
+    /** The intact checkpoints, oldest first. */
+    List<CheckpointFile> checkpoints() {
+        return checkpoints;
+    }
+
+    List<String> corruptCheckpoints() {
+        return corruptCheckpoints;
+    }
+}

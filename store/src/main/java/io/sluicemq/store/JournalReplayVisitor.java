@@ -1,0 +1,24 @@
+package io.sluicemq.store;
+
+import java.nio.ByteBuffer;
+
+/**
+ * Receives the latest checkpoint and then all later records, in order, on the thread that opens the journal. Buffers
+ * are little-endian and valid only during the call.
+ */
+public interface JournalReplayVisitor {
+
+    /** Receives the next chunk, as {@link Checkpoint#append appended}, of the checkpoint at {@code position}. */
+    void checkpoint(long position, ByteBuffer chunk);
+
+    void record(long position, int type, ByteBuffer payload);
+
+    /**
+     * Compaction copied a record, so references to {@code from} must now use {@code to}. Ignore the call if
+     * {@code from} is unknown: the record was removed, or the checkpoint already has the new position.
+     */
+    void moved(long from, long to, int type, ByteBuffer payload);
+
+    /** Reports recovery progress about every 16 MiB. */
+    default void progress(long doneBytes, long totalBytes) {}
+}

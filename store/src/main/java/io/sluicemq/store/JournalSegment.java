@@ -1,0 +1,59 @@
+package io.sluicemq.store;
+
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+
+/** One segment file, covering positions {@code start} to {@code end}, and its usage counters. Thread-safe. */
+final class JournalSegment {
+
+    final long start;
+    final long end;
+    private final AtomicLong retainedBytes = new AtomicLong();
+    private final AtomicLong retainedRecords = new AtomicLong();
+    private final AtomicInteger readsInFlight = new AtomicInteger();
+    /** Set by the housekeeping thread before it deletes the file. */
+    volatile boolean deleted;
+
+    JournalSegment(long start, long end) {
+        this.start = start;
+        this.end = end;
+    }
+
+    String fileName() {
+        return SegmentHeader.fileName(start);
+    }
+
+    long firstRecord() {
+        return start + SegmentHeader.BYTES;
+    }
+
+    long sizeBytes() {
+        return end - start;
+    }
+
+    /** Returns the new total of retained bytes. */
+    long retain(long bytes, long records) {
+        retainedRecords.addAndGet(records);
+        return retainedBytes.addAndGet(bytes);
+    }
+
+    long retainedBytes() {
+        return retainedBytes.get();
+    }
+
+    long retainedRecords() {
+        return retainedRecords.get();
+    }
+
+    void beginRead() {
+        readsInFlight.incrementAndGet();
+    }
+
+    void endRead() {
+        readsInFlight.decrementAndGet();
+    }
+
+    boolean isIdle() {
+        return retainedRecords.get() == 0 && retainedBytes.get() == 0 && readsInFlight.get() == 0;
+    }
+}

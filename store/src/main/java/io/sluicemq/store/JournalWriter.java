@@ -1,0 +1,313 @@
+package io.sluicemq.store;
+
+import io.sluicemq.base.HistogramData;
+import io.sluicemq.base.Histogram;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.store.disk.Disk;
+import io.sluicemq.store.disk.DiskFile;
+import java.io.IOException;
+import java.lang.foreign.MemorySegment;
+import java.lang.invoke.VarHandle;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * Writes complete records in position order with group commit: records appended during a sync form the next batch.
+ * Other threads use only the volatile and atomic fields. A step either writes or syncs, so that simulations can crash
+ * between the two.
+ *
+ * <p>Invariants: {@code synced <= written}, both at record boundaries; a segment is written only after all earlier
+ * segments are sealed and synced.
+ */
+final class JournalWriter implements WorkerScheduler.Step {
+
+    /** Idle time before a sync marker is written. */
+    private static final long MARK_AFTER_NANOS = 20_000_000;
+
+    /** Poll interval while closing waits for an open claim. */
+    private static final long CLOSE_POLL_NANOS = 1_000_000;
+
+    private final Journal journal;
+    private final Disk disk;
+    private final SyncMode mode;
+    private final WorkerScheduler workers;
+    private final JournalTail tail;
+    private final long batchBytes;
+    private final RecordReservation claim = new RecordReservation();
+    private final ByteBuffer seal =
+            ByteBuffer.allocateDirect(JournalRecordFormat.SEAL_BYTES).order(ByteOrder.LITTLE_ENDIAN);
+
+    private volatile AppendBuffer buffer;
+    private volatile long written;
+    private volatile long synced;
+    private final AtomicLong syncRequested = new AtomicLong();
+    private volatile boolean closing;
+
+    private DiskFile file;
+    private ByteBuffer view;
+    private int offset;
+    private boolean syncDue;
+    private long unsyncedSinceNanos;
+    private long idleSinceNanos;
+    private long markedSynced = -1;
+    private long markEnd;
+    private boolean closingMarked;
+    private volatile long syncs;
+    private final Histogram syncNanos = Histogram.ofLatencies();
+    private final Histogram syncBytes = Histogram.ofSizes();
+
+    JournalWriter(Journal journal, Disk disk, JournalOptions options, WorkerScheduler workers, JournalTail tail, long recoveredEnd) {
+        this.journal = journal;
+        this.disk = disk;
+        this.mode = options.sync();
+        this.workers = workers;
+        this.tail = tail;
+        this.batchBytes = (long) options.bufferBytes() * Math.max(1, options.buffers() / 4);
+        this.written = recoveredEnd;
+        this.synced = recoveredEnd;
+        this.idleSinceNanos = workers.nanoTime();
+        switchTo(tail.current());
+    }
+
+    long written() {
+        return written;
+    }
+
+    /** The physically synced position, regardless of the sync mode. */
+    long synced() {
+        return synced;
+    }
+
+    /** The oldest buffer that may hold unwritten records. */
+    AppendBuffer oldest() {
+        return buffer;
+    }
+
+    /** Forces a sync up to {@code position} in any sync mode. Thread-safe; the caller must wake the writer. */
+    void requestSync(long position) {
+        syncRequested.accumulateAndGet(position, Math::max);
+    }
+
+    void close() {
+        closing = true;
+    }
+
+    @Override
+    public long run() {
+        if (journal.state().kind() == JournalState.Kind.FAILED) {
+            return closing ? terminate() : WorkerScheduler.UNTIL_WOKEN;
+        }
+        try {
+            return step();
+        } catch (IOException | RuntimeException | Error e) {
+            journal.fail("journal write failed: " + e, e);
+            return closing ? terminate() : WorkerScheduler.UNTIL_WOKEN;
+        }
+    }
+
+    private long step() throws IOException {
+        if (syncDue) {
+            syncDue = false;
+            sync();
+            return 0;
+        }
+        boolean wrote = writeComplete();
+        long now = workers.nanoTime();
+        if (wrote) {
+            idleSinceNanos = now;
+            if (!(mode instanceof SyncMode.Always) || onlyMarkUnsynced()) {
+                journal.publishDurable(written);
+            }
+        }
+        if (mustSync(now)) {
+            syncDue = true;
+            return 0;
+        }
+        if (closing) {
+            return close(wrote);
+        }
+        return wrote ? 0 : idle(now);
+    }
+
+    /** A marker alone triggers no sync, so it must count as durable or waiters for the journal's end would hang. */
+    private boolean onlyMarkUnsynced() {
+        return written == markEnd && synced == markEnd - JournalRecordFormat.recordBytes(0);
+    }
+
+    private boolean mustSync(long now) {
+        if (written == synced) {
+            return false;
+        }
+        if (syncRequested.get() > synced || closing) {
+            return true;
+        }
+        return switch (mode) {
+            case SyncMode.Always() -> written > markEnd;
+            case SyncMode.Interval(long millis) -> written > markEnd && now - unsyncedSinceNanos >= millis * 1_000_000;
+            case SyncMode.Os() -> false;
+        };
+    }
+
+    private long idle(long now) {
+        if (written == synced && markedSynced != synced) {
+            long left = idleSinceNanos + MARK_AFTER_NANOS - now;
+            if (left > 0) {
+                return left;
+            }
+            return mark() ? 0 : MARK_AFTER_NANOS;
+        }
+        if (mode instanceof SyncMode.Interval(long millis) && written > synced && written > markEnd) {
+            return Math.max(1, unsyncedSinceNanos + millis * 1_000_000 - now);
+        }
+        return WorkerScheduler.UNTIL_WOKEN;
+    }
+
+    /** Records the synced position, so that recovery can tell later corruption from a torn tail. */
+    private boolean mark() {
+        long position = tail.claim(JournalRecordFormat.recordBytes(0), claim);
+        if (position == JournalClient.NO_CAPACITY) {
+            return false;
+        }
+        claim.complete(0, JournalRecordFormat.MARK, synced, journal.journalId());
+        markedSynced = synced;
+        if (position == synced) {
+            markEnd = position + JournalRecordFormat.recordBytes(0);
+        } // otherwise a record was claimed concurrently, and the marker is synced with it
+        return true;
+    }
+
+    /** Writes at most one batch of complete records; returns whether anything was written. */
+    private boolean writeComplete() throws IOException {
+        boolean wrote = false;
+        long batchEnd = written + batchBytes;
+        while (true) {
+            int limit = buffer.claimedBytes();
+            int end = offset;
+            while (end < limit) {
+                int length = JournalRecordFormat.lengthAcquire(buffer.memory, end);
+                if (length == 0) {
+                    break;
+                }
+                end += JournalRecordFormat.aligned(length);
+            }
+            if (end > offset) {
+                if (written == synced) {
+                    unsyncedSinceNanos = workers.nanoTime();
+                }
+                open();
+                view.limit(end).position(offset);
+                file.write(view, buffer.base + offset - buffer.segment.start);
+                offset = end;
+                written = buffer.base + end;
+                wrote = true;
+                if (buffer.slot < 0 && end == buffer.capacity) {
+                    tail.onOversizedWritten(); // before rotating: the next record may be oversized too
+                }
+            }
+            AppendBuffer next = buffer.next;
+            if (next == null || buffer.sealed() != offset || written >= batchEnd) {
+                return wrote;
+            }
+            if (next.segment != buffer.segment) {
+                seal(next.segment);
+                written = next.base;
+                synced = next.base;
+                journal.onSynced(synced);
+                journal.publishDurable(next.base);
+            }
+            AppendBuffer done = buffer;
+            switchTo(next);
+            recycle(done);
+        }
+    }
+
+    private void switchTo(AppendBuffer next) {
+        view = next.memory.duplicate();
+        offset = 0;
+        buffer = next;
+    }
+
+    private void recycle(AppendBuffer done) {
+        done.reused = true;
+        VarHandle.fullFence(); // a reader that copies zeroed memory must also see `reused`
+        if (done.slot >= 0) {
+            MemorySegment.ofBuffer(done.memory.duplicate().position(0).limit(done.sealed())).fill((byte) 0);
+        }
+        tail.recycle(done);
+    }
+
+    private void open() throws IOException {
+        if (file == null) {
+            file = disk.open(buffer.segment.fileName());
+        }
+    }
+
+    private void seal(JournalSegment next) throws IOException {
+        open();
+        long position = buffer.base + offset;
+        seal.clear().putLong(JournalRecordFormat.HEADER_BYTES, next.start);
+        JournalRecordFormat.complete(seal, 0, JournalRecordFormat.SEAL_PAYLOAD_BYTES, JournalRecordFormat.SEAL, position, synced,
+                journal.journalId(), new java.util.zip.CRC32C());
+        file.write(seal.clear(), position - buffer.segment.start);
+        syncFile(position - synced);
+        file.close();
+        file = null;
+    }
+
+    private void sync() throws IOException {
+        open();
+        syncFile(written - synced);
+        synced = written;
+        journal.onSynced(synced);
+        journal.publishDurable(synced);
+    }
+
+    private void syncFile(long bytes) throws IOException {
+        long began = workers.nanoTime();
+        file.sync();
+        syncNanos.record(workers.nanoTime() - began);
+        syncBytes.record(bytes);
+        syncs++;
+    }
+
+    private long close(boolean wrote) throws IOException {
+        if (wrote) {
+            return 0;
+        }
+        if (tail.claimedEnd() != written) {
+            return CLOSE_POLL_NANOS;
+        }
+        if (!closingMarked && markedSynced != synced) {
+            closingMarked = true;
+            if (mark()) {
+                return 0;
+            }
+        }
+        return terminate();
+    }
+
+    private long terminate() {
+        if (file != null) {
+            try {
+                file.close();
+            } catch (IOException e) {
+                journal.warn(LogEvent.FILE_NOT_CLOSED, "Failed to close the last journal segment", e);
+            }
+            file = null;
+        }
+        return WorkerScheduler.TERMINATED;
+    }
+
+    HistogramData syncNanos() {
+        return syncNanos.snapshot();
+    }
+
+    HistogramData syncBytes() {
+        return syncBytes.snapshot();
+    }
+
+    long syncs() {
+        return syncs;
+    }
+}

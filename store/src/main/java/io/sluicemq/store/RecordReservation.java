@@ -1,0 +1,50 @@
+package io.sluicemq.store;
+
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.zip.CRC32C;
+
+/** Buffer space claimed for one record. Owned by one thread and reused to avoid allocation. */
+final class RecordReservation {
+
+    private final CRC32C crc = new CRC32C();
+    private ByteBuffer[] views = new ByteBuffer[8];
+    private AppendBuffer buffer;
+    private ByteBuffer view;
+    private int offset;
+
+    void set(AppendBuffer claimedIn, int claimedAt) {
+        buffer = claimedIn;
+        offset = claimedAt;
+        view = viewOf(claimedIn);
+    }
+
+    private ByteBuffer viewOf(AppendBuffer target) {
+        int slot = target.slot;
+        if (slot < 0) {
+            return target.memory.duplicate().order(ByteOrder.LITTLE_ENDIAN);
+        }
+        if (slot >= views.length) {
+            views = java.util.Arrays.copyOf(views, Math.max(slot + 1, views.length * 2));
+        }
+        if (views[slot] == null) {
+            views[slot] = target.memory.duplicate().order(ByteOrder.LITTLE_ENDIAN);
+        }
+        return views[slot];
+    }
+
+    /** Returns a view whose position and limit delimit the payload. */
+    ByteBuffer payload(int payloadBytes) {
+        int start = offset + JournalRecordFormat.HEADER_BYTES;
+        view.limit(start + payloadBytes).position(start);
+        return view;
+    }
+
+    /** Publishes the record to the writer. */
+    void complete(int payloadBytes, int type, long synced, long journalId) {
+        long position = buffer.base + offset;
+        JournalRecordFormat.complete(view, offset, payloadBytes, type, position, Math.min(synced, position), journalId, crc);
+        buffer = null;
+        view = null;
+    }
+}

@@ -1,0 +1,308 @@
+package io.sluicemq.store;
+
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.store.disk.Disk;
+import io.sluicemq.store.disk.DiskFile;
+import io.sluicemq.store.disk.DiskFullException;
+import java.io.IOException;
+
+/**
+ * Preallocates the next segment, monitors disk space, deletes unused segments and drives compaction.
+ *
+ * <p>Invariant: while the journal is open, a spare segment exists or is being allocated. The journal is full while
+ * allocation fails, free space is below the limit (checked twice per second), or another segment would exceed the
+ * maximum size. In the last case a regular spare is still allocated, so that acknowledgements and deletions can always
+ * be written.
+ */
+final class SegmentHousekeeper implements WorkerScheduler.Step {
+
+    private static final long SPACE_CHECK_NANOS = 500_000_000;
+    private static final long DELETE_RETRY_NANOS = 10_000_000_000L;
+    /** How long a failing allocation for an oversized record keeps the journal full for smaller records. */
+    private static final long OVERSIZED_TIMEOUT_NANOS = 10_000_000_000L;
+    private static final int ALLOCATE_BYTES = 4 << 20;
+    private static final String TEMP_SUFFIX = CheckpointFile.TEMP_SUFFIX;
+
+    private final Journal journal;
+    private final Disk disk;
+    private final SegmentIndex segments;
+    private final JournalTail tail;
+    private final JournalOptions options;
+    private final WorkerScheduler workers;
+    private final CheckpointWriter checkpointer;
+    private final JournalCompactor compactor;
+    private final Runnable segmentDeleted;
+    private volatile boolean closing;
+
+    private JournalSegment allocating;
+    private DiskFile file;
+    private String fileName;
+    private long allocated;
+    private String noSpareReason;
+    private String lowDiskReason;
+    private long spareNotBefore;
+    private long oversizedBytes;
+    private long oversizedSince;
+    private long diskCheckNotBefore;
+    private long deleteNotBefore;
+
+    SegmentHousekeeper(
+            Journal journal,
+            Disk disk,
+            SegmentIndex segments,
+            JournalTail tail,
+            JournalOptions options,
+            WorkerScheduler workers,
+            CheckpointWriter checkpointer,
+            JournalCompactor compactor,
+            Runnable segmentDeleted) {
+        this.journal = journal;
+        this.disk = disk;
+        this.segments = segments;
+        this.tail = tail;
+        this.options = options;
+        this.workers = workers;
+        this.checkpointer = checkpointer;
+        this.compactor = compactor;
+        this.segmentDeleted = segmentDeleted;
+        long now = workers.nanoTime();
+        spareNotBefore = now;
+        diskCheckNotBefore = now;
+        deleteNotBefore = now;
+    }
+
+    void close() {
+        closing = true;
+    }
+
+    @Override
+    public long run() {
+        if (closing) {
+            return terminate();
+        }
+        if (journal.state().isFinal()) {
+            return WorkerScheduler.UNTIL_WOKEN;
+        }
+        try {
+            long now = workers.nanoTime();
+            long pause = Math.min(prepareSpare(now), checkFreeSpace(now));
+            pause = Math.min(pause, updateFullState()); // before the new spare is offered, so the size limit holds
+            return Math.min(Math.min(pause, deleteIdle(now)), compact(now));
+        } catch (IOException | RuntimeException | Error e) {
+            journal.fail("journal segment maintenance failed: " + e, e);
+            return WorkerScheduler.UNTIL_WOKEN;
+        }
+    }
+
+    private long compact(long now) throws IOException {
+        if (compactor == null) {
+            return WorkerScheduler.UNTIL_WOKEN;
+        }
+        try {
+            return compactor.step(now, checkpointer.replayStart());
+        } catch (CorruptJournalException e) {
+            journal.warn(LogEvent.COMPACTION_FAILED, "Failed to compact a journal segment", e);
+            compactor.skipSegment();
+            return 0;
+        }
+    }
+
+    private long prepareSpare(long now) throws IOException {
+        JournalSegment spare = tail.spare();
+        long wantedBytes = Math.max(tail.wantedSegmentBytes(), oversizedBytes);
+        if (allocating == null) {
+            if (spare != null && spare.sizeBytes() >= wantedBytes) {
+                noSpareReason = null;
+                oversizedBytes = 0;
+                return WorkerScheduler.UNTIL_WOKEN;
+            }
+            if (now < spareNotBefore) {
+                return spareNotBefore - now;
+            }
+        }
+        // A regular segment must fit as well, or the journal would be full as soon as the oversized one exists.
+        String reason = allocating != null || wantedBytes <= options.segmentBytes()
+                ? null
+                : checkMaxSize(wantedBytes + options.segmentBytes() - (spare == null ? 0 : spare.sizeBytes()));
+        if (reason != null) {
+            noSpareReason = reason;
+            return retryLater(wantedBytes, now);
+        }
+        try {
+            if (allocating == null) {
+                begin(spare, Math.max(options.segmentBytes(), wantedBytes));
+                return 0;
+            }
+            if (allocated < allocating.sizeBytes()) {
+                int bytes = (int) Math.min(ALLOCATE_BYTES, allocating.sizeBytes() - allocated);
+                file.allocateZeros(allocated, bytes);
+                file.sync();
+                allocated += bytes;
+                return 0;
+            }
+            finish();
+            noSpareReason = null;
+            return 0;
+        } catch (DiskFullException e) {
+            noSpareReason = "not enough disk space in " + disk.location() + " for the next segment of "
+                    + Math.max(options.segmentBytes(), wantedBytes) + " bytes" + freeLimitSuffix();
+            discardPartial();
+            return retryLater(wantedBytes, now);
+        }
+    }
+
+    private long retryLater(long wantedBytes, long now) {
+        tail.clearWantedSize();
+        trackOversized(wantedBytes, now);
+        spareNotBefore = now + SPACE_CHECK_NANOS;
+        return SPACE_CHECK_NANOS;
+    }
+
+    /** Returns the reason if adding {@code bytes} would exceed the maximum journal size, otherwise null. */
+    private String checkMaxSize(long bytes) {
+        if (options.maxBytes() == 0) {
+            return null;
+        }
+        JournalSegment spare = tail.spare(); // read first: a spare is added to the index before it is cleared
+        long total = allocating == null ? 0 : allocating.sizeBytes();
+        boolean spareInUse = spare == null;
+        for (JournalSegment segment : segments.all()) {
+            total += segment.sizeBytes();
+            spareInUse |= segment == spare;
+        }
+        total += spareInUse ? 0 : spare.sizeBytes();
+        return total + bytes <= options.maxBytes()
+                ? null
+                : "the journal in " + disk.location() + " uses " + total + " bytes; another " + bytes
+                        + " would exceed storage.max-size " + options.maxBytes();
+    }
+
+    /** A spare too small for a waiting record must not count as capacity, or the full state would flap. */
+    private void trackOversized(long wantedBytes, long now) {
+        if (tail.spare() == null || oversizedBytes > 0 && now - oversizedSince >= OVERSIZED_TIMEOUT_NANOS) {
+            oversizedBytes = 0;
+            return;
+        }
+        if (oversizedBytes == 0) {
+            oversizedSince = now;
+        }
+        oversizedBytes = wantedBytes;
+    }
+
+    private String freeLimitSuffix() {
+        return options.diskFreeLimitBytes() == 0 ? "" : " above the disk-free-limit of " + options.diskFreeLimitBytes();
+    }
+
+    /** Starts allocating a spare segment, replacing the existing one if it is too small. */
+    private void begin(JournalSegment spare, long bytes) throws IOException {
+        long freedBytes = spare == null ? 0 : spare.sizeBytes();
+        if (disk.usableBytes() + freedBytes - bytes < options.diskFreeLimitBytes()) {
+            throw new DiskFullException("the next segment would reduce free space below disk-free-limit", null);
+        }
+        long start;
+        if (spare == null) {
+            start = tail.lastSegment().end;
+        } else if (tail.offerSpare(spare, null)) {
+            start = spare.start;
+            disk.delete(spare.fileName());
+        } else {
+            return; // the spare was just taken; the next step allocates a new one
+        }
+        JournalSegment next = new JournalSegment(start, start + bytes);
+        fileName = next.fileName() + TEMP_SUFFIX;
+        file = disk.create(fileName);
+        allocating = next;
+        allocated = 0;
+    }
+
+    private void finish() throws IOException {
+        file.write(new SegmentHeader(allocating.start, journal.id()).encode(), 0);
+        file.sync();
+        file.close();
+        file = null;
+        disk.rename(fileName, allocating.fileName());
+        disk.syncDirectory();
+        JournalSegment ready = allocating;
+        allocating = null;
+        tail.offerSpare(null, ready);
+    }
+
+    private void discardPartial() throws IOException {
+        if (file != null) {
+            file.close();
+            file = null;
+            disk.delete(fileName);
+        }
+        allocating = null;
+    }
+
+    private long checkFreeSpace(long now) throws IOException {
+        if (options.diskFreeLimitBytes() == 0) {
+            return WorkerScheduler.UNTIL_WOKEN;
+        }
+        if (now >= diskCheckNotBefore) {
+            long usable = disk.usableBytes();
+            lowDiskReason = usable >= options.diskFreeLimitBytes()
+                    ? null
+                    : "the disk of " + disk.location() + " has " + usable + " bytes free, below the disk-free-limit of "
+                            + options.diskFreeLimitBytes();
+            diskCheckNotBefore = now + SPACE_CHECK_NANOS;
+        }
+        return diskCheckNotBefore - now;
+    }
+
+    private long updateFullState() {
+        String reason = lowDiskReason != null ? lowDiskReason : noSpareReason;
+        boolean again = journal.setFull(reason != null ? reason : checkMaxSize(options.segmentBytes()));
+        return again ? SPACE_CHECK_NANOS : WorkerScheduler.UNTIL_WOKEN;
+    }
+
+    private long deleteIdle(long now) {
+        if (now < deleteNotBefore) {
+            return deleteNotBefore - now;
+        }
+        long replayStart = checkpointer.replayStart();
+        boolean any = false;
+        for (JournalSegment segment : segments.all()) {
+            if (segment.end > replayStart) {
+                break;
+            }
+            if (!segment.isIdle() || compactor != null && compactor.isCompacting(segment)) {
+                continue;
+            }
+            segment.deleted = true;
+            if (!segment.isIdle()) {
+                segment.deleted = false; // a read started before it could see the flag
+                continue;
+            }
+            try {
+                disk.delete(segment.fileName());
+            } catch (IOException e) {
+                journal.warn(LogEvent.FILE_NOT_DELETED, "Failed to delete an unused journal segment", e);
+                deleteNotBefore = now + DELETE_RETRY_NANOS;
+                segment.deleted = false;
+                return DELETE_RETRY_NANOS;
+            }
+            segments.remove(segment);
+            any = true;
+        }
+        if (any) {
+            spareNotBefore = now;
+            segmentDeleted.run();
+            return 0; // disk space may be available now
+        }
+        return WorkerScheduler.UNTIL_WOKEN;
+    }
+
+    private long terminate() {
+        try {
+            discardPartial();
+            if (compactor != null) {
+                compactor.close();
+            }
+        } catch (IOException e) {
+            journal.warn(LogEvent.FILE_NOT_DELETED, "Failed to delete a partially allocated journal segment", e);
+        }
+        return WorkerScheduler.TERMINATED;
+    }
+}

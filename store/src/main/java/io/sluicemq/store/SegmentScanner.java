@@ -1,0 +1,201 @@
+package io.sluicemq.store;
+
+import io.sluicemq.store.disk.DiskFile;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.zip.CRC32C;
+
+/** Iterates over the records of one segment file. Read-only; not thread-safe. */
+final class SegmentScanner {
+
+    private static final int WINDOW_BYTES = 1 << 20;
+
+    /** Longer candidate records are verified through {@link RangeChecksums}. */
+    private static final int MAX_DIRECT_CHECK_BYTES = 4096;
+
+    enum ScanResult {
+        RECORD,
+        SEAL,
+        /** No intact record: the end of the data, or corruption. */
+        NONE
+    }
+
+    private final DiskFile file;
+    private final JournalSegment segment;
+    private final long journalId;
+    private final CRC32C crc = new CRC32C();
+    private ByteBuffer window = buffer(0);
+    private long windowStart;
+    private long next;
+    private long position;
+    private int length;
+    /** Created lazily. */
+    private RangeChecksums sums;
+
+    SegmentScanner(DiskFile file, JournalSegment segment, long journalId, long from) {
+        this.file = file;
+        this.segment = segment;
+        this.journalId = journalId;
+        this.next = Math.max(from, segment.firstRecord());
+        this.windowStart = next;
+    }
+
+    private static ByteBuffer buffer(int bytes) {
+        return ByteBuffer.allocate(bytes).order(ByteOrder.LITTLE_ENDIAN);
+    }
+
+    ScanResult next() throws IOException {
+        position = next;
+        if (!isRecordAt(position)) {
+            return ScanResult.NONE;
+        }
+        next = position + JournalRecordFormat.aligned(length);
+        return type() == JournalRecordFormat.SEAL ? ScanResult.SEAL : ScanResult.RECORD;
+    }
+
+    private boolean isRecordAt(long at) throws IOException {
+        if (at + JournalRecordFormat.HEADER_BYTES > segment.end || !load(at, JournalRecordFormat.HEADER_BYTES)) {
+            return false;
+        }
+        length = JournalRecordFormat.length(window, (int) (at - windowStart));
+        return length >= JournalRecordFormat.HEADER_BYTES
+                && length <= segment.end - at
+                && load(at, length)
+                && JournalRecordFormat.isValid(window, (int) (at - windowStart), length, at, journalId, crc);
+    }
+
+    /** Whether the segment is an unused spare. Checks only the first MiB for zeros, to keep startup fast. */
+    boolean isUnused() throws IOException {
+        long at = segment.firstRecord();
+        int bytes = (int) Math.min(WINDOW_BYTES, segment.end - at);
+        load(at, bytes);
+        for (int i = 0; i < window.limit(); i++) {
+            if (window.get(i) != 0) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /** Loads the range into the window; returns false if the file is too short. */
+    private boolean load(long at, int bytes) throws IOException {
+        if (at >= windowStart && at + bytes <= windowStart + window.limit()) {
+            return true;
+        }
+        int size = Math.max(bytes, (int) Math.min(WINDOW_BYTES, segment.end - at));
+        if (window.capacity() != size) {
+            window = buffer(size);
+        }
+        window.clear();
+        int count = file.read(window, at - segment.start);
+        windowStart = at;
+        if (count < size) {
+            ByteBuffer shorter = buffer(count);
+            shorter.put(0, window, 0, count);
+            window = shorter;
+        }
+        window.clear();
+        return count >= bytes;
+    }
+
+    long position() {
+        return position;
+    }
+
+    long endPosition() {
+        return next;
+    }
+
+    int type() {
+        return JournalRecordFormat.type(window, offset());
+    }
+
+    /** The raw payload, including any relocation prefix. Valid until {@link #next()}. */
+    ByteBuffer payload() {
+        return window.slice(offset() + JournalRecordFormat.HEADER_BYTES, length - JournalRecordFormat.HEADER_BYTES)
+                .order(ByteOrder.LITTLE_ENDIAN);
+    }
+
+    int payloadBytes() {
+        return length - JournalRecordFormat.HEADER_BYTES;
+    }
+
+    /** Returns the synced position at the time the record was written, or -1 if unknown. */
+    long syncedBefore() {
+        return JournalRecordFormat.syncedBefore(window, offset(), position);
+    }
+
+    private int offset() {
+        return (int) (position - windowStart);
+    }
+
+    /**
+     * The data after the last intact record.
+     *
+     * @param bytes its length up to the last non-zero byte
+     * @param provenBy the position of a record proving that the gap was synced, or -1
+     */
+    record TrailingData(long bytes, long provenBy) {}
+
+    /** Examines the rest of the segment. The scan cannot continue afterwards. */
+    TrailingData trailingData() throws IOException {
+        long hole = position;
+        long lastByte = -1;
+        long provenBy = -1;
+        for (long at = hole; at < segment.end; at += JournalRecordFormat.ALIGNMENT) {
+            if (!load(at, (int) Math.min(JournalRecordFormat.ALIGNMENT, segment.end - at))) {
+                break; // the file was truncated
+            }
+            long word = wordAt(at);
+            if (word == 0) {
+                continue;
+            }
+            lastByte = at + (63 - Long.numberOfLeadingZeros(word)) / 8;
+            if (provenBy < 0 && at > hole && provesSynced(at, hole)) {
+                provenBy = at;
+            }
+        }
+        return new TrailingData(lastByte < 0 ? 0 : lastByte + 1 - hole, provenBy);
+    }
+
+    private long wordAt(long at) {
+        int offset = (int) (at - windowStart);
+        if (segment.end - at >= JournalRecordFormat.ALIGNMENT) {
+            return window.getLong(offset);
+        }
+        long word = 0; // partial word at the end of a truncated file
+        for (int i = 0; i < segment.end - at; i++) {
+            word |= (window.get(offset + i) & 0xFFL) << 8 * i;
+        }
+        return word;
+    }
+
+    /**
+     * Whether an intact record at {@code at} shows that the hole was synced. The bytes may be client-controlled, so
+     * cheap checks come first and the cost is independent of the claimed length.
+     */
+    private boolean provesSynced(long at, long hole) throws IOException {
+        if (at + JournalRecordFormat.HEADER_BYTES > segment.end || !load(at, JournalRecordFormat.HEADER_BYTES)) {
+            return false;
+        }
+        int offset = (int) (at - windowStart);
+        int claimed = JournalRecordFormat.length(window, offset);
+        if (claimed < JournalRecordFormat.HEADER_BYTES
+                || claimed > segment.end - at
+                || JournalRecordFormat.type(window, offset) == 0
+                || JournalRecordFormat.syncedBefore(window, offset, at) <= hole) {
+            return false;
+        }
+        if (claimed <= MAX_DIRECT_CHECK_BYTES) {
+            return isRecordAt(at);
+        }
+        if (sums == null) {
+            sums = new RangeChecksums(file, hole - segment.start, segment.end - segment.start);
+        }
+        long from = at + JournalRecordFormat.CHECKSUM_START - segment.start;
+        long to = at + claimed - segment.start;
+        return sums.covers(from, to)
+                && JournalRecordFormat.isValid(window, offset, claimed, at, journalId, sums.of(from, to));
+    }
+}

@@ -1,0 +1,13 @@
+package io.sluicemq.store.disk;
+
+import java.io.IOException;
+
+/** Thrown when the disk is full or the user's quota is exceeded. */
+public final class DiskFullException extends IOException {
+
+    private static final long serialVersionUID = 1L;
+
+    public DiskFullException(String message, Throwable cause) {
+        super(message, cause);
+    }
+}

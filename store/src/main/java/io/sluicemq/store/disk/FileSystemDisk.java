@@ -1,0 +1,178 @@
+package io.sluicemq.store.disk;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.FileStore;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.stream.Stream;
+
+/** A {@link Disk} backed by a real directory. Do not interrupt its callers: that closes the file channel. */
+public final class FileSystemDisk implements Disk {
+
+    /** Shared between threads through duplicates. */
+    private static final ByteBuffer ZEROS = ByteBuffer.allocateDirect(1 << 20).asReadOnlyBuffer();
+
+    /** Below this free space, any failed write counts as a full disk, whatever the OS error text. */
+    private static final long MIN_FREE_BYTES = 64 << 10;
+
+    private final Path directory;
+
+    /** @param directory must exist */
+    public FileSystemDisk(Path directory) {
+        this.directory = directory;
+    }
+
+    @Override
+    public List<Entry> list() throws IOException {
+        List<Entry> entries = new ArrayList<>();
+        try (Stream<Path> files = Files.list(directory)) {
+            for (Path file : (Iterable<Path>) files::iterator) {
+                entries.add(new Entry(file.getFileName().toString(), Files.size(file)));
+            }
+        }
+        entries.sort(Comparator.comparing(Entry::name));
+        return entries;
+    }
+
+    @Override
+    public DiskFile create(String name) throws IOException {
+        try {
+            return new OpenFile(name, FileChannel.open(directory.resolve(name),
+                    StandardOpenOption.CREATE_NEW, StandardOpenOption.READ, StandardOpenOption.WRITE));
+        } catch (IOException e) {
+            throw translate(e, 0);
+        }
+    }
+
+    @Override
+    public DiskFile open(String name) throws IOException {
+        return new OpenFile(name,
+                FileChannel.open(directory.resolve(name), StandardOpenOption.READ, StandardOpenOption.WRITE));
+    }
+
+    @Override
+    public DiskFile openReadOnly(String name) throws IOException {
+        return new OpenFile(name, FileChannel.open(directory.resolve(name), StandardOpenOption.READ));
+    }
+
+    @Override
+    public void delete(String name) throws IOException {
+        Files.delete(directory.resolve(name));
+    }
+
+    @Override
+    public void rename(String from, String to) throws IOException {
+        try {
+            Files.move(directory.resolve(from), directory.resolve(to), StandardCopyOption.ATOMIC_MOVE);
+        } catch (IOException e) {
+            throw translate(e, 0);
+        }
+    }
+
+    @Override
+    public void syncDirectory() throws IOException {
+        try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
+            channel.force(true);
+        }
+    }
+
+    @Override
+    public long usableBytes() throws IOException {
+        FileStore store = Files.getFileStore(directory);
+        return store.getUsableSpace();
+    }
+
+    @Override
+    public String location() {
+        return directory.toString();
+    }
+
+    private IOException translate(IOException e, long wantedBytes) {
+        String message = String.valueOf(e.getMessage());
+        boolean full = message.contains("No space left") || message.contains("quota exceeded");
+        if (!full) {
+            try {
+                full = usableBytes() < Math.max(wantedBytes, MIN_FREE_BYTES);
+            } catch (IOException unknown) {
+                e.addSuppressed(unknown);
+            }
+        }
+        return full ? new DiskFullException("no space left in " + directory, e) : e;
+    }
+
+    private final class OpenFile implements DiskFile {
+
+        private final String name;
+        private final FileChannel channel;
+
+        OpenFile(String name, FileChannel channel) {
+            this.name = name;
+            this.channel = channel;
+        }
+
+        @Override
+        public String name() {
+            return name;
+        }
+
+        @Override
+        public long sizeBytes() throws IOException {
+            return channel.size();
+        }
+
+        @Override
+        public void write(ByteBuffer source, long offset) throws IOException {
+            long at = offset;
+            try {
+                while (source.hasRemaining()) {
+                    at += channel.write(source, at);
+                }
+            } catch (IOException e) {
+                throw translate(e, source.remaining());
+            }
+        }
+
+        @Override
+        public int read(ByteBuffer target, long offset) throws IOException {
+            int total = 0;
+            while (target.hasRemaining()) {
+                int count = channel.read(target, offset + total);
+                if (count < 0) {
+                    break;
+                }
+                total += count;
+            }
+            return total;
+        }
+
+        /** Writes real zeros: overwriting them needs no metadata update, which makes syncs several times faster. */
+        @Override
+        public void allocateZeros(long offset, long lengthBytes) throws IOException {
+            ByteBuffer zeros = ZEROS.duplicate();
+            long done = 0;
+            while (done < lengthBytes) {
+                zeros.position(0).limit((int) Math.min(zeros.capacity(), lengthBytes - done));
+                int count = zeros.remaining();
+                write(zeros, offset + done);
+                done += count;
+            }
+        }
+
+        @Override
+        public void sync() throws IOException {
+            channel.force(false);
+        }
+
+        @Override
+        public void close() throws IOException {
+            channel.close();
+        }
+    }
+}

@@ -1,0 +1,341 @@
+package io.sluicemq.bench;
+
+import io.sluicemq.cli.UsageErrorHandler;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.EnumMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicReference;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
+
+/**
+ * {@code test/run compare}: benchmarks freshly started brokers one at a time, in interleaved rounds.
+ *
+ * <p>Exit codes: 0 success, 1 a broker failed (the others are still reported), 2 usage error.
+ */
+@Command(
+        name = "compare",
+        sortOptions = false,
+        description = "Benchmark SluiceMQ and other brokers on this machine, one at a time.",
+        footer = {
+            "",
+            "Peers: sluicemq (this checkout), sluicemq-limits (with address limits that are",
+            "never reached), rabbitmq (Debian's rabbitmq-server), broker-j and artemis (from",
+            "Maven Central, cached in ~/.cache/sluicemq-peers or $SLUICEMQ_PEERS), tcp-relay",
+            "(no broker; an upper bound). Missing peers are installed automatically.",
+            "Processes and temporary directories are cleaned up, even after Ctrl-C."
+        })
+public final class BrokerComparison implements Callable<Integer> {
+
+    private static final int RUN_OVERHEAD_SECONDS = 12;
+
+    @Spec
+    private CommandSpec spec;
+
+    @Option(names = {"-h", "--help"}, usageHelp = true, description = "Show this help message and exit.")
+    private boolean help;
+
+    @Option(
+            names = "--peers",
+            paramLabel = "NAME",
+            split = ",",
+            description = "Comma-separated peers (default: ${DEFAULT-VALUE}).",
+            defaultValue = "sluicemq,rabbitmq,broker-j,artemis,tcp-relay")
+    private List<String> peerNames;
+
+    @Option(
+            names = "--scenario",
+            paramLabel = "NAME",
+            split = ",",
+            description = "Comma-separated scenarios (default: transient-1x1,topic-20). All: ${sys:scenarios}.",
+            defaultValue = "transient-1x1,topic-20")
+    private List<String> scenarioNames;
+
+    @Option(
+            names = "--rounds",
+            paramLabel = "N",
+            description = "Number of rounds; the table shows medians (default: ${DEFAULT-VALUE}).",
+            defaultValue = "3")
+    private int rounds;
+
+    @Option(
+            names = "--seconds",
+            paramLabel = "N",
+            description = "Measurement duration of each run (default: ${DEFAULT-VALUE}).",
+            defaultValue = "10")
+    private int seconds;
+
+    @Option(
+            names = "--warmup",
+            paramLabel = "SECONDS",
+            description = "Warm-up duration of each run (default: ${DEFAULT-VALUE}).",
+            defaultValue = "8")
+    private int warmup;
+
+    @Option(
+            names = "--dir",
+            paramLabel = "DIR",
+            description = "Parent of the data directories (default: the system temporary directory).",
+            defaultValue = "${sys:java.io.tmpdir}")
+    private Path directory;
+
+    @Option(names = "--markdown", paramLabel = "FILE", description = "Also write the tables to a Markdown file.")
+    private Path markdown;
+
+    @Option(
+            names = "--serve",
+            paramLabel = "PEER",
+            description = "Only start one peer and print its port; stop it with Ctrl-C.")
+    private String served;
+
+    private final AtomicReference<ProcessSandbox> current = new AtomicReference<>();
+    private volatile boolean interrupted;
+    private boolean failed;
+
+    /** The system property {@code sluicemq.checkout} locates the source tree. */
+    public static void main(String[] arguments) {
+        System.setProperty("scenarios", BenchmarkScenario.labels());
+        CommandLine line = new CommandLine(new BrokerComparison()).setParameterExceptionHandler(new UsageErrorHandler());
+        System.exit(line.execute(arguments));
+    }
+
+    @Override
+    public Integer call() throws InterruptedException, IOException {
+        Path checkout = Path.of(System.getProperty("sluicemq.checkout", "")).toAbsolutePath();
+        List<BenchmarkTarget> peers = peers(checkout, served == null ? peerNames : List.of(served));
+        List<BenchmarkScenario> scenarios = scenarios();
+        checkDirectory(scenarios);
+        checkRange("--rounds", rounds, 1, 100);
+        checkRange("--seconds", seconds, 1, 3600);
+        checkRange("--warmup", warmup, 0, 600);
+        CountDownLatch done = new CountDownLatch(1);
+        Runtime.getRuntime().addShutdownHook(new Thread(() -> cleanUp(done), "compare-interrupt"));
+        try {
+            if (served != null) {
+                return serve(peers.getFirst());
+            }
+            compare(prepared(peers), scenarios);
+            return failed ? CommandLine.ExitCode.SOFTWARE : CommandLine.ExitCode.OK;
+        } catch (BenchmarkTargetException e) {
+            err().println(spec.name() + ": " + e.getMessage());
+            err().flush();
+            return CommandLine.ExitCode.SOFTWARE;
+        } finally {
+            done.countDown();
+        }
+    }
+
+    private PrintWriter out() {
+        return spec.commandLine().getOut();
+    }
+
+    private PrintWriter err() {
+        return spec.commandLine().getErr();
+    }
+
+    private void cleanUp(CountDownLatch done) {
+        if (done.getCount() == 0) {
+            return;
+        }
+        interrupted = true;
+        ProcessSandbox sandbox = current.getAndSet(null);
+        if (sandbox != null) {
+            sandbox.close();
+        }
+    }
+
+    private void checkRange(String option, int value, int min, int max) {
+        if (value < min || value > max) {
+            throw new ParameterException(
+                    spec.commandLine(), option + " must be from " + min + " to " + max + ", not " + value);
+        }
+    }
+
+    private void checkDirectory(List<BenchmarkScenario> scenarios) throws IOException {
+        if (!Files.isDirectory(directory)) {
+            throw new ParameterException(spec.commandLine(), "--dir " + directory + " is not a directory");
+        }
+        if (scenarios.stream().anyMatch(BenchmarkScenario::isPersistent) && MachineInfo.isMemory(directory)) {
+            throw new ParameterException(
+                    spec.commandLine(),
+                    directory + " is an in-memory file system; persistent scenarios need a --dir on a disk");
+        }
+    }
+
+    private List<BenchmarkTarget> peers(Path checkout, List<String> names) {
+        List<BenchmarkTarget> all = List.of(
+                new SluiceMqTarget(checkout),
+                new SluiceMqTarget(checkout, true),
+                new RabbitMqTarget(),
+                new BrokerJTarget(checkout),
+                new ArtemisTarget(checkout),
+                new TcpRelayTarget());
+        List<BenchmarkTarget> chosen = new ArrayList<>();
+        for (String name : names) {
+            chosen.add(all.stream()
+                    .filter(each -> each.name().equals(name))
+                    .findFirst()
+                    .orElseThrow(() -> new ParameterException(
+                            spec.commandLine(),
+                            "unknown peer '" + name + "': expected one of "
+                                    + String.join(", ", all.stream().map(BenchmarkTarget::name).toList()))));
+        }
+        return chosen;
+    }
+
+    private List<BenchmarkScenario> scenarios() {
+        try {
+            return scenarioNames.stream().map(BenchmarkScenario::of).toList();
+        } catch (IllegalArgumentException e) {
+            throw new ParameterException(spec.commandLine(), e.getMessage());
+        }
+    }
+
+    private ProcessSandbox sandbox() {
+        ProcessSandbox sandbox = new ProcessSandbox(directory);
+        current.set(sandbox);
+        if (interrupted) {
+            sandbox.close();
+        }
+        return sandbox;
+    }
+
+    private void print(String line) {
+        out().println(line);
+        out().flush();
+    }
+
+    /** Returns the available peers and reports the others. */
+    private List<BenchmarkTarget> prepared(List<BenchmarkTarget> peers) throws InterruptedException {
+        List<BenchmarkTarget> ready = new ArrayList<>();
+        for (BenchmarkTarget peer : peers) {
+            try (ProcessSandbox sandbox = sandbox()) {
+                peer.prepare(sandbox);
+                print(peer.name() + ": " + peer.details());
+                ready.add(peer);
+            } catch (BenchmarkTargetException e) {
+                print(peer.name() + " skipped: " + e.getMessage());
+                failed = true;
+            }
+        }
+        return ready;
+    }
+
+    private int serve(BenchmarkTarget peer) throws BenchmarkTargetException, InterruptedException {
+        try (ProcessSandbox sandbox = sandbox()) {
+            peer.prepare(sandbox);
+            BenchmarkTarget.Instance running = peer.start(sandbox, 1);
+            print(peer.name() + " (" + peer.details() + ") on 127.0.0.1:" + running.port()
+                    + ", user guest, password guest,"
+                    + " process " + running.pids().getFirst() + "; Ctrl-C stops it");
+            ProcessHandle.of(running.pids().getFirst()).ifPresent(process -> process.onExit().join());
+            return CommandLine.ExitCode.OK;
+        }
+    }
+
+    private void compare(List<BenchmarkTarget> peers, List<BenchmarkScenario> scenarios) throws InterruptedException, IOException {
+        Map<BenchmarkScenario, Map<BenchmarkTarget, List<BenchmarkMeasurement>>> found = new EnumMap<>(BenchmarkScenario.class);
+        int runs = 0;
+        for (BenchmarkScenario scenario : scenarios) {
+            Map<BenchmarkTarget, List<BenchmarkMeasurement>> ofScenario = new LinkedHashMap<>();
+            for (BenchmarkTarget peer : peers) {
+                Optional<String> skipReason = peer.skipReason(scenario);
+                if (skipReason.isPresent()) {
+                    print(scenario.label() + ": " + peer.name() + " skipped: " + skipReason.get());
+                } else {
+                    ofScenario.put(peer, new ArrayList<>());
+                    runs += rounds;
+                }
+            }
+            found.put(scenario, ofScenario);
+        }
+        print(runs + " runs, about " + Math.ceilDiv(runs * (warmup + seconds + RUN_OVERHEAD_SECONDS), 60) + " minutes");
+        MachineInfo.busy().ifPresent(this::print);
+        for (int round = 0; round < rounds; round++) {
+            for (BenchmarkScenario scenario : scenarios) {
+                // Rotate the order to cancel out ordering effects.
+                List<BenchmarkTarget> order = new ArrayList<>(found.get(scenario).keySet());
+                Collections.rotate(order, -round);
+                for (BenchmarkTarget peer : order) {
+                    BenchmarkMeasurement measurement = measure(peer, scenario);
+                    if (interrupted) {
+                        return;
+                    }
+                    found.get(scenario).get(peer).add(measurement);
+                    printResult(round, scenario, peer, measurement);
+                }
+            }
+        }
+        report(found);
+    }
+
+    private BenchmarkMeasurement measure(BenchmarkTarget peer, BenchmarkScenario scenario) throws InterruptedException {
+        try (ProcessSandbox sandbox = sandbox()) {
+            BenchmarkTarget.Instance running = peer.start(sandbox, scenario.subscribers());
+            return peer.measure(sandbox, running, scenario, new BenchmarkDuration(warmup, seconds));
+        } catch (BenchmarkTargetException e) {
+            return BenchmarkMeasurement.failed(e.getMessage());
+        }
+    }
+
+    private void printResult(int round, BenchmarkScenario scenario, BenchmarkTarget peer, BenchmarkMeasurement measurement) {
+        if (measurement.problem() != null) {
+            failed = true;
+            print(String.format("round %d  %-16s %-10s failed: %s",
+                    round + 1, scenario.label(), peer.name(), measurement.problem()));
+        } else {
+            print(String.format(
+                    "round %d  %-16s %-10s published %,9.0f/s  consumed %,9.0f/s  %6.2f µs CPU  p99 %,8.2f ms",
+                    round + 1,
+                    scenario.label(),
+                    peer.name(),
+                    measurement.publishedPerSecond(),
+                    measurement.consumedPerSecond(),
+                    measurement.brokerCpuMicros(),
+                    measurement.p99Millis()));
+        }
+    }
+
+    private void report(Map<BenchmarkScenario, Map<BenchmarkTarget, List<BenchmarkMeasurement>>> found) throws IOException {
+        StringBuilder document = new StringBuilder();
+        String machine = MachineInfo.description();
+        String disk = MachineInfo.disk(directory);
+        String runs = "Medians of " + rounds + " rounds of " + seconds + " s after " + warmup + " s of warm-up.";
+        print("");
+        print(machine);
+        print(disk);
+        print(runs);
+        document.append(machine).append("; ").append(disk).append(".\n").append(runs).append("\n");
+        found.forEach((scenario, ofScenario) -> {
+            List<ScenarioResult> results = new ArrayList<>();
+            ofScenario.forEach(
+                    (peer, measurements) -> results.add(new ScenarioResult(peer.name(), peer.details(), measurements)));
+            print("");
+            print(scenario.label() + ": " + scenario.description());
+            print(ComparisonReport.text(results));
+            ComparisonReport.summary(results).ifPresent(this::print);
+            document.append("\n### ").append(scenario.label()).append("\n\n").append(scenario.description());
+            document.append(".\n\n").append(ComparisonReport.markdown(results)).append("\n");
+            ComparisonReport.summary(results).ifPresent(verdict -> document.append("\n").append(verdict).append("\n"));
+            document.append("\n");
+            ComparisonReport.notes(results).forEach(note -> document.append("- ").append(note).append("\n"));
+        });
+        if (markdown != null) {
+            Files.writeString(markdown, document);
+        }
+    }
+}

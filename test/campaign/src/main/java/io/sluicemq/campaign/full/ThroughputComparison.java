@@ -1,0 +1,66 @@
+package io.sluicemq.campaign.full;
+
+import java.io.PrintStream;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Collectors;
+
+/** Compares throughput with and without a full queue, in alternating pairs to cancel out machine noise. */
+final class ThroughputComparison {
+
+    private static final double MIN_RATIO = 0.9;
+
+    private static final int WARMUP_MESSAGES = 5_000;
+
+    private final int pairs;
+    private final int seconds;
+    private final PrintStream out;
+
+    /** Sets up a workload, measures it with {@link #measure} and tears it down. */
+    interface MeasuredLoad {
+        double perSecond(boolean besideFull) throws Exception;
+    }
+
+    ThroughputComparison(int pairs, int seconds, PrintStream out) {
+        this.pairs = pairs;
+        this.seconds = seconds;
+        this.out = out;
+    }
+
+    /** Prints the measurements and returns whether the median ratio is acceptable. */
+    boolean passes(String prefix, Enum<?> mode, MeasuredLoad flow) throws Exception {
+        flow.perSecond(false); // JIT warm-up
+        double alone = 0;
+        double beside = 0;
+        List<Double> ratios = new ArrayList<>();
+        for (int i = 0; i < pairs; i++) {
+            // Alternate the order so that drift in JVM or machine speed affects both equally.
+            boolean aloneFirst = i % 2 == 0;
+            double first = flow.perSecond(!aloneFirst);
+            double second = flow.perSecond(aloneFirst);
+            double one = aloneFirst ? first : second;
+            double other = aloneFirst ? second : first;
+            alone += one;
+            beside += other;
+            ratios.add(other / one);
+        }
+        ratios.sort(null);
+        double ratio = (ratios.get((pairs - 1) / 2) + ratios.get(pairs / 2)) / 2;
+        out.printf(
+                "%s%s: %,.0f msg/s alone, %,.0f with a full queue on the same connection: ratio %.2f, median of %s%n",
+                prefix, mode.name().toLowerCase(Locale.ROOT).replace('_', ' '), alone / pairs, beside / pairs, ratio,
+                ratios.stream().map("%.2f"::formatted).collect(Collectors.joining(", ")));
+        return ratio >= MIN_RATIO;
+    }
+
+    /** Returns the counter's rate per second, after warm-up. */
+    double measure(AtomicLong arrived) throws InterruptedException {
+        ConditionPoller.await("warm-up completes", () -> arrived.get() > WARMUP_MESSAGES);
+        long before = arrived.get();
+        long start = System.nanoTime();
+        Thread.sleep(seconds * 1_000L);
+        return (arrived.get() - before) * 1e9 / (System.nanoTime() - start);
+    }
+}

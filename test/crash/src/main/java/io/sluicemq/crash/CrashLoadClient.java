@@ -1,0 +1,48 @@
+package io.sluicemq.crash;
+
+import com.rabbitmq.client.AlreadyClosedException;
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.ConnectionFactory;
+import com.rabbitmq.client.ShutdownSignalException;
+import java.io.IOException;
+import java.util.Random;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.LockSupport;
+
+/** A workload client with its own thread and connection. Its choices are seeded; thread interleaving is not. */
+interface CrashLoadClient {
+
+    /** Runs until the connection fails with an exception. */
+    void run(Connection connection, Random random) throws IOException, TimeoutException, InterruptedException;
+
+    /** Connects without automatic recovery. */
+    static Connection connect(int port) throws IOException, TimeoutException {
+        ConnectionFactory factory = new ConnectionFactory();
+        factory.setHost("127.0.0.1");
+        factory.setPort(port);
+        factory.setAutomaticRecoveryEnabled(false);
+        factory.setRequestedHeartbeat(0);
+        return factory.newConnection();
+    }
+
+    /** Returns a per-message processing time in nanoseconds: often zero, otherwise enough to build a backlog. */
+    static long anyPause(Random random) {
+        return switch (random.nextInt(4)) {
+            case 0 -> 300_000;
+            case 1 -> 3_000_000;
+            default -> 0;
+        };
+    }
+
+    /** Pauses, then throws if the channel is closed. */
+    static void pause(Channel channel, long nanos) {
+        LockSupport.parkNanos(nanos);
+        if (!channel.isOpen()) {
+            ShutdownSignalException reason = channel.getCloseReason();
+            throw reason == null
+                    ? new IllegalStateException("the channel is closed")
+                    : new AlreadyClosedException(reason);
+        }
+    }
+}

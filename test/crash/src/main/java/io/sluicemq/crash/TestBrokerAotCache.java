@@ -1,0 +1,91 @@
+package io.sluicemq.crash;
+
+import io.sluicemq.dist.Main;
+import java.io.BufferedReader;
+import java.io.File;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+
+/**
+ * An AOT cache (JEP 514) that cuts the CPU time of a broker start to a third. It is created on first use and deleted
+ * when the test JVM exits. Thread-safe.
+ */
+final class TestBrokerAotCache {
+
+    private static final long TIMEOUT_SECONDS = 120;
+    private static final String QUIET = "-Xlog:aot*=off,cds*=off";
+
+    private final List<String> plain;
+    private List<String> faster;
+
+    TestBrokerAotCache(String... options) {
+        List<String> command = new ArrayList<>();
+        command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
+        command.addAll(List.of(options));
+        command.addAll(List.of("-cp", String.join(File.pathSeparator, archives()), Main.class.getName()));
+        this.plain = List.copyOf(command);
+    }
+
+    /** Returns the JARs on the class path; an AOT cache does not support directories. */
+    private static List<String> archives() {
+        List<String> archives = Stream.of(System.getProperty("java.class.path").split(File.pathSeparator))
+                .filter(entry -> Files.isRegularFile(Path.of(entry)))
+                .toList();
+        String program = Main.class.getProtectionDomain().getCodeSource().getLocation().getPath();
+        if (!archives.contains(program)) {
+            throw new IllegalStateException(program + " is not a JAR; package it first (mvn verify)");
+        }
+        return archives;
+    }
+
+    /** Returns the java command up to and including the main class. */
+    synchronized List<String> command() throws IOException, InterruptedException {
+        if (faster == null) {
+            faster = create();
+        }
+        return faster;
+    }
+
+    private List<String> create() throws IOException, InterruptedException {
+        Path dir = Files.createTempDirectory("sluicemq-start-");
+        Runtime.getRuntime().addShutdownHook(new Thread(() -> delete(dir)));
+        Path cache = dir.resolve("broker.aot");
+        List<String> training = with(List.of("-XX:AOTCacheOutput=" + cache, QUIET));
+        training.addAll(KillableBrokerProcess.serve());
+        training.addAll(List.of("--data", dir.resolve("data").toString()));
+        Path log = dir.resolve("log");
+        Process process = new ProcessBuilder(training).redirectError(log.toFile()).start();
+        try (BufferedReader out = process.inputReader()) {
+            String ready = out.readLine();
+            process.toHandle().destroy();
+            if (ready == null || !process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS) || Files.size(cache) == 0) {
+                throw new IOException("failed to create the AOT cache: " + Files.readString(log));
+            }
+        } finally {
+            process.destroyForcibly();
+        }
+        return List.copyOf(with(List.of("-XX:AOTCache=" + cache, QUIET)));
+    }
+
+    private List<String> with(List<String> options) {
+        List<String> command = new ArrayList<>(plain);
+        command.addAll(1, options);
+        return command;
+    }
+
+    private static void delete(Path dir) {
+        try (Stream<Path> files = Files.walk(dir)) {
+            for (Path each : files.sorted(Comparator.reverseOrder()).toList()) {
+                Files.delete(each);
+            }
+        } catch (IOException e) {
+            System.err.println("Failed to delete " + dir + ": " + e);
+        }
+    }
+}

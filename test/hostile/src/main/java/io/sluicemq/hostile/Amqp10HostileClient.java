@@ -1,0 +1,163 @@
+package io.sluicemq.hostile;
+
+import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
+import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.Frame;
+import java.io.BufferedInputStream;
+import java.io.DataInputStream;
+import java.io.EOFException;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.net.SocketException;
+import java.net.SocketTimeoutException;
+import java.nio.ByteBuffer;
+import org.apache.qpid.protonj2.types.messaging.Source;
+import org.apache.qpid.protonj2.types.messaging.Target;
+import org.apache.qpid.protonj2.types.transport.Attach;
+import org.apache.qpid.protonj2.types.transport.Begin;
+import org.apache.qpid.protonj2.types.transport.Close;
+import org.apache.qpid.protonj2.types.transport.Flow;
+import org.apache.qpid.protonj2.types.transport.Open;
+import org.apache.qpid.protonj2.types.transport.Role;
+import org.apache.qpid.protonj2.types.transport.Transfer;
+
+/** An AMQP 1.0 client that can send arbitrary bytes. Supports one reading and one writing thread. */
+public final class Amqp10HostileClient implements AutoCloseable {
+
+    private static final int READ_TIMEOUT_MILLIS = 20_000;
+
+    private final Socket socket;
+    private final DataInputStream in;
+    private final OutputStream out;
+
+    private Amqp10HostileClient(Socket socket) throws IOException {
+        this.socket = socket;
+        this.in = new DataInputStream(new BufferedInputStream(socket.getInputStream()));
+        this.out = socket.getOutputStream();
+    }
+
+    /** Connects without sending anything. A receive buffer size of 0 selects the system default. */
+    public static Amqp10HostileClient connect(int port, int receiveBufferBytes) throws IOException {
+        Socket socket = new Socket();
+        if (receiveBufferBytes > 0) {
+            socket.setReceiveBufferSize(receiveBufferBytes);
+        }
+        socket.setTcpNoDelay(true);
+        socket.setSoTimeout(READ_TIMEOUT_MILLIS);
+        socket.connect(new InetSocketAddress(InetAddress.getLoopbackAddress(), port), READ_TIMEOUT_MILLIS);
+        return new Amqp10HostileClient(socket);
+    }
+
+    /** Connects as guest, and begins a session on channel 0. */
+    public static Amqp10HostileClient open(int port, int receiveBufferBytes) throws IOException {
+        Amqp10HostileClient peer = connect(port, receiveBufferBytes);
+        peer.send(
+                Amqp10TestFrames.SASL, Amqp10TestFrames.plain("guest", "guest"), Amqp10TestFrames.AMQP,
+                Amqp10TestFrames.frame(0, new Open().setContainerId("peer " + peer.socket.getLocalPort())),
+                Amqp10TestFrames.frame(0, begin()));
+        peer.skipTo(Begin.class);
+        return peer;
+    }
+
+    public static Begin begin() {
+        return new Begin().setNextOutgoingId(0).setIncomingWindow(0x7FFF_FFFFL).setOutgoingWindow(0x7FFF_FFFFL);
+    }
+
+    public static Attach sender(int handle, String address) {
+        return new Attach()
+                .setName("sender " + handle).setHandle(handle).setRole(Role.SENDER).setInitialDeliveryCount(0)
+                .setSource(new Source()).setTarget(new Target().setAddress(address));
+    }
+
+    public static Attach receiver(int handle, String address) {
+        return new Attach()
+                .setName("receiver " + handle).setHandle(handle).setRole(Role.RECEIVER)
+                .setSource(new Source().setAddress(address)).setTarget(new Target());
+    }
+
+    public static Flow credit(int handle, long credit) {
+        return new Flow()
+                .setNextIncomingId(0).setIncomingWindow(0x7FFF_FFFFL).setNextOutgoingId(0)
+                .setOutgoingWindow(0x7FFF_FFFFL).setHandle(handle).setDeliveryCount(0).setLinkCredit(credit);
+    }
+
+    public static Transfer transfer(int handle, long id) {
+        return new Transfer().setHandle(handle).setDeliveryId(id)
+                .setDeliveryTag(ByteBuffer.allocate(8).putLong(id).array());
+    }
+
+    /** Attaches a sender and waits until it has credit. */
+    public Amqp10HostileClient attachSender(int handle, String address) throws IOException {
+        send(Amqp10TestFrames.frame(0, sender(handle, address)));
+        skipTo(Attach.class);
+        skipTo(Flow.class);
+        return this;
+    }
+
+    /** Sends raw bytes, blocking while the broker does not read. */
+    public void send(byte[]... parts) throws IOException {
+        out.write(parts.length == 1 ? parts[0] : Amqp10TestFrames.join(parts));
+        out.flush();
+    }
+
+    /** Reads the next frame or header; returns null on end of stream or reset. */
+    public Frame read() throws IOException {
+        try {
+            byte[] head = new byte[8];
+            in.readFully(head);
+            int size = ByteBuffer.wrap(head).getInt();
+            if (head[0] == 'A' && head[1] == 'M') {
+                return Amqp10TestFrames.next(ByteBuffer.wrap(head));
+            }
+            byte[] frame = new byte[size];
+            System.arraycopy(head, 0, frame, 0, 8);
+            in.readFully(frame, 8, size - 8);
+            return Amqp10TestFrames.next(ByteBuffer.wrap(frame));
+        } catch (EOFException | SocketException e) {
+            return null;
+        }
+    }
+
+    /** Skips frames until a performative of this type arrives. */
+    public <T> T skipTo(Class<T> type) throws IOException {
+        for (Frame frame = read(); frame != null; frame = read()) {
+            if (type.isInstance(frame.performative())) {
+                return type.cast(frame.performative());
+            }
+        }
+        throw new AssertionError("the stream ended before a " + type.getSimpleName());
+    }
+
+    /** Reads up to the end of the stream; fails if the broker keeps it open. */
+    public void readToEnd() throws IOException {
+        byte[] sink = new byte[8192];
+        try {
+            while (in.read(sink) >= 0) {}
+        } catch (SocketTimeoutException e) {
+            throw new AssertionError("the broker keeps the connection open", e);
+        } catch (SocketException e) {
+            // A reset also ends the stream.
+        }
+    }
+
+    public void closeGracefully() throws IOException {
+        send(Amqp10TestFrames.frame(0, new Close()));
+        skipTo(Close.class);
+        close();
+    }
+
+    /** Closes with a TCP reset, unless already closed. */
+    public void reset() throws IOException {
+        if (!socket.isClosed()) {
+            socket.setSoLinger(true, 0);
+            socket.close();
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        socket.close();
+    }
+}

@@ -1,0 +1,156 @@
+package io.sluicemq.hostile.large;
+
+import io.sluicemq.hostile.ForkedBroker;
+import io.sluicemq.hostile.large.MixedSizeClient.Protocol;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.stream.Stream;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** Checks that large messages do not reduce the throughput of small ones on the same or another connection. */
+@Command(name = "large-messages", mixinStandardHelpOptions = true, sortOptions = false,
+        description = "Measure the throughput and latency of small messages on a broker with a small heap, alone and"
+                + " while large messages are transferred on the same or another connection.",
+        footer = {"", "Exit code: 0 if throughput was maintained, 1 if not, 2 for a usage error."})
+public final class LargeMessageCampaign implements Callable<Integer> {
+
+    private static final double MIN_RATE_RATIO = 0.9;
+    private static final int MIB = 1 << 20;
+
+    @Option(names = "--heap", defaultValue = "256m", description = "The broker's -Xmx (default: ${DEFAULT-VALUE}).")
+    private String heap;
+
+    @Option(names = "--mib", defaultValue = "100",
+            description = "Size of a large message in MiB (default: ${DEFAULT-VALUE}).")
+    private int mib;
+
+    @Option(names = "--rate", defaultValue = "1000",
+            description = "Small messages per second (default: ${DEFAULT-VALUE}).")
+    private int rate;
+
+    @Option(names = "--rounds", defaultValue = "5",
+            description = "Number of measurement rounds (default: ${DEFAULT-VALUE}).")
+    private int rounds;
+
+    @Option(names = "--seconds", defaultValue = "2",
+            description = "Minimum duration of each measurement (default: ${DEFAULT-VALUE}).")
+    private int seconds;
+
+    @Option(names = "--jvm", description = "Additional broker JVM flag, such as -XX:+UseSerialGC.")
+    private List<String> flags = List.of();
+
+    private final PrintStream output;
+
+    public LargeMessageCampaign(PrintStream output) {
+        this.output = output;
+    }
+
+    public static void main(String[] arguments) {
+        System.exit(new CommandLine(new LargeMessageCampaign(System.out)).execute(arguments));
+    }
+
+    @Override
+    public Integer call() throws Exception {
+        boolean ok = true;
+        for (Protocol protocol : Protocol.values()) {
+            for (boolean durable : new boolean[] {false, true}) {
+                for (boolean shared : new boolean[] {true, false}) {
+                    ok &= measure(protocol, durable, shared);
+                }
+            }
+        }
+        output.println(ok ? "Passed: throughput was maintained." : "Failed: small-message throughput dropped.");
+        return ok ? 0 : 1;
+    }
+
+    private ForkedBroker start(Path data) throws IOException {
+        List<String> all = new ArrayList<>(flags);
+        all.addAll(List.of("-Xmx" + heap, "-Dhosted.data=" + data));
+        return ForkedBroker.start(all.toArray(String[]::new));
+    }
+
+    private boolean measure(Protocol protocol, boolean durable, boolean shared) throws Exception {
+        Path data = Files.createTempDirectory("large-messages-");
+        try (ForkedBroker broker = start(data);
+                MixedSizeClient first = protocol.open(broker.port());
+                MixedSizeClient second = shared ? first : protocol.open(broker.port());
+                SmallMessageSender small = new SmallMessageSender(rate)) {
+            small.open(first);
+            second.openLarge();
+            first.begin();
+            if (second != first) {
+                second.begin();
+            }
+            small.begin();
+            SmallMessageStatistics alone = new SmallMessageStatistics();
+            SmallMessageStatistics in = new SmallMessageStatistics();
+            SmallMessageStatistics out = new SmallMessageStatistics();
+            round(small, second, durable, new SmallMessageStatistics(), new SmallMessageStatistics(), new SmallMessageStatistics()); // warm-up
+            int transferred = 0;
+            for (int i = 0; i < rounds; i++) {
+                transferred += round(small, second, durable, alone, in, out);
+            }
+            return report(
+                    "%s, %s, on %s".formatted(
+                            protocol, durable ? "durable" : "transient",
+                            shared ? "the same connection" : "another connection"),
+                    transferred, alone, in, out);
+        } finally {
+            delete(data);
+        }
+    }
+
+    /** Measures without and then with large messages, and returns the number of large messages transferred. */
+    private int round(SmallMessageSender small, MixedSizeClient large, boolean durable, SmallMessageStatistics alone, SmallMessageStatistics in, SmallMessageStatistics out)
+            throws IOException, InterruptedException {
+        small.nextInterval();
+        Thread.sleep(seconds * 1_000L);
+        alone.beginRound();
+        alone.add(small.nextInterval());
+        in.beginRound();
+        out.beginRound();
+        int transferred = 0;
+        long start = System.nanoTime();
+        do {
+            small.nextInterval();
+            large.sendLarge(mib * MIB, durable);
+            in.add(small.nextInterval());
+            large.receiveLarge(mib * MIB);
+            out.add(small.nextInterval());
+            transferred++;
+        } while (System.nanoTime() - start < seconds * 1_000_000_000L);
+        return transferred;
+    }
+
+    private boolean report(String scenario, int transferred, SmallMessageStatistics alone, SmallMessageStatistics in, SmallMessageStatistics out) {
+        output.printf("%s: %d large messages, %.0f MiB/s in, %.0f MiB/s out%n", scenario, transferred,
+                transferred * mib / in.seconds(), transferred * mib / out.seconds());
+        print("alone", alone, alone);
+        print("during publish", in, alone);
+        print("during delivery", out, alone);
+        return in.rate() >= MIN_RATE_RATIO * alone.rate() && out.rate() >= MIN_RATE_RATIO * alone.rate();
+    }
+
+    private void print(String when, SmallMessageStatistics stats, SmallMessageStatistics alone) {
+        output.printf("  %-18s %,7.0f msg/s: %.2f (%s); latency p50 %.1f ms, p99 %.1f ms, max %.1f ms%n",
+                when,
+                stats.rate(), stats.rate() / alone.rate(), stats.ratios(alone), stats.latencyMillis(0.5),
+                stats.latencyMillis(0.99), stats.latencyMillis(1));
+    }
+
+    private static void delete(Path directory) throws IOException {
+        try (Stream<Path> files = Files.walk(directory)) {
+            for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
+                Files.delete(file);
+            }
+        }
+    }
+}

@@ -1,0 +1,95 @@
+package io.sluicemq.hostile;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
+import io.sluicemq.broker.engine.BrokerCounters;
+import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.config.LimitConfigKeys;
+import io.sluicemq.transport.ListenerCounters;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import org.slf4j.LoggerFactory;
+
+/** An in-process broker with log capture and assertions for leaks and internal errors. Not thread-safe. */
+final class LeakCheckedBroker implements AutoCloseable {
+
+    private static final Duration TIMEOUT = Duration.ofSeconds(20);
+
+    private final SluiceMQ broker = SluiceMQ.builder()
+            .port(0)
+            .ioThreads(2)
+            // All clients share one address, so disable login throttling, which is tested elsewhere.
+            .limit(LimitConfigKeys.MAX_LOGIN_FAILURES, 1_000_000)
+            .start();
+    private final Logger logger = (Logger) LoggerFactory.getLogger("io.sluicemq");
+    private final ListAppender<ILoggingEvent> log = new ListAppender<>();
+
+    LeakCheckedBroker() {
+        logger.setLevel(Level.INFO);
+        logger.setAdditive(false);
+        logger.addAppender(log);
+        log.start();
+    }
+
+    int port() {
+        return broker.amqpPort();
+    }
+
+    SluiceMQ broker() {
+        return broker;
+    }
+
+    Amqp091HostileClient peer() throws IOException {
+        return Amqp091HostileClient.withChannel(port());
+    }
+
+    /** Returns the logged messages without timestamps or logger names. */
+    List<String> lines() {
+        synchronized (log) {
+            return log.list.stream().map(ILoggingEvent::getFormattedMessage).toList();
+        }
+    }
+
+    void clearLog() {
+        synchronized (log) {
+            log.list.clear();
+        }
+    }
+
+    /** Waits until all resources are released, and asserts that no task failed and no stack trace was logged. */
+    void assertHealthy() {
+        await().pollInterval(Duration.ofMillis(5)).atMost(TIMEOUT).untilAsserted(() -> {
+            BrokerCounters now = broker.counters();
+            assertThat(List.of(now.connections(), now.channels(), now.queues(), now.exchanges(), now.bindings(),
+                    now.consumers(), now.readyMessages(), now.unsettledMessages(), now.messageBytes(),
+                    now.replyAddresses())).as(now.toString()).containsOnly(0L);
+            ListenerCounters sockets = broker.listenerCounters().get("amqp");
+            assertThat(sockets.open() + sockets.unauthenticated()).as(sockets.toString()).isZero();
+        });
+        assertThat(broker.failedTasks()).isZero();
+        assertThat(log.list).allMatch(line -> line.getThrowableProxy() == null).noneMatch(
+                line -> line.getLevel() == Level.ERROR);
+    }
+
+    /** Asserts that a new client is served. */
+    void assertServesOthers() throws IOException {
+        try (Amqp091HostileClient other = peer()) {
+            other.send(
+                    io.sluicemq.protocol.amqp091.codec.RawFrames.queueDeclare(1, "", none -> {}, false, false, true));
+            other.expect(1, 50, 11);
+            other.closeGracefully();
+        }
+    }
+
+    @Override
+    public void close() {
+        logger.detachAppender(log);
+        broker.close();
+    }
+}

@@ -1,0 +1,121 @@
+package io.sluicemq.interop.amqp10;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.campaign.BrokerUnderTest;
+import io.sluicemq.interop.lab.InteropFixture;
+import jakarta.jms.Connection;
+import jakarta.jms.ConnectionFactory;
+import jakarta.jms.Destination;
+import jakarta.jms.JMSException;
+import jakarta.jms.Message;
+import jakarta.jms.MessageConsumer;
+import jakarta.jms.MessageProducer;
+import jakarta.jms.Queue;
+import jakarta.jms.Session;
+import jakarta.jms.TextMessage;
+import jakarta.jms.Topic;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import org.apache.qpid.jms.JmsConnectionFactory;
+import org.apache.qpid.jms.JmsQueue;
+import org.apache.qpid.jms.JmsTopic;
+
+/** Common Qpid JMS operations for tests. */
+public final class QpidJmsClient {
+
+    /** The timeout for an expected event, in milliseconds. */
+    static final long TIMEOUT_MILLIS = 10_000;
+
+    /** How long to wait before concluding that no message arrives, in milliseconds. */
+    static final long QUIET_MILLIS = 150;
+
+    private QpidJmsClient() {}
+
+    /** Returns the broker URI with options such as {@code jms.prefetchPolicy.all=1}. */
+    static String uri(BrokerUnderTest broker, String... options) {
+        return "amqp://" + broker.host() + ":" + broker.port()
+                + (options.length == 0 ? "" : "?" + String.join("&", options));
+    }
+
+    public static ConnectionFactory factory(InteropFixture lab, String... options) {
+        BrokerUnderTest broker = lab.broker();
+        return new JmsConnectionFactory(broker.user(), broker.password(), uri(broker, options));
+    }
+
+    /** A started connection. */
+    public static Connection connect(InteropFixture lab, String... options) throws JMSException {
+        Connection connection = open(lab, null, options);
+        connection.start();
+        return connection;
+    }
+
+    /** Opens a connection without starting it. The client ID may be null. */
+    public static Connection open(InteropFixture lab, String clientId, String... options) throws JMSException {
+        Connection connection = factory(lab, options).createConnection();
+        lab.closing(connection::close);
+        if (clientId != null) {
+            connection.setClientID(clientId);
+        }
+        return connection;
+    }
+
+    /** Opens an unstarted connection through a local port. It is not closed automatically. */
+    static Connection through(InteropFixture lab, int port, String... options) throws JMSException {
+        String uri = "amqp://127.0.0.1:" + port + (options.length == 0 ? "" : "?" + String.join("&", options));
+        return new JmsConnectionFactory(lab.broker().user(), lab.broker().password(), uri).createConnection();
+    }
+
+    /** Starts recording the connection's ExceptionListener calls. */
+    public static BlockingQueue<JMSException> problems(Connection connection) throws JMSException {
+        BlockingQueue<JMSException> problems = new LinkedBlockingQueue<>();
+        connection.setExceptionListener(problems::add);
+        return problems;
+    }
+
+    /** Returns a queue that is auto-created on use and deleted after the test. */
+    static Queue queue(InteropFixture lab) {
+        return new JmsQueue(lab.deleteAfterTest(lab.name("queue")));
+    }
+
+    /** Returns a unique topic. */
+    static Topic topic(InteropFixture lab) {
+        return new JmsTopic(lab.name("topic"));
+    }
+
+    /** Sends text messages with a new producer. */
+    static void send(Session session, Destination to, String... texts) throws JMSException {
+        MessageProducer producer = session.createProducer(to);
+        for (String text : texts) {
+            producer.send(session.createTextMessage(text));
+        }
+        producer.close();
+    }
+
+    /** The next message, which must come soon. */
+    static Message receive(MessageConsumer consumer) throws JMSException {
+        Message message = consumer.receive(TIMEOUT_MILLIS);
+        assertThat(message).as("a message within %s ms", TIMEOUT_MILLIS).isNotNull();
+        return message;
+    }
+
+    static String text(Message message) throws JMSException {
+        return ((TextMessage) message).getText();
+    }
+
+    /** The texts of the next messages. */
+    static List<String> texts(MessageConsumer consumer, int count) throws JMSException {
+        List<String> texts = new ArrayList<>();
+        for (int i = 0; i < count; i++) {
+            texts.add(text(receive(consumer)));
+        }
+        return texts;
+    }
+
+    /** The consumer must get nothing more. */
+    static void shouldBeEmpty(MessageConsumer consumer) throws JMSException {
+        assertThat(consumer.receive(QUIET_MILLIS)).isNull();
+    }
+}

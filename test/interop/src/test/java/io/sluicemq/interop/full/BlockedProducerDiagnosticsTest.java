@@ -1,0 +1,138 @@
+package io.sluicemq.interop.full;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.campaign.BrokerUnderTest;
+import io.sluicemq.dist.Main;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.interop.lab.DeliveryRecorder;
+import io.sluicemq.interop.lab.BackgroundPublisher;
+import io.sluicemq.interop.lab.BackgroundPublisher.Mode;
+import io.sluicemq.interop.lab.Spec;
+import java.io.BufferedReader;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Runs {@code sluicemq why} and {@code sluicemq reload} against a broker process with blocked producers. */
+@DisabledIfSystemProperty(named = "interop.uri", matches = ".+", disabledReason = "needs a broker's process of its own")
+class BlockedProducerDiagnosticsTest {
+
+    private static final Pattern READY = Pattern.compile("SluiceMQ ready in .* amqp://127\\.0\\.0\\.1:(\\d+) .*");
+    private static final int TIMEOUT_SECONDS = 30;
+
+    @TempDir
+    Path dir;
+
+    private Path config;
+    private Process process;
+    private InteropFixture lab;
+
+    @BeforeEach
+    void start() throws Exception {
+        config = dir.resolve("broker.yaml");
+        limit(20);
+        process = run("serve", "--port", "0", "--set", "http.enabled=false", "--config", config.toString(), "--data",
+                data());
+        BufferedReader out = process.inputReader(StandardCharsets.UTF_8);
+        String line = out.readLine();
+        Matcher ready = READY.matcher(line);
+        assertThat(ready.matches()).as(line).isTrue();
+        lab = InteropFixture.at(BrokerUnderTest.at("amqp://127.0.0.1:" + ready.group(1)));
+    }
+
+    @AfterEach
+    void stop() throws Exception {
+        try {
+            if (lab != null) {
+                lab.cleanUp();
+            }
+        } finally {
+            process.toHandle().destroy();
+            assertThat(process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS)).as("it stops").isTrue();
+        }
+    }
+
+    private void limit(int messages) throws Exception {
+        Files.writeString(config, "address-settings:\n  - match: orders\n    max-messages: " + messages
+                + "\n    address-full-policy: block\n");
+    }
+
+    private String data() {
+        return dir.resolve("data").toString();
+    }
+
+    private Process run(String... arguments) throws Exception {
+        List<String> command = new ArrayList<>(List.of(
+                Path.of(System.getProperty("java.home"), "bin", "java").toString(), "-Xmx256m", "-XX:+UseSerialGC",
+                "-XX:TieredStopAtLevel=1", "--enable-native-access=ALL-UNNAMED",
+                "--sun-misc-unsafe-memory-access=allow", "-cp", System.getProperty("java.class.path"),
+                Main.class.getName()));
+        command.addAll(List.of(arguments));
+        return new ProcessBuilder(command).redirectError(dir.resolve("log").toFile()).start();
+    }
+
+    /** Runs a command, checks that it succeeds and returns its output. */
+    private List<String> output(String... arguments) throws Exception {
+        List<String> all = new ArrayList<>(List.of(arguments));
+        all.addAll(List.of("--data", data()));
+        Process asking = run(all.toArray(String[]::new));
+        List<String> lines = asking.inputReader(StandardCharsets.UTF_8).lines().toList();
+        assertThat(asking.waitFor()).as("%s", lines).isZero();
+        return lines;
+    }
+
+    @Test
+    @Spec("0-9-1 channel.flow")
+    void shouldReportBlockedProducersAndTheCause() throws Exception {
+        lab.channel().queueDeclare(lab.deleteAfterTest("orders"), true, false, false, Map.of());
+        Connection consuming = lab.connect();
+        Channel slow = consuming.createChannel();
+        slow.basicQos(7);
+        DeliveryRecorder mailbox = InteropFixture.consume(slow, "orders", false);
+        Connection publishing = lab.connect();
+        Channel second = publishing.createChannel(2);
+        BackgroundPublisher sender = BackgroundPublisher.start(second, "orders", Mode.CONFIRMED, MessageProperties.MINIMAL_PERSISTENT_BASIC, 50,
+                100);
+        mailbox.next(7);
+        InteropFixture.until("it waits", () -> sender.sent() == 50 && sender.isBlocked() && lab.depth("orders") == 13);
+        publishing.createChannel(); // a round trip, so all earlier frames have arrived
+
+        List<String> lines = output("why");
+
+        assertThat(lines.get(0)).isEqualTo("queue orders in virtual host /: 1 producer blocked");
+        assertThat(lines.get(1)).contains("20 of 20 messages").contains("policy block");
+        assertThat(lines.get(2)).matches("  1\\. channel 2 of 127\\.0\\.0\\.1:" + port(publishing)
+                + " -> 127\\.0\\.0\\.1:\\d+ blocked for [0-9.]+ m?s by max-messages 20, with 30 messages, .*");
+        assertThat(lines.get(3)).isEqualTo("  consumers that can free capacity:");
+        assertThat(lines.get(4)).isEqualTo("    queue orders: 13 ready, 7 unacknowledged");
+        assertThat(lines.get(5)).matches("      consumer " + Pattern.quote(mailbox.tag()) + " of 127\\.0\\.0\\.1:"
+                + port(consuming) + " -> .*: 7 unacknowledged, acknowledges 0\\.0 per second");
+        assertThat(output("why", "127.0.0.1:" + port(publishing))).anyMatch(line -> line.contains("channel 2 of "));
+
+        // Raising the limit unblocks the producer.
+        limit(100);
+        assertThat(output("reload")).first().asString().endsWith("changed address-settings.");
+        sender.shouldFinish();
+        assertThat(output("why")).containsExactly("No producer is blocked and no address is full.");
+        slow.basicAck(0, true);
+    }
+
+    private static int port(Connection connection) {
+        return ((com.rabbitmq.client.impl.AMQConnection) connection).getLocalPort();
+    }
+}

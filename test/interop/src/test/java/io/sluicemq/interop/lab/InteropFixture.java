@@ -1,0 +1,448 @@
+package io.sluicemq.interop.lab;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import com.rabbitmq.client.AMQP;
+import com.rabbitmq.client.AMQP.BasicProperties;
+import com.rabbitmq.client.AlreadyClosedException;
+import com.rabbitmq.client.BuiltinExchangeType;
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.ConnectionFactory;
+import com.rabbitmq.client.GetResponse;
+import com.rabbitmq.client.ShutdownSignalException;
+import com.rabbitmq.client.SocketConfigurators;
+import io.sluicemq.broker.engine.BrokerCounters;
+import io.sluicemq.broker.flow.AddressState;
+import io.sluicemq.campaign.BrokerWarningLog;
+import io.sluicemq.campaign.BrokerUnderTest;
+import io.sluicemq.campaign.EmbeddedBroker;
+import io.sluicemq.campaign.BrokerResourceCounts;
+import io.sluicemq.campaign.RawAmqp091Client;
+import io.sluicemq.server.AddressOptions;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+
+/**
+ * Provides a test with RabbitMQ client connections, uniquely named queues and exchanges, and common operations.
+ * {@link #cleanUp} removes everything it created. Used only by the test thread.
+ */
+public final class InteropFixture {
+
+    private static final AtomicInteger NAMES = new AtomicInteger();
+    private static final String RUN = Long.toString(System.nanoTime() & 0xfffffff, 36);
+
+    private final BrokerUnderTest broker;
+    private final boolean rabbitMq;
+    private final Map<Connection, Socket> connections = new HashMap<>();
+    private final List<AutoCloseable> others = new ArrayList<>();
+    private final Deque<String> queues = new ArrayDeque<>();
+    private final Deque<String> exchanges = new ArrayDeque<>();
+    /** Resources leaked by earlier failed tests. */
+    private final BrokerResourceCounts before;
+
+    private Connection main;
+    private Channel publisher;
+    private Channel admin;
+    private boolean limited;
+
+    InteropFixture(BrokerUnderTest broker, boolean rabbitMq) {
+        this.broker = broker;
+        this.rabbitMq = rabbitMq;
+        this.before = broker instanceof EmbeddedBroker embedded ? BrokerResourceCounts.of(embedded.counters()) : BrokerResourceCounts.NONE;
+    }
+
+    /** Creates a fixture for a broker started by the test. */
+    public static InteropFixture at(BrokerUnderTest broker) {
+        return new InteropFixture(broker, false);
+    }
+
+    /** Returns the broker's product name. */
+    public static String product(BrokerUnderTest broker) {
+        try (Connection connection = factory(broker).newConnection()) {
+            return String.valueOf(connection.getServerProperties().get("product"));
+        } catch (IOException | TimeoutException e) {
+            throw new IllegalStateException("Nobody answers at " + broker.describe(), e);
+        }
+    }
+
+    private static ConnectionFactory factory(BrokerUnderTest broker) {
+        ConnectionFactory factory = new ConnectionFactory();
+        factory.setHost(broker.host());
+        factory.setPort(broker.port());
+        factory.setUsername(broker.user());
+        factory.setPassword(broker.password());
+        factory.setVirtualHost(broker.virtualHost());
+        factory.setAutomaticRecoveryEnabled(false);
+        factory.setTopologyRecoveryEnabled(false);
+        factory.setConnectionTimeout(5_000);
+        factory.setHandshakeTimeout(5_000);
+        factory.setShutdownTimeout(5_000);
+        factory.setChannelRpcTimeout(8_000);
+        factory.setRequestedHeartbeat(0);
+        return factory;
+    }
+
+    public BrokerUnderTest broker() {
+        return broker;
+    }
+
+    /** Whether the broker is RabbitMQ, for the few cases where its behaviour is different but equally valid. */
+    public boolean isRabbitMq() {
+        return rabbitMq;
+    }
+
+    // ---- connections
+
+    public Connection connect() throws IOException, TimeoutException {
+        return connect(factory -> {
+        });
+    }
+
+    /** Opens a connection with custom settings. */
+    public Connection connect(Consumer<ConnectionFactory> settings) throws IOException, TimeoutException {
+        ConnectionFactory factory = factory(broker);
+        Socket[] last = new Socket[1];
+        factory.setSocketConfigurator(SocketConfigurators.defaultConfigurator().andThen(socket -> last[0] = socket));
+        settings.accept(factory);
+        Connection connection = factory.newConnection();
+        connections.put(connection, last[0]);
+        return connection;
+    }
+
+    /** A new channel on the test's main connection. */
+    public Channel channel() throws IOException, TimeoutException {
+        if (main == null || !main.isOpen()) {
+            main = connect();
+        }
+        return main.createChannel();
+    }
+
+    /** Closes the socket without a protocol close, as a killed process would. */
+    public void dropSocket(Connection connection) throws IOException {
+        Socket socket = connections.remove(connection);
+        socket.setSoLinger(true, 0);
+        socket.close();
+        // The client may not have noticed yet. Unlike close, abort ignores the socket error.
+        others.add(connection::abort);
+    }
+
+    /** Attempts a connection that must be refused, and returns the reason. */
+    public AmqpCloseReason refusedConnection(Consumer<ConnectionFactory> settings) {
+        return AmqpCloseReason.of(() -> connect(settings));
+    }
+
+    /** A frame-level client that is not connected to the virtual host yet. */
+    public RawAmqp091Client dial() throws IOException {
+        return closing(RawAmqp091Client.dial(broker));
+    }
+
+    /** A frame-level client in the virtual host. */
+    public RawAmqp091Client raw() throws IOException {
+        return closing(RawAmqp091Client.open(broker));
+    }
+
+    /** A frame-level client in the virtual host, with limits of its own. */
+    public RawAmqp091Client raw(int channelMax, int frameMax) throws IOException {
+        return closing(RawAmqp091Client.open(broker, channelMax, frameMax));
+    }
+
+    /** Registers a resource to close after the test. */
+    public <T extends AutoCloseable> T closing(T other) {
+        others.add(other);
+        return other;
+    }
+
+    // ---- topology
+
+    /** Returns a unique name. */
+    public String name(String hint) {
+        return hint + "-" + RUN + "-" + NAMES.incrementAndGet();
+    }
+
+    /** A durable queue that any connection may use. */
+    public String queue() throws IOException, TimeoutException {
+        return queue(Map.of());
+    }
+
+    /** A durable queue that any connection may use, with arguments. */
+    public String queue(Map<String, Object> arguments) throws IOException, TimeoutException {
+        String queue = name("queue");
+        admin().queueDeclare(queue, true, false, false, arguments);
+        return deleteAfterTest(queue);
+    }
+
+    /** Registers a queue for deletion after the test; returns its name. */
+    public String deleteAfterTest(String queue) {
+        queues.push(queue);
+        return queue;
+    }
+
+    /** A transient exchange. */
+    public String exchange(BuiltinExchangeType type) throws IOException, TimeoutException {
+        return exchange(type.getType(), Map.of());
+    }
+
+    /** A transient exchange with arguments. */
+    public String exchange(String type, Map<String, Object> arguments) throws IOException, TimeoutException {
+        String exchange = name(type);
+        admin().exchangeDeclare(exchange, type, false, false, arguments);
+        return deleteExchangeAfterTest(exchange);
+    }
+
+    /** Registers an exchange for deletion after the test; returns its name. */
+    public String deleteExchangeAfterTest(String exchange) {
+        exchanges.push(exchange);
+        return exchange;
+    }
+
+    public void bind(String queue, String exchange, String key) throws IOException, TimeoutException {
+        bind(queue, exchange, key, Map.of());
+    }
+
+    public void bind(String queue, String exchange, String key, Map<String, Object> arguments)
+            throws IOException, TimeoutException {
+        admin().queueBind(queue, exchange, key, arguments);
+    }
+
+    /** A queue bound to an exchange. */
+    public String boundQueue(String exchange, String key) throws IOException, TimeoutException {
+        String queue = queue();
+        bind(queue, exchange, key);
+        return queue;
+    }
+
+    /** How many messages are ready in a queue. */
+    public long depth(String queue) throws IOException, TimeoutException {
+        return admin().queueDeclarePassive(queue).getMessageCount();
+    }
+
+    public boolean queueExists(String queue) throws IOException, TimeoutException {
+        try {
+            admin().queueDeclarePassive(queue);
+            return true;
+        } catch (IOException e) {
+            return !isNotFound(e);
+        }
+    }
+
+    public boolean exchangeExists(String exchange) throws IOException, TimeoutException {
+        try {
+            admin().exchangeDeclarePassive(exchange);
+            return true;
+        } catch (IOException e) {
+            return !isNotFound(e);
+        }
+    }
+
+    private static boolean isNotFound(IOException e) throws IOException {
+        if (e.getCause() instanceof ShutdownSignalException signal
+                && signal.getReason() instanceof AMQP.Channel.Close close && close.getReplyCode() == AMQP.NOT_FOUND) {
+            return true;
+        }
+        throw e;
+    }
+
+    private Channel admin() throws IOException, TimeoutException {
+        if (admin == null || !admin.isOpen()) {
+            admin = channel();
+        }
+        return admin;
+    }
+
+    // ---- messages
+
+    /** Publishes messages to a queue and waits until the broker has confirmed them. */
+    public void send(String queue, String... bodies) throws Exception {
+        for (String body : bodies) {
+            publisher().basicPublish("", queue, null, bytes(body));
+        }
+        publisher.waitForConfirmsOrDie(5_000);
+    }
+
+    /** Publishes a message with properties to a queue and waits until the broker has confirmed it. */
+    public void send(String queue, BasicProperties properties, String body) throws Exception {
+        publish("", queue, properties, body);
+    }
+
+    /** Publishes a message and waits until the broker has confirmed it. */
+    public void publish(String exchange, String key, String body) throws Exception {
+        publish(exchange, key, null, body);
+    }
+
+    /** Publishes a message with properties and waits until the broker has confirmed it. */
+    public void publish(String exchange, String key, BasicProperties properties, String body) throws Exception {
+        publisher().basicPublish(exchange, key, properties, bytes(body));
+        publisher.waitForConfirmsOrDie(5_000);
+    }
+
+    /** Publishes messages numbered {@code from} to {@code to}, inclusive, and waits for the confirms. */
+    public void sendNumbers(String queue, int from, int to) throws Exception {
+        for (int i = from; i <= to; i++) {
+            publisher().basicPublish("", queue, null, bytes(Integer.toString(i)));
+        }
+        publisher().waitForConfirmsOrDie(5_000);
+    }
+
+    private Channel publisher() throws IOException, TimeoutException {
+        if (publisher == null || !publisher.isOpen()) {
+            publisher = channel();
+            publisher.confirmSelect();
+        }
+        return publisher;
+    }
+
+    /** Consumes all ready messages and returns their bodies. */
+    public List<String> drain(String queue) throws IOException, TimeoutException {
+        return take(queue).stream().map(InteropFixture::text).toList();
+    }
+
+    /** Consumes all ready messages. */
+    public List<GetResponse> take(String queue) throws IOException, TimeoutException {
+        List<GetResponse> all = new ArrayList<>();
+        for (GetResponse next = admin().basicGet(queue, true); next != null; next = admin.basicGet(queue, true)) {
+            all.add(next);
+        }
+        return all;
+    }
+
+    /** Starts a consumer with manual acknowledgement on a new channel. */
+    public DeliveryRecorder consume(String queue) throws IOException, TimeoutException {
+        return consume(channel(), queue, false);
+    }
+
+    public static DeliveryRecorder consume(Channel channel, String queue, boolean autoAck) throws IOException {
+        return consume(channel, queue, autoAck, Map.of());
+    }
+
+    public static DeliveryRecorder consume(Channel channel, String queue, boolean autoAck, Map<String, Object> arguments)
+            throws IOException {
+        return new DeliveryRecorder(channel).open(queue, autoAck, arguments);
+    }
+
+    public static byte[] bytes(String body) {
+        return body.getBytes(StandardCharsets.UTF_8);
+    }
+
+    public static String text(GetResponse response) {
+        return new String(response.getBody(), StandardCharsets.UTF_8);
+    }
+
+    /** Numbers as bodies, both ends included. */
+    public static String[] numbers(int from, int to) {
+        String[] numbers = new String[to - from + 1];
+        Arrays.setAll(numbers, i -> Integer.toString(from + i));
+        return numbers;
+    }
+
+    /** A map that may hold null. */
+    public static Map<String, Object> table(Object... keysAndValues) {
+        Map<String, Object> table = new HashMap<>();
+        for (int i = 0; i < keysAndValues.length; i += 2) {
+            table.put((String) keysAndValues[i], keysAndValues[i + 1]);
+        }
+        return table;
+    }
+
+    // ---- full addresses
+
+    /** The broker, if it is in this JVM; the test is skipped if not. */
+    private EmbeddedBroker embedded() {
+        assumeTrue(broker instanceof EmbeddedBroker, "limits of addresses are set, and looked at, in this JVM only");
+        return (EmbeddedBroker) broker;
+    }
+
+    /** Replaces all address settings for the duration of the test. */
+    public void limit(AddressOptions... limits) {
+        embedded().addressSettings(List.of(limits));
+        limited = true;
+    }
+
+    public BrokerCounters counters() {
+        return embedded().counters();
+    }
+
+    /** Returns an address's current usage and blocked producers. */
+    public AddressState address(String name) {
+        return embedded().address(name);
+    }
+
+    /** Waits until the given number of publishes is parked. */
+    public void awaitParked(long messages) {
+        await().pollInterval(Duration.ofMillis(5)).atMost(Duration.ofSeconds(10))
+                .untilAsserted(() -> assertThat(counters().parkedMessages()).isEqualTo(messages));
+    }
+
+    /** Waits for a condition, with a short timeout. */
+    public static void until(String description, Callable<Boolean> condition) {
+        await(description).pollInterval(Duration.ofMillis(5)).atMost(Duration.ofSeconds(20)).until(condition);
+    }
+
+    // ---- cleanup
+
+    /** Closes every connection, then deletes what is left. */
+    public void cleanUp() throws Exception {
+        if (limited) {
+            // A blocked producer cannot close its connection gracefully.
+            embedded().addressSettings(List.of());
+        }
+        for (AutoCloseable other : others) {
+            other.close();
+        }
+        for (Connection connection : connections.keySet()) {
+            close(connection);
+        }
+        if (!queues.isEmpty() || !exchanges.isEmpty()) {
+            try (Connection connection = factory(broker).newConnection();
+                    Channel channel = connection.createChannel()) {
+                for (String queue : queues) {
+                    channel.queueDelete(queue);
+                }
+                for (String exchange : exchanges) {
+                    channel.exchangeDelete(exchange);
+                }
+            }
+        }
+        if (broker instanceof EmbeddedBroker embedded) {
+            assertNoLeaks(embedded);
+        }
+    }
+
+    /** Asserts that the broker has no leaked resources and no failed tasks. */
+    private void assertNoLeaks(EmbeddedBroker embedded) {
+        await().pollDelay(Duration.ZERO).pollInterval(Duration.ofMillis(5)).atMost(Duration.ofSeconds(5))
+                .untilAsserted(() -> {
+                    BrokerResourceCounts left = BrokerResourceCounts.of(embedded.counters());
+                    assertThat(left.isWithin(before)).as("left %s, of which there was %s before", left, before)
+                            .isTrue();
+                });
+        assertThat(embedded.failedTasks()).as("tasks that failed by a defect").isZero();
+        assertThat(embedded.log().takeLines()).as("the broker's log above INFO").noneMatch(BrokerWarningLog.Line::trace);
+    }
+
+    private static void close(Connection connection) {
+        try {
+            connection.close();
+        } catch (AlreadyClosedException e) {
+            // already closed by the test
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+}

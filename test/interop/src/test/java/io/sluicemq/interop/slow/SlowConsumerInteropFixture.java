@@ -1,0 +1,67 @@
+package io.sluicemq.interop.slow;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.broker.engine.BrokerCounters;
+import io.sluicemq.campaign.EmbeddedBroker;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.server.AddressOptions;
+import io.sluicemq.server.SluiceMQBuilder;
+import java.time.Duration;
+import java.util.List;
+import java.util.function.UnaryOperator;
+
+/**
+ * A per-test broker with slow consumer detection. Teardown checks that no slow consumers, messages or memory remain.
+ */
+final class SlowConsumerInteropFixture {
+
+    private final EmbeddedBroker broker;
+    private final InteropFixture lab;
+    private final SentinelSlowConsumers sentinels;
+
+    private SlowConsumerInteropFixture(EmbeddedBroker broker) {
+        this.broker = broker;
+        lab = InteropFixture.at(broker);
+        sentinels = new SentinelSlowConsumers(lab);
+    }
+
+    static SlowConsumerInteropFixture start(UnaryOperator<SluiceMQBuilder> settings) {
+        return new SlowConsumerInteropFixture(EmbeddedBroker.start(settings));
+    }
+
+    /** Starts a broker with only the sentinel rule. */
+    static SlowConsumerInteropFixture start(Duration period) {
+        return start(builder -> builder.addressSettings(SentinelSlowConsumers.setting(period)));
+    }
+
+    EmbeddedBroker broker() {
+        return broker;
+    }
+
+    InteropFixture lab() {
+        return lab;
+    }
+
+    /** Returns the sentinels, which work only if their rule is configured. */
+    SentinelSlowConsumers sentinels() {
+        return sentinels;
+    }
+
+    /** Replaces all rules except the sentinels'. */
+    void rule(Duration markersPeriod, AddressOptions setting) {
+        broker.addressSettings(List.of(SentinelSlowConsumers.setting(markersPeriod), setting));
+    }
+
+    void leave() throws Exception {
+        try {
+            lab.cleanUp();
+            BrokerCounters after = broker.counters();
+            assertThat(after.slowConsumers()).isZero();
+            assertThat(after.messageBytes()).isZero();
+            assertThat(after.failedChecks()).isZero();
+        } finally {
+            broker.close();
+        }
+    }
+}

@@ -1,0 +1,166 @@
+package io.sluicemq.broker.engine;
+
+import io.sluicemq.broker.flow.CapacityAccount;
+import io.sluicemq.broker.flow.CapacityRequest;
+import io.sluicemq.broker.queue.Queue;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/** Read-only access to the engine's internals between loop iterations. */
+public final class EngineInspector {
+
+    private final BrokerEngine engine;
+    /** Null until a client has connected. */
+    private VirtualHost host;
+
+    /** @param engine has one virtual host */
+    public EngineInspector(BrokerEngine engine) {
+        this.engine = engine;
+    }
+
+    private VirtualHost host() {
+        for (int i = 0; host == null && i < engine.loops(); i++) {
+            for (ServerSession client : engine.context(i).sessions) {
+                host = client.host();
+            }
+        }
+        return host;
+    }
+
+    public List<Queue> queues() {
+        List<Queue> all = new ArrayList<>();
+        for (int i = 0; i < engine.loops(); i++) {
+            all.addAll(engine.context(i).queues);
+        }
+        return all;
+    }
+
+    /** The exchange accounts; empty until a client has connected. */
+    public Collection<CapacityAccount> exchanges() {
+        return host() == null ? List.of() : host().exchangeAccounts().values();
+    }
+
+    /** The virtual host's account; null if it has none or no client has connected. */
+    public CapacityAccount virtualHost() {
+        return host() == null ? null : host().account();
+    }
+
+    /** The bytes and messages reserved in the account as producer credit. */
+    public long[] credit(CapacityAccount account) {
+        long[] sum = {0, 0};
+        for (int i = 0; i < engine.loops(); i++) {
+            long[] held = engine.context(i).credits.reservedIn(account);
+            sum[0] += held[0];
+            sum[1] += held[1];
+        }
+        return sum;
+    }
+
+    public boolean waitsForJournal() {
+        for (int i = 0; i < engine.loops(); i++) {
+            if (engine.context(i).isParking()) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Whether dead-lettering from the queue waits for address or journal capacity. */
+    public boolean deadLettersBlocked(Queue queue) {
+        return host() != null && host().effects(queue.loop().index()).hasBlockedDeadLetters(queue);
+    }
+
+    /**
+     * A request waiting for address capacity.
+     *
+     * @param holder identifies the request at gates
+     * @param internal whether it is a dead-lettered message
+     * @param publishes its message count; 0 for a credit request
+     * @param bytes its message memory
+     * @param behind whether it has a predecessor
+     * @param mustBeBehind whether an earlier request of its producer is blocked on one of its queues
+     */
+    public record BlockedRequestView(
+            CapacityRequest.Requester holder,
+            boolean internal,
+            Set<String> queues,
+            Set<CapacityAccount> accounts,
+            int publishes,
+            long bytes,
+            boolean behind,
+            boolean mustBeBehind,
+            boolean backingOff) {
+
+        public String connection() {
+            return holder.connection();
+        }
+
+        public String producer() {
+            return holder.producer();
+        }
+    }
+
+    /** All blocked requests, in order per producer. Call only when all loops are idle. */
+    public List<BlockedRequestView> waiting() {
+        List<BlockedRequestView> all = new ArrayList<>();
+        for (int i = 0; i < engine.loops(); i++) {
+            engine.context(i).sessions.forEach(client -> add(client.admission(), all));
+            if (host() != null) {
+                add(host().effects(i).admission(), all);
+            }
+        }
+        return all;
+    }
+
+    /** One client's blocked requests. Call between iterations or on the client's loop. */
+    public List<BlockedRequestView> waiting(String connection) {
+        List<BlockedRequestView> all = new ArrayList<>();
+        for (int i = 0; i < engine.loops(); i++) {
+            for (ServerSession client : engine.context(i).sessions) {
+                if (client.toString().equals(connection)) {
+                    add(client.admission(), all);
+                }
+            }
+        }
+        return all;
+    }
+
+    private void add(AdmissionController admission, List<BlockedRequestView> all) {
+        Map<ProducerWaitQueue, Set<QueueProxy>> before = new IdentityHashMap<>();
+        for (BlockedRequest blocked : admission.blockedRequests()) {
+            AdmissionRequest request = blocked.request();
+            Set<String> queues = new HashSet<>();
+            Set<CapacityAccount> accounts = new HashSet<>();
+            exchanges().stream().filter(each -> request.exchangeMessages(each) > 0).forEach(accounts::add);
+            Set<QueueProxy> taken = before.computeIfAbsent(blocked.waitQueue(), waitQueue -> new HashSet<>());
+            boolean mustBeBehind = false;
+            for (QueueProxy target : request.targets()) {
+                CapacityAccount account = target.queue().account();
+                queues.add(target.queue().name());
+                accounts.add(account);
+                if (account.parent() != null) {
+                    accounts.add(account.parent());
+                }
+                mustBeBehind |= !taken.add(target);
+            }
+            all.add(new BlockedRequestView(
+                    blocked, admission.isInternal(), queues, accounts, request.publishes(), request.memoryBytes(),
+                    blocked.hasPredecessor(),
+                    mustBeBehind,
+                    blocked.mayRetry()));
+        }
+    }
+
+    public BrokerCounters counters() {
+        LoopCounters sum = new LoopCounters();
+        for (int i = 0; i < engine.loops(); i++) {
+            sum.add(engine.context(i).counters);
+        }
+        return sum.toCounters();
+    }
+}

@@ -1,0 +1,281 @@
+package io.sluicemq.simulation;
+
+import io.sluicemq.api.UserAccess;
+import io.sluicemq.api.Broker.SessionSpec;
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.BrokerSession.QueueStatus;
+import io.sluicemq.api.SessionListener;
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.Callback;
+import io.sluicemq.base.Loop;
+import io.sluicemq.broker.engine.BrokerConfig;
+import io.sluicemq.broker.engine.BrokerCounters;
+import io.sluicemq.broker.engine.BrokerEngine;
+import io.sluicemq.broker.engine.BrokerStore;
+import io.sluicemq.store.JournalState;
+import io.sluicemq.store.disk.Disk;
+import io.sluicemq.store.sim.ManualWorkerScheduler;
+import io.sluicemq.testkit.ManualLoop;
+import io.sluicemq.testkit.ManualLoopGroup;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+import java.util.random.RandomGenerator;
+
+/** One broker generation with manually driven loops, journal workers and clock. Discarding it simulates a crash. */
+final class SimulatedBroker {
+
+    private static final long MAX_DELAY_NANOS = 1_000_000_000L;
+    private static final int MAX_STEPS = 300_000;
+
+    /** An empty queue may keep the first part of an index for each of its priorities. */
+    private static final long MAX_BYTES_WHEN_EMPTY = 8 << 10;
+
+    final ManualLoopGroup loops;
+    final ManualWorkerScheduler workers;
+    final BrokerStore store;
+    final BrokerEngine engine;
+    private final RandomGenerator random;
+    private int names;
+
+    /** @param view wraps each loop to inject bugs; normally the identity */
+    SimulatedBroker(
+            Disk disk, SimulationProfile plan, AddressLimitModel limits, Function<ManualLoop, Loop> view, long nowNanos,
+            RandomGenerator random)
+            throws IOException {
+        this.random = random;
+        loops = new ManualLoopGroup(plan.loops());
+        loops.passTime(Math.max(0, nowNanos - loops.nanoTime()));
+        workers = new ManualWorkerScheduler(loops::nanoTime);
+        store = BrokerStore.open(disk, plan.journal(), workers);
+        List<Loop> all = new ArrayList<>();
+        for (int i = 0; i < plan.loops(); i++) {
+            all.add(view.apply(loops.get(i)));
+        }
+        BrokerConfig config = new BrokerConfig(List.of("/"), plan.memoryBytes(), () -> "name-" + names++)
+                .withFormats(List.of(SimulatedMessageFormat.FORMAT));
+        engine = new BrokerEngine(limits.configure(config), all, store, state -> {});
+    }
+
+    boolean hasFailed() {
+        return store.journal().state().kind() == JournalState.Kind.FAILED;
+    }
+
+    void stepLoop() {
+        List<ManualLoop> ready = new ArrayList<>(loops.size());
+        for (int i = 0; i < loops.size(); i++) {
+            if (loops.get(i).isReady()) {
+                ready.add(loops.get(i));
+            }
+        }
+        if (!ready.isEmpty()) {
+            ready.get(random.nextInt(ready.size())).runIteration();
+        }
+    }
+
+    boolean isAnyLoopReady() {
+        for (int i = 0; i < loops.size(); i++) {
+            if (loops.get(i).isReady()) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    void stepWorker() {
+        workers.step(random);
+    }
+
+    /** Runs until idle without advancing time. */
+    void drive() {
+        for (int steps = 0; steps < MAX_STEPS; steps++) {
+            boolean loopReady = isAnyLoopReady();
+            if (loopReady && random.nextBoolean()) {
+                stepLoop();
+            } else if (!workers.step(random)) {
+                if (!loopReady) {
+                    return;
+                }
+                stepLoop();
+            }
+        }
+        throw new InvariantViolationError("the broker is still busy after " + MAX_STEPS + " steps, though time stands still; " + this);
+    }
+
+    /** Advances time until {@code done}, for at most {@code nanos}. */
+    boolean driveUntil(java.util.function.BooleanSupplier done, long nanos) {
+        long end = loops.nanoTime() + nanos;
+        drive();
+        for (long step = 1_000_000; !done.getAsBoolean() && loops.nanoTime() < end; step = step * 3 / 2) {
+            loops.passTime(Math.min(step, end - loops.nanoTime()));
+            drive();
+        }
+        return done.getAsBoolean();
+    }
+
+    BrokerCounters counters() {
+        CompletableFuture<BrokerCounters> counters = engine.counters();
+        drive();
+        return counters.join();
+    }
+
+    /** The number of live journal records. */
+    long retained() {
+        return store.journal().segmentUsage().stream().mapToLong(each -> each.retainedRecords()).sum();
+    }
+
+    /** Sends a request and runs until it completes. */
+    private <T> T call(String description, java.util.function.Consumer<Callback<T>> request) {
+        List<T> results = new ArrayList<>();
+        List<BrokerError> errors = new ArrayList<>();
+        boolean[] responded = new boolean[1];
+        loops.get(0).execute(() -> request.accept(new Callback<>() {
+            @Override
+            public void onSuccess(T result) {
+                InvariantViolationError.unless(!responded[0], "%s received two responses", description);
+                responded[0] = true;
+                results.add(result);
+            }
+
+            @Override
+            public void onFailure(BrokerError error) {
+                onSuccess(null);
+                errors.add(error);
+            }
+        }));
+        drive();
+        InvariantViolationError.unless(responded[0], "%s received no response; %s", description, this);
+        if (!errors.isEmpty()) {
+            if (errors.get(0) instanceof BrokerError.NotFound) {
+                return null;
+            }
+            throw new InvariantViolationError(description + ": " + errors.get(0));
+        }
+        return results.get(0);
+    }
+
+    /** Empties the queues, which must have no other users. */
+    DrainedQueueContents drain(Collection<QueueModel> queues) {
+        BrokerSession client = reader();
+        BrokerCounters before = counters();
+        DrainedQueueContents contents = takeAll(client, queues);
+        long there = before.readyMessages() + before.parkedMessages() + before.delayedMessages();
+        InvariantViolationError.unless(contents.size() <= there, "queues held %d messages, but the broker has counted %d",
+                contents.size(), there);
+        clear(client, queues, contents);
+        return contents;
+    }
+
+    BrokerSession reader() {
+        return this.<BrokerSession>call(
+                "a connection",
+                callback -> engine.connect(
+                        new SessionSpec("/", UserPrincipal.named("reader", UserAccess.ALL), "reader", "test", "test",
+                                new ReaderListener()),
+                        loops.get(0), callback));
+    }
+
+    /** Empties the queues, including publishes that this unblocks. */
+    DrainedQueueContents takeAll(BrokerSession client, Collection<QueueModel> queues) {
+        DrainedQueueContents contents = new DrainedQueueContents();
+        Map<QueueModel, List<Long>> taken = new LinkedHashMap<>();
+        for (QueueModel queue : queues) {
+            QueueStatus status = this.<QueueStatus>call(
+                    "the state of " + queue, callback -> client.findQueue(queue.name, callback));
+            if (status != null) {
+                taken.put(queue, new ArrayList<>());
+            }
+        }
+        boolean any = true;
+        while (any) {
+            any = false;
+            for (Map.Entry<QueueModel, List<Long>> each : taken.entrySet()) {
+                Delivery next = get(client, each.getKey());
+                while (next != null) {
+                    any = true;
+                    each.getValue().add(SimulatedMessageFormat.id(next.message()));
+                    next = get(client, each.getKey());
+                }
+            }
+            any |= counters().delayedMessages() > 0;
+            if (!any) {
+                break;
+            }
+            if (counters().delayedMessages() > 0) {
+                driveUntil(() -> counters().delayedMessages() == 0, MAX_DELAY_NANOS);
+                contents.waitedUntilNanos = loops.nanoTime();
+            }
+        }
+        for (QueueModel queue : taken.keySet()) {
+            String exchange = queue.temporary ? BrokerModel.TEMPORARY_EXCHANGE : BrokerModel.EXCHANGE;
+            BrokerSession.BindingStatus bound = this.<BrokerSession.BindingStatus>call(
+                    "a question about bindings", callback -> client.isBound(exchange, queue.name, null, callback));
+            contents.found(queue.name, taken.get(queue), bound == BrokerSession.BindingStatus.YES);
+        }
+        return contents;
+    }
+
+    /** Deletes the emptied queues, closes the reader and checks for leaks. */
+    void clear(BrokerSession client, Collection<QueueModel> queues, DrainedQueueContents contents) {
+        checkEmpty();
+        for (QueueModel queue : queues) {
+            if (contents.has(queue)) {
+                this.<Long>call(
+                        "the deletion of " + queue, callback -> client.deleteQueue(queue.name, false, false, callback));
+            }
+        }
+        this.<Void>call("a close", client::close);
+        BrokerCounters after = counters();
+        InvariantViolationError.unless(after.messageBytes() == 0, "%d bytes of messages without queues", after.messageBytes());
+        InvariantViolationError.unless(after.queues() == 0 && after.bindings() == 0 && after.connections() == 0,
+                "something is left that was deleted: %s", after);
+    }
+
+    private Delivery get(BrokerSession client, QueueModel queue) {
+        return this.<Delivery>call("a get from " + queue, callback -> client.get(queue.name, true, callback));
+    }
+
+    /** Checks that empty queues retain no memory or journal records. */
+    void checkEmpty() {
+        driveUntil(() -> retained() == 0, 1_000_000_000L);
+        BrokerCounters counters = counters();
+        InvariantViolationError.unless(counters.readyMessages() == 0, "%d ready messages in empty queues", counters.readyMessages());
+        InvariantViolationError.unless(
+                counters.unsettledMessages() == 0, "%d unsettled messages that nobody holds",
+                counters.unsettledMessages());
+        InvariantViolationError.unless(
+                counters.messageBytes() <= MAX_BYTES_WHEN_EMPTY, "%d bytes of messages in empty queues",
+                counters.messageBytes());
+        InvariantViolationError.unless(retained() == 0, "%d records are kept for empty queues", retained());
+    }
+
+    @Override
+    public String toString() {
+        return "journal " + store.journal().state() + ", durable " + store.journal().durable() + " of " + store.journal().end();
+    }
+
+    private static final class ReaderListener implements SessionListener {
+
+        @Override
+        public void onCloseRequested(String reason) {
+            throw new InvariantViolationError("asked to close: " + reason);
+        }
+
+        @Override
+        public void onResourceAlarm(String reason) {
+            // It publishes nothing.
+        }
+
+        @Override
+        public void onResourceAlarmCleared() {
+            // It publishes nothing.
+        }
+    }
+}

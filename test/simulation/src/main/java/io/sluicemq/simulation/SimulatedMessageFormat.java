@@ -1,0 +1,65 @@
+package io.sluicemq.simulation;
+
+import io.sluicemq.api.DeadLetterEvent;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageFormat;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Map;
+
+/** Messages consist of an id and bytes derived from it, so that corruption is detected. */
+enum SimulatedMessageFormat implements MessageFormat {
+    FORMAT;
+
+    static byte[] body(long id, int bytes) {
+        byte[] body = new byte[Long.BYTES + bytes];
+        ByteBuffer.wrap(body).putLong(id);
+        for (int i = Long.BYTES; i < body.length; i++) {
+            body[i] = fill(id, i);
+        }
+        return body;
+    }
+
+    /** Encodes the id and the group, which is negative for none. */
+    static byte[] header(long id, int group) {
+        ByteBuffer header = ByteBuffer.allocate(Long.BYTES + (group < 0 ? 0 : 1)).putLong(~id);
+        return (group < 0 ? header : header.put((byte) group)).array();
+    }
+
+    /** Verifies the message and returns its id. */
+    static long id(Message message) {
+        byte[] body = message.body();
+        long id = ByteBuffer.wrap(body).getLong();
+        for (int i = Long.BYTES; i < body.length; i++) {
+            InvariantViolationError.unless(body[i] == fill(id, i), "message %d came with other bytes at %d", id, i);
+        }
+        InvariantViolationError.unless(
+                ByteBuffer.wrap(message.header()).getLong() == ~id, "message %d came with another header", id);
+        return id;
+    }
+
+    private static byte fill(long id, int index) {
+        return (byte) (id * 31 + index * 7L);
+    }
+
+    @Override
+    public String group(Message message) {
+        byte[] header = message.header();
+        return header.length == Long.BYTES ? null : "group " + header[Long.BYTES];
+    }
+
+    @Override
+    public Map<String, Object> headers(Message message) {
+        return Map.of();
+    }
+
+    @Override
+    public List<DeadLetterEvent> senderSuppliedDeaths(Message message) {
+        return List.of();
+    }
+
+    @Override
+    public String originalExpiration(Message message) {
+        return message.ttlMillis() == Message.NO_TTL ? null : Long.toString(message.ttlMillis());
+    }
+}

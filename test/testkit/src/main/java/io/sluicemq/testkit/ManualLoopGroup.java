@@ -1,0 +1,141 @@
+package io.sluicemq.testkit;
+
+import io.sluicemq.base.TaskFailureHandler;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.random.RandomGenerator;
+
+/**
+ * A group of {@link ManualLoop}s with one virtual clock, driven deterministically by the test thread. At most one loop
+ * is current, and time moves only in {@link #advance} and {@link #passTime}. Not thread-safe.
+ */
+public final class ManualLoopGroup {
+
+    /** The number of iterations after which a call reports a livelock. */
+    private static final int MAX_ITERATIONS = 1_000_000;
+
+    private static final long WALL_CLOCK_START_MILLIS = 1_767_225_600_000L; // 2026-01-01T00:00:00Z
+    private static final long START_NANOS = 1_000_000_000L;
+
+    private final List<ManualLoop> loops = new ArrayList<>();
+    private final TaskFailureHandler failures = new TaskFailureHandler();
+    private long nanoTime = START_NANOS;
+    private ManualLoop current;
+    private long expectedFailures;
+
+    public ManualLoopGroup(int count) {
+        for (int i = 0; i < count; i++) {
+            loops.add(new ManualLoop(this, i));
+        }
+    }
+
+    public ManualLoop get(int index) {
+        return loops.get(index);
+    }
+
+    public int size() {
+        return loops.size();
+    }
+
+    /** Runs the loops round-robin until all are idle, without advancing time. */
+    public void runAll() {
+        int iterations = 0;
+        boolean ran = true;
+        while (ran) {
+            ran = false;
+            for (ManualLoop loop : loops) {
+                if (loop.isReady()) {
+                    loop.runIteration();
+                    iterations = countIteration(iterations);
+                    ran = true;
+                }
+            }
+        }
+    }
+
+    /** Like {@link #runAll()}, with a reproducible random schedule. */
+    public void runAll(RandomGenerator random) {
+        int iterations = 0;
+        List<ManualLoop> ready = readyLoops();
+        while (!ready.isEmpty()) {
+            ready.get(random.nextInt(ready.size())).runIteration();
+            iterations = countIteration(iterations);
+            ready = readyLoops();
+        }
+    }
+
+    /** Runs ready work, then advances time, stopping at each timer to run it and the work it causes. */
+    public void advance(long nanos) {
+        long end = nanoTime + nanos;
+        runAll();
+        for (long next = nextDeadline(end); next < end; next = nextDeadline(end)) {
+            nanoTime = next;
+            runAll();
+        }
+        nanoTime = end;
+        runAll();
+    }
+
+    /** Advances time without running anything. */
+    public void passTime(long nanos) {
+        nanoTime += nanos;
+    }
+
+    public long nanoTime() {
+        return nanoTime;
+    }
+
+    public long currentTimeMillis() {
+        return WALL_CLOCK_START_MILLIS + (nanoTime - START_NANOS) / 1_000_000;
+    }
+
+    /** Returns the task failures. Any beyond {@link #expectFailures} fail the test with an {@link AssertionError}. */
+    public TaskFailureHandler failures() {
+        return failures;
+    }
+
+    /** Allows {@code count} more tasks to throw. */
+    public void expectFailures(int count) {
+        expectedFailures += count;
+    }
+
+    ManualLoop current() {
+        return current;
+    }
+
+    /** Runs {@code work} with {@code loop} current. */
+    void enter(ManualLoop loop, Runnable work) {
+        if (current != null) {
+            throw new IllegalStateException("loop " + current.index() + " is in an iteration; cannot run loop "
+                    + loop.index() + " inside it. Use send, then drive the loops from the test");
+        }
+        current = loop;
+        try {
+            work.run();
+        } finally {
+            current = null;
+        }
+        if (failures.count() > expectedFailures) {
+            throw new AssertionError("a task failed on loop " + loop.index(), failures.last());
+        }
+    }
+
+    private List<ManualLoop> readyLoops() {
+        return loops.stream().filter(ManualLoop::isReady).toList();
+    }
+
+    private long nextDeadline(long end) {
+        long next = end;
+        for (ManualLoop loop : loops) {
+            next = Math.min(next, loop.nextDeadline());
+        }
+        return next;
+    }
+
+    private static int countIteration(int iterations) {
+        if (iterations == MAX_ITERATIONS) {
+            throw new AssertionError("the event loops are still busy after " + MAX_ITERATIONS + " iterations");
+        }
+        return iterations + 1;
+    }
+}

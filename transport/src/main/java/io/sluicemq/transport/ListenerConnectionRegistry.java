@@ -1,0 +1,231 @@
+package io.sluicemq.transport;
+
+import io.netty.handler.ssl.NotSslRecordException;
+import io.sluicemq.base.AuditLogger;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LogRateLimiter;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.option.HostPort;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
+import java.security.cert.CertPathBuilderException;
+import java.security.cert.CertificateExpiredException;
+import java.security.cert.CertificateNotYetValidException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.LongAdder;
+import javax.net.ssl.SSLHandshakeException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Tracks and limits a listener's open connections. Counters are thread-safe; each set is confined to its loop. A
+ * connection is counted from {@link #admit}, and is in a set from {@link #register}, until {@link #unregister}.
+ */
+final class ListenerConnectionRegistry {
+
+    private static final Logger AUDIT = LoggerFactory.getLogger(AuditLogger.LOGGER);
+    private static final Logger LOG = LoggerFactory.getLogger(ListenerConnectionRegistry.class);
+
+    private static final String TLS_LINE = "{}: TLS handshake failed: {}{}";
+    private static final int MAX_REASON_CHARS = 200;
+
+    private final ListenerOptions options;
+    private final List<Loop> loops;
+    private final List<Set<NettyConnection>> byLoop = new ArrayList<>();
+    private final AtomicInteger open = new AtomicInteger();
+    private final AtomicInteger unauthenticated = new AtomicInteger();
+    private final LongAdder accepted = new LongAdder();
+    private final LongAdder refused = new LongAdder();
+    private final LongAdder unknownProtocol = new LongAdder();
+    private final LongAdder bytesIn = new LongAdder();
+    private final LongAdder bytesOut = new LongAdder();
+    private final LogRateLimiter limitLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
+    private final LogRateLimiter preLoginLimitLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
+    private final LogRateLimiter certificateLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
+    private final LogRateLimiter tlsLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
+    private final LogRateLimiter memoryLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 10);
+    private final CompletableFuture<Void> allClosed = new CompletableFuture<>();
+    private volatile boolean stopping;
+
+    ListenerConnectionRegistry(List<Loop> loops, ListenerOptions options) {
+        this.loops = loops;
+        this.options = options;
+        for (int i = 0; i < loops.size(); i++) {
+            byLoop.add(new HashSet<>());
+        }
+    }
+
+    /** Counts a new connection; returns false if it must be closed. The addresses, for logging, may be null. */
+    boolean admit(SocketAddress local, SocketAddress peer) {
+        if (stopping) {
+            refused.increment();
+            return false;
+        }
+        int nowOpen = open.incrementAndGet();
+        int nowUnauthenticated = unauthenticated.incrementAndGet();
+        if (nowOpen > options.maxConnections()) {
+            refuse(LogEvent.CONNECTION_LIMIT, limitLog, "connections", options.maxConnections(), local, peer);
+            return false;
+        }
+        if (nowUnauthenticated > options.maxUnauthenticated()) {
+            refuse(LogEvent.UNAUTHENTICATED_LIMIT, preLoginLimitLog, "unauthenticated connections",
+                    options.maxUnauthenticated(), local, peer);
+            return false;
+        }
+        accepted.increment();
+        return true;
+    }
+
+    private void refuse(
+            LogEvent event, LogRateLimiter limiter, String kind, int limit, SocketAddress local, SocketAddress peer) {
+        authenticated();
+        decrementOpen();
+        refused.increment();
+        long count = limiter.tryAcquire(System.nanoTime());
+        if (count > 0) {
+            event.log(LOG, "Connection refused on {}: limit of {} {} reached, client {}{}",
+                    local instanceof InetSocketAddress at
+                            ? new HostPort(at.getHostString(), at.getPort())
+                            : options.host(),
+                    limit,
+                    kind,
+                    peer instanceof InetSocketAddress from ? from.getHostString() : "unknown",
+                    count == 1 ? "" : " (" + (count - 1) + " similar messages suppressed)");
+        }
+    }
+
+    void tlsFailed(String connection, Throwable cause) {
+        String certificate = certificateError(cause);
+        // Separate rate limits keep non-TLS clients from suppressing certificate errors.
+        long count = (certificate == null ? tlsLog : certificateLog).tryAcquire(System.nanoTime());
+        if (count > 0) {
+            String more = count == 1 ? "" : " (" + (count - 1) + " similar messages suppressed)";
+            if (certificate == null) {
+                LogEvent.TLS_FAILED.log(LOG, TLS_LINE, connection, reason(cause), more);
+            } else {
+                LogEvent.CERTIFICATE_REFUSED.log(AUDIT, TLS_LINE, connection, certificate, more);
+            }
+        }
+    }
+
+    /** Describes the problem with the client certificate; returns null for other failures. */
+    private static String certificateError(Throwable cause) {
+        for (Throwable each = cause; each != null; each = each.getCause()) {
+            String error = switch (each) {
+                case CertificateExpiredException e -> "client certificate has expired: " + e.getMessage();
+                case CertificateNotYetValidException e -> "client certificate is not valid yet: " + e.getMessage();
+                case CertPathBuilderException e -> "client certificate was not issued by a CA in client-ca";
+                case SSLHandshakeException e when String.valueOf(e.getMessage()).contains("Empty client certificate") ->
+                    "client certificate is required but none was sent";
+                default -> null;
+            };
+            if (error != null) {
+                return error;
+            }
+        }
+        return null;
+    }
+
+    /** Sanitizes the message for logging, because it can contain bytes sent by the peer. */
+    private static String reason(Throwable cause) {
+        if (cause instanceof NotSslRecordException) {
+            return "client is not using TLS";
+        }
+        String text = String.valueOf(cause.getMessage()).replaceAll("\\P{Print}", "?");
+        return text.length() > MAX_REASON_CHARS ? text.substring(0, MAX_REASON_CHARS) + "…" : text;
+    }
+
+    void onOutOfMemory(String connection, OutOfMemoryError cause) {
+        long count = memoryLog.tryAcquire(System.nanoTime());
+        if (count > 0) {
+            LogEvent.CONNECTION_OUT_OF_MEMORY.log(LOG, "{}: Connection closed, out of memory: {}{}", connection,
+                    cause.getMessage(), count == 1 ? "" : " (" + (count - 1) + " similar messages suppressed)");
+        }
+    }
+
+    void authenticated() {
+        unauthenticated.decrementAndGet();
+    }
+
+    /** Called on the connection's loop. Returns false if the listener is stopping. */
+    boolean register(NettyConnection connection) {
+        byLoop.get(connection.loop().index()).add(connection);
+        return !stopping;
+    }
+
+    void unregister(NettyConnection connection) {
+        byLoop.get(connection.loop().index()).remove(connection);
+        if (!connection.isAuthenticated()) {
+            authenticated();
+        }
+        decrementOpen();
+    }
+
+    /** Releases an admitted connection that was never registered with a loop. */
+    void onSetupFailed() {
+        authenticated();
+        decrementOpen();
+    }
+
+    private void decrementOpen() {
+        if (open.decrementAndGet() == 0 && stopping) {
+            allClosed.complete(null);
+        }
+    }
+
+    void unknownProtocol() {
+        unknownProtocol.increment();
+    }
+
+    void read(int bytes) {
+        bytesIn.add(bytes);
+    }
+
+    void written(long bytes) {
+        bytesOut.add(bytes);
+    }
+
+    ListenerCounters counters() {
+        return new ListenerCounters(
+                open.get(),
+                unauthenticated.get(),
+                accepted.sum(),
+                refused.sum(),
+                unknownProtocol.sum(),
+                bytesIn.sum(),
+                bytesOut.sum());
+    }
+
+    /** Closes all connections gracefully, and aborts those open after the timeout. Completes when none is left. */
+    CompletableFuture<Void> stop(String reason, Duration timeout) {
+        stopping = true;
+        for (int i = 0; i < loops.size(); i++) {
+            Set<NettyConnection> connections = byLoop.get(i);
+            Loop loop = loops.get(i);
+            loop.execute(() -> {
+                for (NettyConnection connection : List.copyOf(connections)) {
+                    connection.shutdown(reason);
+                }
+                loop.schedule(timeout.toNanos(), () -> abortAll(connections));
+            });
+        }
+        if (open.get() == 0) {
+            allClosed.complete(null);
+        }
+        return allClosed;
+    }
+
+    private static void abortAll(Set<NettyConnection> connections) {
+        if (!connections.isEmpty()) {
+            LogEvent.CONNECTIONS_ABORTED.log(LOG, "Shutdown timeout: aborting {} open connections", connections.size());
+            List.copyOf(connections).forEach(NettyConnection::abort);
+        }
+    }
+}

@@ -1,0 +1,734 @@
+package io.sluicemq.transport;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.EventLoop;
+import io.netty.channel.epoll.EpollSocketChannel;
+import io.netty.channel.socket.ChannelInputShutdownEvent;
+import io.netty.channel.socket.DuplexChannel;
+import io.netty.handler.codec.DecoderException;
+import io.netty.handler.ssl.SslCloseCompletionEvent;
+import io.netty.handler.ssl.SslHandler;
+import io.netty.handler.ssl.SslHandshakeCompletionEvent;
+import io.netty.util.ReferenceCountUtil;
+import io.sluicemq.api.Authenticator;
+import io.sluicemq.api.ChunkedOutput;
+import io.sluicemq.api.Protocol;
+import io.sluicemq.api.ProtocolEngine;
+import io.sluicemq.api.TransportConnection;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.TaskFailureHandler;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.security.cert.X509Certificate;
+import java.util.ArrayDeque;
+import java.util.List;
+import javax.net.ssl.SSLPeerUnverifiedException;
+import javax.security.auth.x500.X500Principal;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A client connection on a Netty channel. Detects the protocol, passes input to its engine and writes its output.
+ *
+ * <p>Only unconsumed input is retained. Output is buffered and flushed once per loop iteration; large output is spread
+ * over several iterations. An idle connection has no buffers. Reading stops while the engine is paused or too much
+ * output is unsent. Retained input is always delivered before newer input.
+ *
+ * <p>Invariants: {@code input} is null or readable; {@code out} is non-null only while a flush is scheduled; the engine
+ * is never called re-entrantly or after {@link ProtocolEngine#closed}.
+ */
+@LoopOwned
+final class NettyConnection extends ChannelInboundHandlerAdapter implements TransportConnection {
+
+    private static final Logger LOG = LoggerFactory.getLogger(NettyConnection.class);
+
+    /** More than any protocol needs to recognize its header. */
+    private static final int MAX_DETECTION_BYTES = 512;
+
+    /** Output is passed to the channel in chunks of about this size, which bounds buffer growth. */
+    private static final int CHUNK_BYTES = 64 * 1024;
+
+    /** Approximate output limit per iteration, so that a fast reader cannot starve other connections. */
+    static final int MAX_ITERATION_BYTES = 512 * 1024;
+
+    /** Leaves space for one more frame after a full chunk, to avoid resizing. */
+    private static final int MAX_OUT_BYTES = CHUNK_BYTES + 16 * 1024;
+
+    private static final int MIN_OUT_BYTES = 512;
+
+    /** The kernel's TCP state after the peer has half-closed the socket. */
+    private static final int TCP_CLOSE_WAIT = 8;
+
+    private final Loop loop;
+    private final SocketReadCoalescer coalescer;
+    private final DuplexChannel channel;
+    /** Null for plain TCP. */
+    private final SslHandler tls;
+
+    private final List<Protocol> protocols;
+    private final ListenerOptions options;
+    private final ListenerConnectionRegistry connections;
+    private final TaskFailureHandler failures;
+    private final Runnable flushTask = this::flush;
+    private ChannelHandlerContext context;
+    private String name;
+    private Authenticator.Peer peer;
+    private Loop.Timer timeout;
+    private ProtocolEngine engine;
+
+    /** The coalescer period in which this connection was last counted. */
+    private int period;
+
+    private ByteBuf input;
+    private boolean delivering;
+    private boolean redeliveryDue;
+    private boolean paused;
+    private boolean outputBlocked;
+    private boolean inputEnded;
+    private boolean registering;
+
+    private ByteBuf out;
+    private int outBytesExpected = MIN_OUT_BYTES;
+    private boolean flushScheduled;
+    private boolean transferring;
+    /** Bytes written since the last flush. Reaching {@link #MAX_ITERATION_BYTES} schedules another flush. */
+    private long iterationBytes;
+    /** Buffers and chunked output not yet passed to the channel. */
+    private final ArrayDeque<Object> pending = new ArrayDeque<>(0);
+
+    private long pendingBytes;
+    /** Bytes already written from the head of {@link #pending}, if it is chunked output. */
+    private long pendingPosition;
+    private boolean lastWritable = true;
+
+    private long receivedBytes;
+    private long sentBytes;
+    private boolean authenticated;
+    private boolean closing;
+    private boolean finishing;
+    private boolean lastBytesSent;
+    private boolean closed;
+
+    NettyConnection(
+            Loop loop,
+            SocketReadCoalescer coalescer,
+            DuplexChannel channel,
+            SslHandler tls,
+            List<Protocol> protocols,
+            ListenerOptions options,
+            ListenerConnectionRegistry connections,
+            TaskFailureHandler failures) {
+        this.loop = loop;
+        this.coalescer = coalescer;
+        this.channel = channel;
+        this.tls = tls;
+        this.protocols = protocols;
+        this.options = options;
+        this.connections = connections;
+        this.failures = failures;
+    }
+
+    @Override
+    public void handlerAdded(ChannelHandlerContext added) {
+        context = added;
+    }
+
+    @Override
+    public void channelActive(ChannelHandlerContext active) {
+        name = SocketAddressFormatter.format(channel.remoteAddress()) + " -> " + SocketAddressFormatter.format(channel.localAddress());
+        peer = new Authenticator.Peer(
+                SocketAddressFormatter.format(channel.remoteAddress()), SocketAddressFormatter.isLoopback(channel.remoteAddress()));
+        timeout = loop.schedule(options.detectionTimeout().toNanos(), this::onDetectionTimeout);
+        if (!connections.register(this)) {
+            abort();
+        }
+    }
+
+    // ---------------------------------------------------------------------------------------------- input
+
+    @Override
+    public void channelRead(ChannelHandlerContext reading, Object message) {
+        ByteBuf in = (ByteBuf) message;
+        connections.read(in.readableBytes());
+        receivedBytes += in.readableBytes();
+        if (closing) {
+            in.release();
+            return;
+        }
+        input = input == null ? in : InputCumulator.join(input, in);
+        deliver();
+    }
+
+    @Override
+    public void channelReadComplete(ChannelHandlerContext reading) {
+        trimInput();
+    }
+
+    /** Passes buffered input to the engine unless reading is paused, and retains what it does not consume. */
+    private void deliver() {
+        if (delivering || redeliveryDue || paused || outputBlocked || input == null) {
+            return;
+        }
+        delivering = true;
+        try {
+            if (engine != null || detectProtocol()) {
+                engine.input(input);
+            }
+        } catch (RuntimeException | Error e) {
+            fail(e);
+        } finally {
+            delivering = false;
+        }
+        if (closing || !input.isReadable()) {
+            releaseInput();
+        }
+    }
+
+    /** Avoids retaining a large buffer for a few remaining bytes. */
+    private void trimInput() {
+        if (input != null && !delivering) {
+            input = InputCumulator.trim(input, channel.alloc());
+        }
+    }
+
+    /** Does nothing while the engine is reading the buffer; {@link #deliver} releases it afterwards. */
+    private void releaseInput() {
+        if (input != null && !delivering) {
+            input.release();
+            input = null;
+        }
+    }
+
+    @Override
+    public void onCommandsRead(int count) {
+        period = coalescer.onRead(count, period);
+    }
+
+    @Override
+    public boolean isReading() {
+        loop.assertCurrent();
+        return !paused && !outputBlocked;
+    }
+
+    @Override
+    public void pauseReading() {
+        loop.assertCurrent();
+        paused = true;
+        adjustReading();
+    }
+
+    @Override
+    public void resumeReading() {
+        loop.assertCurrent();
+        if (paused) {
+            paused = false;
+            redeliver();
+        }
+    }
+
+    /** Delivers retained input in a later task, then resumes reading. */
+    private void redeliver() {
+        if (input == null) {
+            continueReading();
+        } else if (!redeliveryDue) {
+            redeliveryDue = true;
+            loop.execute(() -> {
+                redeliveryDue = false;
+                if (!closing) {
+                    deliver();
+                    trimInput();
+                    continueReading();
+                }
+            });
+        }
+    }
+
+    private void continueReading() {
+        adjustReading();
+        if (inputEnded) {
+            endInput();
+        }
+    }
+
+    private void adjustReading() {
+        boolean wanted = !paused && !outputBlocked && !redeliveryDue || closing;
+        if (registering || inputEnded || !channel.isOpen() || channel.config().isAutoRead() == wanted) {
+            return;
+        }
+        if (wanted && isDroppedFromEpoll()) {
+            registerAgain();
+        } else {
+            channel.config().setAutoRead(wanted);
+        }
+    }
+
+    /**
+     * If a peer half-closes while reading is paused, Netty (4.2.18) removes the socket from the epoll set without
+     * recording that. Resuming would then close the channel and lose the unread input.
+     */
+    private boolean isDroppedFromEpoll() {
+        return channel instanceof EpollSocketChannel socket && socket.tcpInfo().state() == TCP_CLOSE_WAIT;
+    }
+
+    private void registerAgain() {
+        registering = true;
+        EventLoop home = channel.eventLoop();
+        channel.deregister().addListener(out -> {
+            registering = false;
+            if (channel.isOpen()) {
+                channel.config().setAutoRead(!paused && !outputBlocked && !redeliveryDue || closing);
+                home.register(channel);
+            } else {
+                // Netty does not fire channelInactive for a channel that closes while unregistered.
+                onClosed();
+            }
+        });
+    }
+
+    @Override
+    public void userEventTriggered(ChannelHandlerContext triggered, Object event) {
+        if (event == ChannelInputShutdownEvent.INSTANCE
+                || event instanceof SslCloseCompletionEvent end && end.isSuccess()) {
+            inputEnded = true;
+            endInput();
+        } else if (event instanceof SslHandshakeCompletionEvent handshake && handshake.isSuccess()) {
+            peer = new Authenticator.Peer(peer.address(), peer.loopback(), certificate());
+        }
+    }
+
+    /** Returns the subject of the verified client certificate, or null if the client sent none. */
+    private X500Principal certificate() {
+        try {
+            return ((X509Certificate) tls.engine().getSession().getPeerCertificates()[0]).getSubjectX500Principal();
+        } catch (SSLPeerUnverifiedException e) {
+            return null;
+        }
+    }
+
+    /** Handles end of input. The close is deferred until a paused engine has processed the remaining input. */
+    private void endInput() {
+        if (lastBytesSent) {
+            closeSocket();
+        } else if (!paused && !outputBlocked && !redeliveryDue) {
+            if (engine == null && input != null) {
+                rejectProtocol();
+            }
+            close();
+        }
+    }
+
+    // ---------------------------------------------------------------------------------------------- protocol
+
+    /** Returns true if a protocol matched and its engine was created. */
+    private boolean detectProtocol() {
+        boolean undecided = false;
+        for (Protocol protocol : protocols) {
+            Protocol.Match match = protocol.match(input);
+            if (match == Protocol.Match.YES) {
+                timeout.cancel();
+                engine = protocol.open(this);
+                LOG.debug("{}: Detected protocol {}", name, protocol.name());
+                return true;
+            }
+            undecided |= match == Protocol.Match.NEED_MORE;
+        }
+        if (!undecided || input.readableBytes() > MAX_DETECTION_BYTES) {
+            rejectProtocol();
+        }
+        return false;
+    }
+
+    private void rejectProtocol() {
+        LOG.debug("{}: Unsupported protocol header; closing connection", name);
+        connections.unknownProtocol();
+        out().writeBytes(protocols.getFirst().protocolHeader());
+        close();
+    }
+
+    private void onDetectionTimeout() {
+        if (engine == null) {
+            LOG.debug("{}: Timeout waiting for the protocol header after {}", name, options.detectionTimeout());
+            abort();
+        }
+    }
+
+    // ---------------------------------------------------------------------------------------------- output
+
+    @Override
+    public ByteBuf out() {
+        loop.assertCurrent();
+        if (out != null) {
+            if (out.readableBytes() < CHUNK_BYTES) {
+                return out;
+            }
+            transfer();
+        }
+        scheduleFlush();
+        out = channel.alloc().directBuffer(outBytesExpected);
+        return out;
+    }
+
+    @Override
+    public void write(ChunkedOutput bytes) {
+        loop.assertCurrent();
+        if (out != null) {
+            transfer();
+        }
+        scheduleFlush();
+        if (lastBytesSent) {
+            return;
+        }
+        if (bytes.length() > 0) {
+            pending.addLast(bytes);
+            pendingBytes += bytes.length();
+            writePending();
+            checkOutputLimit();
+        }
+    }
+
+    /** Writes pending output until the channel is unwritable or the iteration limit is reached. */
+    private void writePending() {
+        while (!pending.isEmpty() && channel.isWritable() && iterationBytes < MAX_ITERATION_BYTES) {
+            if (pending.peekFirst() instanceof ByteBuf bytes) {
+                pending.removeFirst();
+                pendingBytes -= bytes.readableBytes();
+                send(bytes, bytes.readableBytes());
+            } else {
+                sendChunk((ChunkedOutput) pending.peekFirst());
+            }
+        }
+    }
+
+    private void sendChunk(ChunkedOutput bytes) {
+        int length = (int) Math.min(CHUNK_BYTES, bytes.length() - pendingPosition);
+        ByteBuf chunk = channel.alloc().directBuffer(length, length);
+        try {
+            bytes.copy(pendingPosition, chunk.nioBuffer(0, length));
+        } catch (RuntimeException | Error e) {
+            chunk.release();
+            throw e;
+        }
+        chunk.writerIndex(length);
+        pendingPosition += length;
+        pendingBytes -= length;
+        if (pendingPosition == bytes.length()) {
+            pending.removeFirst();
+            pendingPosition = 0;
+        }
+        send(chunk, length);
+    }
+
+    private void releasePending() {
+        pending.forEach(ReferenceCountUtil::release);
+        pending.clear();
+        pendingBytes = 0;
+        pendingPosition = 0;
+    }
+
+    @Override
+    public boolean isWritable() {
+        loop.assertCurrent();
+        int buffered = out == null ? 0 : out.readableBytes();
+        return pending.isEmpty()
+                && iterationBytes + buffered < MAX_ITERATION_BYTES
+                && channel.bytesBeforeUnwritable() > buffered;
+    }
+
+    private boolean canWrite() {
+        return pending.isEmpty() && channel.isWritable();
+    }
+
+    private void scheduleFlush() {
+        if (!flushScheduled) {
+            flushScheduled = true;
+            loop.atIterationEnd(flushTask);
+        }
+    }
+
+    /** Writes and flushes the current buffer, or queues it behind pending output. */
+    private void transfer() {
+        ByteBuf bytes = out;
+        out = null;
+        int length = bytes.readableBytes();
+        outBytesExpected = nextBufferSize(length);
+        if (length == 0 || lastBytesSent) {
+            bytes.release();
+        } else if (pending.isEmpty()) {
+            send(bytes, length);
+        } else {
+            pending.addLast(bytes);
+            pendingBytes += length;
+            checkOutputLimit();
+        }
+    }
+
+    private void send(Object bytes, long length) {
+        connections.written(length);
+        sentBytes += length;
+        iterationBytes += length;
+        if (iterationBytes >= MAX_ITERATION_BYTES) {
+            scheduleFlush();
+        }
+        transferring = true;
+        context.writeAndFlush(bytes, channel.voidPromise());
+        transferring = false;
+        checkOutputLimit();
+    }
+
+    private int nextBufferSize(int length) {
+        int enough = Math.max(MIN_OUT_BYTES, Math.min(MAX_OUT_BYTES, Integer.highestOneBit(length + length / 4) * 2));
+        return enough >= outBytesExpected ? enough : Math.max(enough, outBytesExpected / 2);
+    }
+
+    private void flush() {
+        flushScheduled = false;
+        iterationBytes = 0;
+        try {
+            writePending();
+            if (out != null) {
+                transfer();
+            }
+        } catch (RuntimeException | Error e) {
+            fail(e); // a partial frame may have been sent, so the stream is unusable
+            return;
+        }
+        if (closing) {
+            if (!flushScheduled) {
+                finish();
+            }
+            return;
+        }
+        resumeOutput();
+    }
+
+    @Override
+    public void channelWritabilityChanged(ChannelHandlerContext changed) {
+        if (transferring) {
+            return;
+        }
+        writePending();
+        if (closing) {
+            if (!flushScheduled) {
+                finish();
+            }
+            return;
+        }
+        resumeOutput();
+    }
+
+    /** Also called after each flush, because pending output can drain without a writability event. */
+    private void resumeOutput() {
+        notifyWritability();
+        if (canWrite()) {
+            notifyEngine(ProtocolEngine::flushed);
+            if (outputBlocked) {
+                outputBlocked = false;
+                redeliver();
+            }
+        }
+    }
+
+    private void notifyWritability() {
+        if (lastWritable != canWrite()) {
+            lastWritable = !lastWritable;
+            notifyEngine(ProtocolEngine::writabilityChanged);
+        }
+    }
+
+    /** Stops reading from a peer that is not reading its responses. */
+    private void checkOutputLimit() {
+        if (!outputBlocked && !canWrite()
+                && pendingBytes + channel.bytesBeforeWritable()
+                        > options.outputLimitBytes() - options.lowWaterBytes()) {
+            outputBlocked = true;
+            adjustReading();
+        }
+    }
+
+    // ---- closing
+
+    @Override
+    public void authenticated() {
+        loop.assertCurrent();
+        if (!authenticated && !closed) {
+            authenticated = true;
+            connections.authenticated();
+        }
+    }
+
+    boolean isAuthenticated() {
+        return authenticated;
+    }
+
+    void shutdown(String reason) {
+        if (engine == null) {
+            abort();
+        } else {
+            notifyEngine(ending -> ending.shutdown(reason));
+        }
+    }
+
+    @Override
+    public void close() {
+        loop.assertCurrent();
+        if (closing) {
+            return;
+        }
+        closing = true;
+        timeout.cancel();
+        timeout = loop.schedule(options.closeTimeout().toNanos(), this::onCloseTimeout);
+        releaseInput();
+        scheduleFlush();
+    }
+
+    private void onCloseTimeout() {
+        if (!closed) {
+            LOG.debug("{}: Timeout waiting for the peer to close the socket after {}", name, options.closeTimeout());
+            releasePending();
+            closeSocket();
+        }
+    }
+
+    /** Flushes the remaining output, half-closes the socket and waits for the peer to close. */
+    private void finish() {
+        if (finishing || lastBytesSent || !pending.isEmpty()) {
+            return;
+        }
+        finishing = true;
+        ChannelFuture last = tls == null ? context.writeAndFlush(Unpooled.EMPTY_BUFFER) : tls.closeOutbound();
+        last.addListener(sent -> {
+            lastBytesSent = true;
+            if (!sent.isSuccess() || inputEnded) {
+                closeSocket();
+            } else {
+                // Closing a socket with unread input sends a reset, which could discard our final bytes.
+                channel.shutdownOutput();
+                adjustReading();
+            }
+        });
+    }
+
+    @Override
+    public void abort() {
+        loop.assertCurrent();
+        closing = true;
+        lastBytesSent = true;
+        timeout.cancel();
+        releaseInput();
+        releasePending();
+        closeSocket();
+    }
+
+    /** Closes immediately. Bypasses the TLS handler, which would try to send close_notify to a stalled peer. */
+    private void closeSocket() {
+        if (tls == null) {
+            channel.close();
+        } else {
+            ChannelHandlerContext below = channel.pipeline().context(tls);
+            if (below != null) { // else the channel is closed
+                below.close();
+            }
+        }
+    }
+
+    @Override
+    public void channelInactive(ChannelHandlerContext inactive) {
+        onClosed();
+    }
+
+    private void onClosed() {
+        if (closed) {
+            return;
+        }
+        closing = true;
+        lastBytesSent = true;
+        closed = true;
+        timeout.cancel();
+        releaseInput();
+        releasePending();
+        connections.unregister(this);
+        if (engine != null) {
+            failures.runGuarded(engine::closed);
+        }
+    }
+
+    @Override
+    public void exceptionCaught(ChannelHandlerContext caught, Throwable cause) {
+        if (cause instanceof DecoderException) { // TLS is the only decoder in the pipeline
+            if (!lastBytesSent) {
+                Throwable reason = cause.getCause() == null ? cause : cause.getCause();
+                connections.tlsFailed(name, reason);
+                abort();
+            } // otherwise the connection is closing and input no longer matters
+        } else if (cause instanceof IOException || cause instanceof UncheckedIOException) {
+            if (!lastBytesSent) {
+                LOG.debug("{}: Socket I/O failed: {}", name, cause.toString());
+            }
+            abort();
+        } else {
+            fail(cause);
+        }
+    }
+
+    private interface EngineCall {
+        void invoke(ProtocolEngine engine);
+    }
+
+    private void notifyEngine(EngineCall call) {
+        if (engine == null || closing) {
+            return;
+        }
+        try {
+            call.invoke(engine);
+        } catch (RuntimeException | Error e) {
+            fail(e);
+        }
+    }
+
+    /** Aborts after an internal error or OutOfMemoryError, which leaves the engine in an unknown state. */
+    private void fail(Throwable e) {
+        if (e instanceof OutOfMemoryError oom) {
+            connections.onOutOfMemory(name, oom);
+        } else {
+            failures.record(e);
+        }
+        abort();
+    }
+
+    // ---- accessors
+
+    @Override
+    public Loop loop() {
+        return loop;
+    }
+
+    @Override
+    public String name() {
+        return name;
+    }
+
+    @Override
+    public Authenticator.Peer peer() {
+        return peer;
+    }
+
+    @Override
+    public long receivedBytes() {
+        return receivedBytes;
+    }
+
+    @Override
+    public long sentBytes() {
+        return sentBytes;
+    }
+
+    @Override
+    public String toString() {
+        return name;
+    }
+}

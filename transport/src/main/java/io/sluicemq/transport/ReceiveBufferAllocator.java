@@ -1,0 +1,67 @@
+package io.sluicemq.transport;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufAllocator;
+import io.netty.channel.DefaultMaxMessagesRecvByteBufAllocator;
+import io.netty.channel.RecvByteBufAllocator;
+
+/**
+ * Allocates receive buffers of 2 to 64 KiB, adapting to traffic, and limits reads per iteration for fairness. Each
+ * buffer has {@link #HEADROOM} free bytes at the front, so a preceding partial frame can be prepended without moving
+ * the new data. Thread-safe; each handle belongs to one connection.
+ */
+final class ReceiveBufferAllocator extends DefaultMaxMessagesRecvByteBufAllocator {
+
+    static final int HEADROOM = 4096;
+
+    private static final int MIN_BYTES = 2048;
+    private static final int MAX_BYTES = 64 * 1024;
+    private static final int MAX_READS_PER_ITERATION = 4;
+
+    ReceiveBufferAllocator() {
+        super(MAX_READS_PER_ITERATION);
+    }
+
+    @Override
+    @SuppressWarnings("deprecation") // Netty's interface still declares the deprecated type
+    public RecvByteBufAllocator.Handle newHandle() {
+        return new AdaptiveHandle();
+    }
+
+    /** Grows when a read fills the buffer; shrinks after two consecutive iterations use at most a quarter. */
+    private final class AdaptiveHandle extends MaxMessageHandle {
+
+        private int size = MIN_BYTES;
+        private boolean wasSparse;
+
+        @Override
+        public int guess() {
+            return size;
+        }
+
+        @Override
+        public ByteBuf allocate(ByteBufAllocator allocator) {
+            ByteBuf buffer = allocator.ioBuffer(HEADROOM + size);
+            return buffer.setIndex(HEADROOM, HEADROOM);
+        }
+
+        @Override
+        public void lastBytesRead(int bytes) {
+            if (bytes == attemptedBytesRead() && size < MAX_BYTES) {
+                size = Math.min(MAX_BYTES, size * 8);
+                wasSparse = false;
+            }
+            super.lastBytesRead(bytes);
+        }
+
+        @Override
+        public void readComplete() {
+            boolean sparse = size > MIN_BYTES && totalBytesRead() <= size / 4;
+            if (sparse && wasSparse) {
+                size = Math.max(MIN_BYTES, size / 2);
+                sparse = false;
+            }
+            wasSparse = sparse;
+        }
+    }
+}
