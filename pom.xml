@@ -9,7 +9,7 @@
   <version>0.1.0-SNAPSHOT</version>
   <packaging>pom</packaging>
   <name>SluiceMQ</name>
-  <description>A message broker in which flow control is the design.</description>
+  <description>A message broker designed around flow control.</description>
 
   <modules>
     <module>base</module>
@@ -26,29 +26,34 @@
     <module>junit</module>
     <module>cli</module>
     <module>dist</module>
-    <module>test/architecture</module>
     <module>test/testkit</module>
-    <module>test/campaign</module>
-    <module>test/crash</module>
-    <module>test/embedding</module>
-    <module>test/hostile</module>
-    <module>test/interop</module>
-    <module>test/simulation</module>
-    <module>test/console</module>
-    <module>test/bench</module>
+    <module>test</module>
   </modules>
 
   <properties>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <maven.compiler.release>25</maven.compiler.release>
-    <!-- The date inside every archive, so that the same sources and tools give the same bytes. -->
+    <!-- A fixed timestamp makes the archives reproducible. -->
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
-    <!-- What a JVM of ours is started with, so that it prints no warning of its own. -->
-    <jvm.flags>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow</jvm.flags>
+    <!-- Test JVMs are short-lived: the optimizing compiler costs more CPU time than it saves. -->
+    <test.jit>-XX:TieredStopAtLevel=1</test.jit>
+    <test.module.flags/>
+    <test.jvm.flags>${test.jit} ${test.module.flags} -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow</test.jvm.flags>
+    <!-- Set by JaCoCo in the coverage profile. -->
+    <coverage.agent/>
+    <junit.parameters>
+      junit.jupiter.execution.timeout.testable.method.default = 120 s
+      junit.jupiter.execution.timeout.lifecycle.method.default = 120 s
+      jqwik.database = target/jqwik-database
+      jqwik.reporting.onlyfailures = true
+    </junit.parameters>
+    <!-- Allows -Dtest and -Dit.test together with -am. -->
+    <surefire.failIfNoSpecifiedTests>false</surefire.failIfNoSpecifiedTests>
+    <failsafe.failIfNoSpecifiedTests>false</failsafe.failIfNoSpecifiedTests>
 
-    <netty.version>4.2.18.Final</netty.version>
+    <netty.version>4.2.21.Final</netty.version>
     <slf4j.version>2.0.20</slf4j.version>
-    <logback.version>1.6.6</logback.version>
+    <logback.version>1.6.8</logback.version>
     <picocli.version>4.7.7</picocli.version>
     <jackson.version>3.3.0</jackson.version>
     <snakeyaml-engine.version>3.2</snakeyaml-engine.version>
@@ -57,18 +62,19 @@
     <re2j.version>1.8</re2j.version>
     <stringprep.version>2.2</stringprep.version>
     <qpid-jms.version>2.7.0</qpid-jms.version>
-    <micrometer.version>1.17.2</micrometer.version>
-    <prometheus-metrics.version>1.7.0</prometheus-metrics.version>
-    <jetty.version>12.1.14</jetty.version>
-    <protonj2.version>1.1.0</protonj2.version>
-    <amqp-client.version>5.37.1</amqp-client.version>
+    <micrometer.version>1.18.0</micrometer.version>
+    <prometheus-metrics.version>1.10.0</prometheus-metrics.version>
+    <jetty.version>12.1.15</jetty.version>
+    <protonj2.version>1.5.0</protonj2.version>
+    <amqp-client.version>5.38.0</amqp-client.version>
 
     <junit.version>6.1.3</junit.version>
     <assertj.version>3.27.7</assertj.version>
-    <awaitility.version>4.3.0</awaitility.version>
+    <awaitility.version>4.4.0</awaitility.version>
     <jqwik.version>1.9.3</jqwik.version>
     <archunit.version>1.5.1</archunit.version>
-    <jmh.version>1.37</jmh.version>
+    <error-prone.version>2.53.0</error-prone.version>
+    <nullaway.version>0.14.4</nullaway.version>
   </properties>
 
   <dependencyManagement>
@@ -81,7 +87,7 @@
       <dependency>
         <groupId>org.agrona</groupId>
         <artifactId>agrona</artifactId>
-        <version>2.3.0</version>
+        <version>2.6.0</version>
       </dependency>
       <dependency>
         <groupId>io.netty</groupId>
@@ -157,7 +163,7 @@
         <artifactId>micrometer-registry-prometheus</artifactId>
         <version>${micrometer.version}</version>
         <exclusions>
-          <!-- The binary format, with a copy of Protocol Buffers: text is all that is written. -->
+          <!-- Only the text format is served, so Protocol Buffers is not needed. -->
           <exclusion>
             <groupId>io.prometheus</groupId>
             <artifactId>prometheus-metrics-exposition-formats</artifactId>
@@ -279,6 +285,11 @@
 
   <dependencies>
     <dependency>
+      <groupId>org.jspecify</groupId>
+      <artifactId>jspecify</artifactId>
+      <version>1.0.1</version>
+    </dependency>
+    <dependency>
       <groupId>org.junit.jupiter</groupId>
       <artifactId>junit-jupiter</artifactId>
       <scope>test</scope>
@@ -342,7 +353,7 @@
             <parameters>true</parameters>
             <showWarnings>true</showWarnings>
             <compilerArgs>
-              <!-- 'path' would complain about the missing classes folder of a module that has only tests. -->
+              <!-- 'path' warns about the missing classes directory of a test-only module. -->
               <arg>-Xlint:all,-path</arg>
               <arg>-Werror</arg>
             </compilerArgs>
@@ -355,25 +366,16 @@
           <configuration>
             <includes>
               <include>**/*Test.java</include>
-              <include>**/*Tests.java</include>
               <include>**/*Properties.java</include>
             </includes>
-            <argLine>${jvm.flags}</argLine>
+            <argLine>${test.jvm.flags} @{coverage.agent}</argLine>
             <trimStackTrace>false</trimStackTrace>
-            <!-- A fork that hangs is a failure, and not the end of a CI run's patience. -->
             <forkedProcessTimeoutInSeconds>1800</forkedProcessTimeoutInSeconds>
             <systemPropertyVariables>
               <logback.configurationFile>${maven.multiModuleProjectDirectory}/.mvn/logback-test.xml</logback.configurationFile>
             </systemPropertyVariables>
             <properties>
-              <!-- A test without a time limit of its own has this one. jqwik tries the last failed sample first, and prints
-                   the seed of a property that fails. -->
-              <configurationParameters>
-                junit.jupiter.execution.timeout.testable.method.default = 120 s
-                junit.jupiter.execution.timeout.lifecycle.method.default = 120 s
-                jqwik.database = target/jqwik-database
-                jqwik.reporting.onlyfailures = true
-              </configurationParameters>
+              <configurationParameters>${junit.parameters}</configurationParameters>
             </properties>
           </configuration>
         </plugin>
@@ -382,19 +384,22 @@
           <artifactId>maven-failsafe-plugin</artifactId>
           <version>3.6.1</version>
           <configuration>
-            <argLine>${jvm.flags}</argLine>
+            <classesDirectory>${project.build.outputDirectory}</classesDirectory>
+            <argLine>${test.jvm.flags} @{coverage.agent}</argLine>
             <trimStackTrace>false</trimStackTrace>
             <forkedProcessTimeoutInSeconds>1800</forkedProcessTimeoutInSeconds>
             <systemPropertyVariables>
               <logback.configurationFile>${maven.multiModuleProjectDirectory}/.mvn/logback-test.xml</logback.configurationFile>
             </systemPropertyVariables>
             <properties>
-              <configurationParameters>
-                junit.jupiter.execution.timeout.testable.method.default = 120 s
-                junit.jupiter.execution.timeout.lifecycle.method.default = 120 s
-              </configurationParameters>
+              <configurationParameters>${junit.parameters}</configurationParameters>
             </properties>
           </configuration>
+        </plugin>
+        <plugin>
+          <groupId>org.jacoco</groupId>
+          <artifactId>jacoco-maven-plugin</artifactId>
+          <version>0.8.16</version>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
@@ -409,7 +414,7 @@
             <archive>
               <addMavenDescriptor>false</addMavenDescriptor>
               <manifest>
-                <!-- Not what JDK Maven runs on: that would make other bytes of it. -->
+                <!-- The default entries name the JDK that runs Maven, which is not reproducible. -->
                 <addDefaultEntries>false</addDefaultEntries>
                 <addDefaultImplementationEntries>true</addDefaultImplementationEntries>
               </manifest>
@@ -426,7 +431,7 @@
               <enabled>true</enabled>
             </upToDateChecking>
             <java>
-              <!-- Eclipse's own parser: unlike formatters that borrow javac, it reads Java 25 when Maven runs on Java 17. -->
+              <!-- Unlike formatters based on javac, Eclipse parses Java 25 when Maven runs on Java 17. -->
               <eclipse>
                 <version>4.40</version>
                 <file>${maven.multiModuleProjectDirectory}/.mvn/formatter.properties</file>
@@ -464,7 +469,7 @@
         <artifactId>maven-enforcer-plugin</artifactId>
         <executions>
           <execution>
-            <id>what-runs-maven</id>
+            <id>require-tool-versions</id>
             <goals>
               <goal>enforce</goal>
             </goals>
@@ -488,8 +493,8 @@
         <artifactId>maven-toolchains-plugin</artifactId>
         <executions>
           <execution>
-            <!-- Maven prints this id when it finds no such JDK: it is the text of that error. -->
-            <id>needs a JDK 25: install one, for example Temurin 25, in a usual folder, or set JAVA25_HOME to it</id>
+            <!-- Maven prints this id when no JDK matches, so the id serves as the error message. -->
+            <id>needs a JDK 25: install one, for example Temurin 25, in a standard location, or set JAVA25_HOME to it</id>
             <goals>
               <goal>select-jdk-toolchain</goal>
             </goals>
@@ -511,6 +516,68 @@
           </execution>
         </executions>
       </plugin>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-failsafe-plugin</artifactId>
+        <executions>
+          <execution>
+            <goals>
+              <goal>integration-test</goal>
+              <goal>verify</goal>
+            </goals>
+          </execution>
+        </executions>
+      </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <profile>
+      <!-- When Maven runs on another JDK, every compilation starts a new JVM. These options shorten its startup. -->
+      <id>forked-compiler</id>
+      <activation>
+        <jdk>!25</jdk>
+      </activation>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-compiler-plugin</artifactId>
+            <configuration>
+              <compilerArgs combine.children="append">
+                <arg>-J-XX:TieredStopAtLevel=1</arg>
+                <arg>-J-XX:+UseSerialGC</arg>
+                <arg>-J-Xms384m</arg>
+              </compilerArgs>
+            </configuration>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
+      <!-- mvn verify -Pcoverage writes test/report/target/site/jacoco-aggregate. -->
+      <id>coverage</id>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.jacoco</groupId>
+            <artifactId>jacoco-maven-plugin</artifactId>
+            <executions>
+              <execution>
+                <goals>
+                  <goal>prepare-agent</goal>
+                </goals>
+                <configuration>
+                  <propertyName>coverage.agent</propertyName>
+                  <includes>
+                    <include>io.sluicemq.*</include>
+                  </includes>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
 </project>

@@ -67,17 +67,7 @@
       <scope>test</scope>
     </dependency>
   </dependencies>
-  <build>
-    <plugins>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-surefire-plugin</artifactId>
-        <configuration>
-          <systemPropertyVariables>
-            <io.netty.leakDetection.level>paranoid</io.netty.leakDetection.level>
-          </systemPropertyVariables>
-        </configuration>
-      </plugin>
-    </plugins>
-  </build>
+  <properties>
+    <test.module.flags>-Dio.netty.leakDetection.level=paranoid</test.module.flags>
+  </properties>
 </project>

@@ -5,12 +5,16 @@
   <modelVersion>4.0.0</modelVersion>
   <parent>
     <groupId>io.sluicemq</groupId>
-    <artifactId>sluicemq</artifactId>
+    <artifactId>sluicemq-test</artifactId>
     <version>0.1.0-SNAPSHOT</version>
-    <relativePath>../../pom.xml</relativePath>
   </parent>
   <artifactId>sluicemq-test-architecture</artifactId>
   <description>Checks the code against the table in docs/architecture.md.</description>
+  <properties>
+    <!-- All of Error Prone's error-level checks, and the warning-level checks that find defects or dead code. -->
+    <error-prone.options>-XepDisableAllWarnings -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true -Xep:DefaultCharset:ERROR -Xep:FallThrough:ERROR -Xep:IntLongMath:ERROR -Xep:MissingOverride:ERROR -Xep:RemoveUnusedImports:ERROR -Xep:StreamResourceLeak:ERROR -Xep:StringCaseLocaleUsage:ERROR -Xep:UnusedMethod:ERROR -Xep:UnusedNestedClass:ERROR -Xep:WaitNotInLoop:ERROR</error-prone.options>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.sluicemq</groupId>
@@ -36,6 +40,64 @@
   </dependencies>
   <build>
     <plugins>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-compiler-plugin</artifactId>
+        <executions>
+          <execution>
+            <!-- Error Prone and NullAway check the main code of all modules in one compiler run, outside the edit loop. -->
+            <id>static-analysis</id>
+            <phase>verify</phase>
+            <goals>
+              <goal>testCompile</goal>
+            </goals>
+            <configuration>
+              <fork>true</fork>
+              <compileSourceRoots>
+                <root>${maven.multiModuleProjectDirectory}</root>
+              </compileSourceRoots>
+              <testIncludes>
+                <include>*/src/main/java/**/*.java</include>
+                <include>protocol/*/src/main/java/**/*.java</include>
+              </testIncludes>
+              <outputDirectory>${project.build.directory}/analyzed-classes</outputDirectory>
+              <createMissingPackageInfoClass>false</createMissingPackageInfoClass>
+              <annotationProcessorPaths>
+                <path>
+                  <groupId>com.google.errorprone</groupId>
+                  <artifactId>error_prone_core</artifactId>
+                  <version>${error-prone.version}</version>
+                </path>
+                <path>
+                  <groupId>com.uber.nullaway</groupId>
+                  <artifactId>nullaway</artifactId>
+                  <version>${nullaway.version}</version>
+                </path>
+              </annotationProcessorPaths>
+              <compilerArgs combine.self="override">
+                <arg>-Xplugin:ErrorProne ${error-prone.options}</arg>
+                <arg>-Xdoclint:reference</arg>
+                <arg>-Werror</arg>
+                <arg>-XDcompilePolicy=simple</arg>
+                <arg>--should-stop=ifError=FLOW</arg>
+                <arg>-J-XX:TieredStopAtLevel=1</arg>
+                <arg>-J-XX:+UseSerialGC</arg>
+                <arg>-J-Xms1g</arg>
+                <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</arg>
+                <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.code=ALL-UNNAMED</arg>
+                <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.comp=ALL-UNNAMED</arg>
+                <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED</arg>
+                <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.main=ALL-UNNAMED</arg>
+                <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.model=ALL-UNNAMED</arg>
+                <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.parser=ALL-UNNAMED</arg>
+                <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.processing=ALL-UNNAMED</arg>
+                <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.tree=ALL-UNNAMED</arg>
+                <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.util=ALL-UNNAMED</arg>
+              </compilerArgs>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-jar-plugin</artifactId>

@@ -5,9 +5,8 @@
   <modelVersion>4.0.0</modelVersion>
   <parent>
     <groupId>io.sluicemq</groupId>
-    <artifactId>sluicemq</artifactId>
+    <artifactId>sluicemq-test</artifactId>
     <version>0.1.0-SNAPSHOT</version>
-    <relativePath>../../pom.xml</relativePath>
   </parent>
   <artifactId>sluicemq-test-bench</artifactId>
   <description>Runs the load tool against SluiceMQ and other brokers in turn: what bin/compare starts. And the log alone: bin/store-bench.</description>
@@ -88,7 +87,7 @@
       <plugin>
         <!-- Tests have the log of all modules. -->
         <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-surefire-plugin</artifactId>
+        <artifactId>maven-failsafe-plugin</artifactId>
         <configuration>
           <classpathDependencyExcludes>
             <classpathDependencyExclude>org.slf4j:slf4j-nop</classpathDependencyExclude>
@@ -100,7 +99,7 @@
         <artifactId>maven-dependency-plugin</artifactId>
         <executions>
           <execution>
-            <id>copy-what-compare-runs-on</id>
+            <id>copy-runtime-dependencies</id>
             <goals>
               <goal>copy-dependencies</goal>
             </goals>

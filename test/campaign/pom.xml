@@ -5,9 +5,8 @@
   <modelVersion>4.0.0</modelVersion>
   <parent>
     <groupId>io.sluicemq</groupId>
-    <artifactId>sluicemq</artifactId>
+    <artifactId>sluicemq-test</artifactId>
     <version>0.1.0-SNAPSHOT</version>
-    <relativePath>../../pom.xml</relativePath>
   </parent>
   <artifactId>sluicemq-test-campaign</artifactId>
   <name>SluiceMQ test: campaigns</name>
@@ -42,7 +41,7 @@
         <artifactId>maven-dependency-plugin</artifactId>
         <executions>
           <execution>
-            <id>copy-what-campaigns-run-on</id>
+            <id>copy-runtime-dependencies</id>
             <goals>
               <goal>copy-dependencies</goal>
             </goals>

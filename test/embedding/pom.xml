@@ -5,9 +5,8 @@
   <modelVersion>4.0.0</modelVersion>
   <parent>
     <groupId>io.sluicemq</groupId>
-    <artifactId>sluicemq</artifactId>
+    <artifactId>sluicemq-test</artifactId>
     <version>0.1.0-SNAPSHOT</version>
-    <relativePath>../../pom.xml</relativePath>
   </parent>
   <artifactId>sluicemq-test-embedding</artifactId>
   <description>Uses the broker as an application and its tests would, on JUnit 6: the code of docs/embedding.md.</description>

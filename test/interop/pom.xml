@@ -5,9 +5,8 @@
   <modelVersion>4.0.0</modelVersion>
   <parent>
     <groupId>io.sluicemq</groupId>
-    <artifactId>sluicemq</artifactId>
+    <artifactId>sluicemq-test</artifactId>
     <version>0.1.0-SNAPSHOT</version>
-    <relativePath>../../pom.xml</relativePath>
   </parent>
   <artifactId>sluicemq-test-interop</artifactId>
   <name>SluiceMQ test: interop</name>
@@ -81,7 +80,7 @@
     <plugins>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-surefire-plugin</artifactId>
+        <artifactId>maven-failsafe-plugin</artifactId>
         <configuration>
           <systemPropertyVariables>
             <interop.uri>${interop.uri}</interop.uri>

@@ -5,9 +5,8 @@
   <modelVersion>4.0.0</modelVersion>
   <parent>
     <groupId>io.sluicemq</groupId>
-    <artifactId>sluicemq</artifactId>
+    <artifactId>sluicemq-test</artifactId>
     <version>0.1.0-SNAPSHOT</version>
-    <relativePath>../../pom.xml</relativePath>
   </parent>
   <artifactId>sluicemq-test-simulation</artifactId>
   <name>SluiceMQ test: simulation</name>
@@ -39,7 +38,7 @@
       <plugin>
         <!-- Faults are what these tests are about: hundreds of them, each with its lines. -->
         <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-surefire-plugin</artifactId>
+        <artifactId>maven-failsafe-plugin</artifactId>
         <configuration>
           <systemPropertyVariables>
             <logback.configurationFile>io/sluicemq/simulation/logback.xml</logback.configurationFile>
@@ -51,7 +50,7 @@
         <artifactId>maven-dependency-plugin</artifactId>
         <executions>
           <execution>
-            <id>copy-what-simulate-runs-on</id>
+            <id>copy-runtime-dependencies</id>
             <goals>
               <goal>copy-dependencies</goal>
             </goals>

@@ -1,0 +1,81 @@
+package io.sluicemq.report;
+
+import java.io.IOException;
+import java.io.PrintStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import javax.xml.parsers.DocumentBuilderFactory;
+import javax.xml.parsers.ParserConfigurationException;
+import org.w3c.dom.Element;
+import org.w3c.dom.NodeList;
+import org.xml.sax.SAXException;
+
+/**
+ * Lists the tests that Surefire and Failsafe skipped, grouped by reason. A reason that starts with
+ * {@value #MISSING_PREREQUISITE} names a package or permission that would enable the test.
+ */
+public final class SkippedTestReport {
+
+    private static final String MISSING_PREREQUISITE = "Missing prerequisite:";
+    /** The depth of {@code protocol/amqp10/target/surefire-reports/TEST-*.xml}. */
+    private static final int MAX_REPORT_DEPTH = 5;
+
+    private SkippedTestReport() {}
+
+    /** Takes the project directory, the build's start time (ISO 8601) and whether prerequisites are required. */
+    public static void main(String[] args) throws IOException {
+        System.exit(print(Path.of(args[0]), Instant.parse(args[1]), Boolean.parseBoolean(args[2]), System.out));
+    }
+
+    /** Prints the report and returns the exit code. Results left by earlier builds are ignored. */
+    static int print(Path project, Instant buildStart, boolean strict, PrintStream out) throws IOException {
+        Map<String, Map<String, Integer>> byReason = new TreeMap<>();
+        for (Path file : resultFiles(project, buildStart)) {
+            NodeList skipped = parse(file).getElementsByTagName("skipped");
+            for (int i = 0; i < skipped.getLength(); i++) {
+                Element skip = (Element) skipped.item(i);
+                String testClass = ((Element) skip.getParentNode()).getAttribute("classname");
+                byReason.computeIfAbsent(reason(skip), _ -> new TreeMap<>()).merge(testClass, 1, Integer::sum);
+            }
+        }
+        out.println(byReason.isEmpty() ? "No tests were skipped." : "Skipped tests, by reason:");
+        byReason.forEach((reason, classes) -> {
+            out.println("  " + reason);
+            classes.forEach((testClass, count) -> out.println("      " + testClass + " (" + count + ")"));
+        });
+        if (strict && byReason.keySet().stream().anyMatch(reason -> reason.startsWith(MISSING_PREREQUISITE))) {
+            out.println("This build requires all prerequisites (-DrequirePrerequisites).");
+            return 1;
+        }
+        return 0;
+    }
+
+    private static List<Path> resultFiles(Path project, Instant since) throws IOException {
+        try (Stream<Path> files = Files.find(project, MAX_REPORT_DEPTH,
+                (file, attributes) -> file.getFileName().toString().matches("TEST-.*\\.xml")
+                        && !attributes.lastModifiedTime().toInstant().isBefore(since))) {
+            return files.toList();
+        }
+    }
+
+    private static Element parse(Path file) throws IOException {
+        try {
+            return DocumentBuilderFactory.newDefaultInstance().newDocumentBuilder().parse(file.toFile())
+                    .getDocumentElement();
+        } catch (SAXException | ParserConfigurationException e) {
+            throw new IOException("cannot parse " + file, e);
+        }
+    }
+
+    /** A disabled test has its reason in an attribute; a failed assumption has it in a stack trace. */
+    private static String reason(Element skip) {
+        String text = (skip.getAttribute("message") + "\n" + skip.getTextContent()).strip();
+        return text.lines().findFirst().orElse("No reason given")
+                .replaceFirst("^([\\w.]+Exception: )?(Assumption failed: )?", "");
+    }
+}
