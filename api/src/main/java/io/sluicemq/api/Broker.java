@@ -35,7 +35,8 @@ public interface Broker {
 
         /** Describes a session without a client ID. */
         public SessionSpec(
-                String virtualHost, UserPrincipal user, String name, String protocol, String product, SessionListener listener) {
+                String virtualHost, UserPrincipal user, String name, String protocol, String product,
+                SessionListener listener) {
             this(virtualHost, user, name, protocol, product, "", false, listener);
         }
     }

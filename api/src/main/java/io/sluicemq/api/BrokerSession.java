@@ -174,7 +174,8 @@ public interface BrokerSession {
      *
      * @throws IllegalStateException if the producer already has open credits
      */
-    ProducerCredits openCredit(String exchange, String routingKey, Producer producer, ProducerCredits.Listener listener);
+    ProducerCredits openCredit(String exchange, String routingKey, Producer producer,
+            ProducerCredits.Listener listener);
 
     Transaction beginTransaction();
 

@@ -1,7 +1,7 @@
 package io.sluicemq.api;
 
-import io.sluicemq.base.HistogramData;
 import io.sluicemq.base.Histogram;
+import io.sluicemq.base.HistogramData;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import java.util.concurrent.TimeUnit;

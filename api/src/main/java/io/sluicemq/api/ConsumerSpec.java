@@ -42,7 +42,8 @@ public record ConsumerSpec(
             String queue, String tag, boolean settled, boolean exclusive, boolean noLocal, int prefetch,
             boolean sharedCredit, int priority, Map<String, Object> arguments) {
         this(
-                queue, tag, settled, exclusive, noLocal, prefetch, sharedCredit ? CreditMode.SHARED : CreditMode.NONE, priority,
+                queue, tag, settled, exclusive, noLocal, prefetch, sharedCredit ? CreditMode.SHARED : CreditMode.NONE,
+                priority,
                 false, null, arguments);
     }
 

@@ -101,7 +101,8 @@ public final class Message {
     }
 
     /** Returns a copy for dead-lettering, with the given history and without a time-to-live or publisher. */
-    public Message deadLettered(String exchange, String routingKey, List<String> extraKeys, List<DeadLetterEvent> deaths) {
+    public Message deadLettered(String exchange, String routingKey, List<String> extraKeys,
+            List<DeadLetterEvent> deaths) {
         return new Message(
                 format, exchange, routingKey, extraKeys, header, body, durable, priority(), NO_TTL, null, deaths)
                 .group(group);

@@ -11,7 +11,8 @@ import io.sluicemq.base.Quota;
  * @param messageBytes the maximum message size
  * @param suspendedLinks the maximum number of suspended AMQP 1.0 links; users only
  */
-public record ResourceQuotas(Quota connections, Quota channels, Quota queues, MutableLimit messageBytes, MutableLimit suspendedLinks) {
+public record ResourceQuotas(Quota connections, Quota channels, Quota queues, MutableLimit messageBytes,
+        MutableLimit suspendedLinks) {
 
     /** Creates quotas without limits. */
     public ResourceQuotas() {

@@ -21,7 +21,8 @@ public record UserAccess(Map<String, VirtualHostPermissions> byVirtualHost, Virt
 
     /** Grants all permissions in the given virtual hosts and denies access to all others. */
     public static UserAccess allIn(Set<String> virtualHosts) {
-        return new UserAccess(virtualHosts.stream().collect(Collectors.toMap(name -> name, name -> VirtualHostPermissions.ALL)),
+        return new UserAccess(
+                virtualHosts.stream().collect(Collectors.toMap(name -> name, name -> VirtualHostPermissions.ALL)),
                 null);
     }
 

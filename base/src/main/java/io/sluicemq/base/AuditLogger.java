@@ -38,6 +38,7 @@ public final class AuditLogger {
 
     /** Logs a change and the actor who made it, without a rate limit. */
     public static void logChange(LogEvent event, String actor, String details) {
-        event.log(LOG, "{}: {}", LogSanitizer.sanitize(actor, MAX_CHARACTERS), LogSanitizer.sanitize(details, MAX_CHARACTERS));
+        event.log(LOG, "{}: {}", LogSanitizer.sanitize(actor, MAX_CHARACTERS),
+                LogSanitizer.sanitize(details, MAX_CHARACTERS));
     }
 }

@@ -364,7 +364,8 @@ public enum LogEvent {
         for (int i = 0; i < arguments.length; i++) {
             boolean verbatim = arguments[i] instanceof Number
                     || arguments[i] instanceof Throwable && i == arguments.length - 1;
-            sanitized[i] = verbatim ? arguments[i] : LogSanitizer.sanitize(String.valueOf(arguments[i]), MAX_CHARACTERS);
+            sanitized[i] =
+                    verbatim ? arguments[i] : LogSanitizer.sanitize(String.valueOf(arguments[i]), MAX_CHARACTERS);
         }
         switch (level) {
             case INFO -> logger.info(marker, format, sanitized);

@@ -1,18 +1,18 @@
 package io.sluicemq.cli;
 
-import io.sluicemq.cli.bench.BenchmarkRunner;
-import io.sluicemq.cli.bench.BenchmarkException;
 import io.sluicemq.cli.bench.BenchmarkConfig;
-import io.sluicemq.cli.bench.BenchmarkResult;
-import io.sluicemq.cli.bench.BenchmarkFormatter;
-import io.sluicemq.cli.bench.ClientIoMode;
-import io.sluicemq.cli.bench.CallbackDispatchMode;
+import io.sluicemq.cli.bench.BenchmarkException;
 import io.sluicemq.cli.bench.BenchmarkExchangeType;
-import io.sluicemq.cli.bench.LoadClient;
-import io.sluicemq.cli.bench.BenchmarkSample;
+import io.sluicemq.cli.bench.BenchmarkFormatter;
 import io.sluicemq.cli.bench.BenchmarkProtocol;
-import io.sluicemq.cli.http.TrustStoreLoader;
+import io.sluicemq.cli.bench.BenchmarkResult;
+import io.sluicemq.cli.bench.BenchmarkRunner;
+import io.sluicemq.cli.bench.BenchmarkSample;
+import io.sluicemq.cli.bench.CallbackDispatchMode;
+import io.sluicemq.cli.bench.ClientIoMode;
+import io.sluicemq.cli.bench.LoadClient;
 import io.sluicemq.cli.http.InvalidClientConfigException;
+import io.sluicemq.cli.http.TrustStoreLoader;
 import java.io.PrintWriter;
 import java.net.URI;
 import java.net.URISyntaxException;

@@ -40,7 +40,8 @@ public final class HelpRenderer {
     private static String options(Help help) {
         CommandSpec command = help.commandSpec();
         Comparator<OptionSpec> general = Comparator.comparing(option -> option.usageHelp() || option.versionHelp());
-        List<OptionSpec> own = visible(command).filter(option -> !BrokerConnectionOptions.includes(option)).sorted(general).toList();
+        List<OptionSpec> own =
+                visible(command).filter(option -> !BrokerConnectionOptions.includes(option)).sorted(general).toList();
         List<OptionSpec> access = visible(command).filter(BrokerConnectionOptions::includes).toList();
         return list(help, own)
                 + (access.isEmpty() ? "" : "%nConnection options:%n".formatted() + list(help, access));

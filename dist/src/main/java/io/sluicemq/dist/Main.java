@@ -73,7 +73,8 @@ public final class Main implements Runnable {
 
     static int run(PrintWriter out, PrintWriter err, String... arguments) {
         // Load only the named command: introspecting all of them takes longer than most commands run.
-        boolean named = arguments.length > 0 && COMMANDS.contains(arguments[0]) && !NEED_ALL_COMMANDS.contains(arguments[0]);
+        boolean named =
+                arguments.length > 0 && COMMANDS.contains(arguments[0]) && !NEED_ALL_COMMANDS.contains(arguments[0]);
         return commandLine(named ? List.of(arguments[0]) : COMMANDS)
                 .setOut(out)
                 .setErr(err)

@@ -1,7 +1,7 @@
 package io.sluicemq.dist;
 
-import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserChange;
 import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.cli.text.FileErrorFormatter;
@@ -122,7 +122,8 @@ final class UserCommand implements Runnable {
                 Console console = System.console();
                 return file == null && console != null && console.isTerminal() ? prompt(console) : firstLine(System.in);
             } catch (IOException e) {
-                throw new ParameterException(spec.commandLine(), "cannot read the password: " + FileErrorFormatter.describe(e));
+                throw new ParameterException(spec.commandLine(),
+                        "cannot read the password: " + FileErrorFormatter.describe(e));
             }
         }
 

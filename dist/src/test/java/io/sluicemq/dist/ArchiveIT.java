@@ -104,7 +104,8 @@ class ArchiveIT {
     void shouldReportColonInInstallationPath() throws Exception {
         Path dir = Files.createDirectories(temp.resolve("co:lon/bin"));
         Path copy = Files.copy(Path.of(script()), dir.resolve("sluicemq"), StandardCopyOption.COPY_ATTRIBUTES);
-        ScriptRunner.Result result = ScriptRunner.run(elsewhere, Map.of("JAVA_HOME", JAVA), copy.toString(), "--version");
+        ScriptRunner.Result result =
+                ScriptRunner.run(elsewhere, Map.of("JAVA_HOME", JAVA), copy.toString(), "--version");
         assertThat(result.exitCode()).isEqualTo(1);
         assertThat(result.err()).singleElement().asString()
                 .startsWith("sluicemq: Java cannot run from a directory with a colon in its name: ");
@@ -114,7 +115,8 @@ class ArchiveIT {
     void shouldReportIncompleteInstallation() throws Exception {
         Path dir = Files.createDirectories(temp.resolve("not whole/bin"));
         Path copy = Files.copy(Path.of(script()), dir.resolve("sluicemq"), StandardCopyOption.COPY_ATTRIBUTES);
-        ScriptRunner.Result result = ScriptRunner.run(elsewhere, Map.of("JAVA_HOME", JAVA), copy.toString(), "--version");
+        ScriptRunner.Result result =
+                ScriptRunner.run(elsewhere, Map.of("JAVA_HOME", JAVA), copy.toString(), "--version");
         assertThat(result.exitCode()).isEqualTo(1);
         assertThat(result.err()).singleElement().asString().endsWith("incomplete: missing lib/sluicemq-dist-*.jar");
     }
@@ -164,7 +166,8 @@ class ArchiveIT {
 
     @Test
     void shouldExitWithTwoForInvalidOption() throws Exception {
-        ScriptRunner.Result result = ScriptRunner.run(elsewhere, Map.of("JAVA_HOME", JAVA), script(), "bench", "--nonsense");
+        ScriptRunner.Result result =
+                ScriptRunner.run(elsewhere, Map.of("JAVA_HOME", JAVA), script(), "bench", "--nonsense");
         assertThat(result.exitCode()).isEqualTo(2);
         assertThat(result.err().getFirst()).isEqualTo("sluicemq bench: unknown option --nonsense");
     }

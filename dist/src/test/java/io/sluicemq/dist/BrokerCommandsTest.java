@@ -645,7 +645,8 @@ class BrokerCommandsTest {
                 "sluicemq status: cannot reach the broker at http://127.0.0.1:" + free + ": connection refused\n")
                 .contains("check that the broker is running").contains("--url");
 
-        InProcessCli.Result amqp = InProcessCli.plain("get", "queues", "--url", "http://127.0.0.1:" + broker.amqpPort());
+        InProcessCli.Result amqp =
+                InProcessCli.plain("get", "queues", "--url", "http://127.0.0.1:" + broker.amqpPort());
         assertThat(amqp.code()).isEqualTo(3);
         assertThat(amqp.err()).contains("invalid HTTP response").contains("15672");
         String secure = broker.httpUri().orElseThrow().replace("http:", "https:");

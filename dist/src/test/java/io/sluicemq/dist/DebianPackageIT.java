@@ -21,7 +21,8 @@ class DebianPackageIT {
     void shouldContainWorkingBroker() throws Exception {
         assumeTrue(Files.isExecutable(Path.of("/usr/bin/dpkg-deb")), "needs dpkg-deb");
         Path deb = Path.of("target", "sluicemq_" + VersionProvider.productVersion() + "_all.deb").toAbsolutePath();
-        assertThat(ScriptRunner.run(root, Map.of(), "dpkg-deb", "-x", deb.toString(), root.toString()).exitCode()).isZero();
+        assertThat(ScriptRunner.run(root, Map.of(), "dpkg-deb", "-x", deb.toString(), root.toString()).exitCode())
+                .isZero();
         String script = root.resolve("usr/share/sluicemq/bin/sluicemq").toString();
         String conf = root.resolve("etc/sluicemq/sluicemq.yaml").toString();
 

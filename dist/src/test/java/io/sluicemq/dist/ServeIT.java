@@ -47,9 +47,11 @@ class ServeIT {
             assertThat(log).hasSize(4);
             assertThat(log.getFirst())
                     .contains(" INFO  SMQ5001 JournalLoader: Recovered journal data/log: 0 queues, 0 messages");
-            assertThat(log.get(1)).matches("\\d{4}-\\d\\d-\\d\\dT\\S+ INFO  SMQ1001 StandaloneServer: SluiceMQ \\S+ on Java .*");
+            assertThat(log.get(1))
+                    .matches("\\d{4}-\\d\\d-\\d\\dT\\S+ INFO  SMQ1001 StandaloneServer: SluiceMQ \\S+ on Java .*");
             assertThat(log.get(2)).matches("\\d{4}-\\d\\d-\\d\\dT\\S+ INFO  SMQ1002 StandaloneServer: Broker stopping");
-            assertThat(log.getLast()).matches("\\d{4}-\\d\\d-\\d\\dT\\S+ INFO  SMQ1003 StandaloneServer: Broker stopped");
+            assertThat(log.getLast())
+                    .matches("\\d{4}-\\d\\d-\\d\\dT\\S+ INFO  SMQ1003 StandaloneServer: Broker stopped");
         } finally {
             process.toHandle().destroyForcibly();
         }
@@ -107,8 +109,9 @@ class ServeIT {
 
     @Test
     void shouldApplyEnvironmentAndCommandLineOverrides() throws Exception {
-        ScriptRunner.Result result = ScriptRunner.run(temp, Map.of("SLUICEMQ__LIMITS__HEARTBEAT", "7s", "SLUICEMQ_PORT", "tcp://x"),
-                home.resolve("bin/sluicemq").toString(), "config", "show-effective", "--set", "loops=3");
+        ScriptRunner.Result result =
+                ScriptRunner.run(temp, Map.of("SLUICEMQ__LIMITS__HEARTBEAT", "7s", "SLUICEMQ_PORT", "tcp://x"),
+                        home.resolve("bin/sluicemq").toString(), "config", "show-effective", "--set", "loops=3");
 
         assertThat(result.exitCode()).isZero();
         assertThat(result.out())

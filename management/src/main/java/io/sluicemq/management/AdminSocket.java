@@ -409,7 +409,9 @@ public final class AdminSocket implements AutoCloseable {
         void onTimeout() {
             try {
                 if (out == null) {
-                    fail(dispatched ? "timeout waiting for the command to complete" : "timeout waiting for the request");
+                    fail(dispatched
+                            ? "timeout waiting for the command to complete"
+                            : "timeout waiting for the request");
                 } else {
                     close();
                 }

@@ -33,7 +33,8 @@ public final class AdminSocketClient {
      * @param directory the data directory; a relative path stays relative because socket path length is limited
      * @param timeout the timeout for the whole exchange
      */
-    public static JsonNode request(Path directory, ObjectNode request, Duration timeout) throws AdminSocketUnreachableException, AdminRequestFailedException {
+    public static JsonNode request(Path directory, ObjectNode request, Duration timeout)
+            throws AdminSocketUnreachableException, AdminRequestFailedException {
         Path file = directory.resolve(AdminSocket.FILE);
         String line = send(directory, file, JSON.writeValueAsString(request) + "\n", timeout);
         JsonNode response;
@@ -51,9 +52,11 @@ public final class AdminSocketClient {
         return response.get("answer");
     }
 
-    private static String send(Path directory, Path file, String request, Duration timeout) throws AdminSocketUnreachableException {
+    private static String send(Path directory, Path file, String request, Duration timeout)
+            throws AdminSocketUnreachableException {
         if (!Files.isDirectory(directory)) {
-            throw new AdminSocketUnreachableException("data directory " + directory + " not found; set it with --data", null);
+            throw new AdminSocketUnreachableException("data directory " + directory + " not found; set it with --data",
+                    null);
         }
         if (Files.notExists(file)) {
             throw new AdminSocketUnreachableException("no broker is running: " + file + " not found", null);
@@ -70,7 +73,8 @@ public final class AdminSocketClient {
             });
             return response.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
         } catch (TimeoutException e) {
-            throw new AdminSocketUnreachableException("response timeout after " + timeout.toSeconds() + " s on " + file, e);
+            throw new AdminSocketUnreachableException("response timeout after " + timeout.toSeconds() + " s on " + file,
+                    e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new AdminSocketUnreachableException("interrupted while waiting for the broker's response", e);
@@ -83,10 +87,12 @@ public final class AdminSocketClient {
 
     private static AdminSocketUnreachableException unreachable(Path directory, Path file, Throwable failure) {
         if (failure instanceof ConnectException) {
-            return new AdminSocketUnreachableException("no broker is running on " + directory + ": connection refused at " + file, failure);
+            return new AdminSocketUnreachableException(
+                    "no broker is running on " + directory + ": connection refused at " + file, failure);
         }
         String reason = failure.getMessage() == null ? failure.toString() : failure.getMessage();
-        return new AdminSocketUnreachableException("cannot use admin socket " + file + ": " + reason + hint(reason), failure);
+        return new AdminSocketUnreachableException("cannot use admin socket " + file + ": " + reason + hint(reason),
+                failure);
     }
 
     private static String hint(String reason) {

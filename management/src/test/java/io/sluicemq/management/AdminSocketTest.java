@@ -81,8 +81,10 @@ class AdminSocketTest {
             default -> echo(request);
         };
         try (AdminSocket socket = AdminSocket.open(directory, commands)) {
-            assertThatThrownBy(() -> request("late")).isInstanceOf(AdminRequestFailedException.class).hasMessage("it broke");
-            assertThatThrownBy(() -> request("wrong")).isInstanceOf(AdminRequestFailedException.class).hasMessage("no such thing");
+            assertThatThrownBy(() -> request("late")).isInstanceOf(AdminRequestFailedException.class)
+                    .hasMessage("it broke");
+            assertThatThrownBy(() -> request("wrong")).isInstanceOf(AdminRequestFailedException.class)
+                    .hasMessage("no such thing");
             assertThat(raw(socket, "nonsense\n")).startsWith("{\"error\":\"the request is not JSON: ");
             assertThat(raw(socket, "[1]\n"))
                     .isEqualTo("{\"error\":\"the request is not a JSON object: expected {\\\"command\\\": …}\"}\n");
@@ -148,7 +150,8 @@ class AdminSocketTest {
 
             idle.removeFirst().close();
 
-            await().atMost(LONG).ignoreExceptionsInstanceOf(AdminRequestFailedException.class).until(() -> request("now"), "now"::equals);
+            await().atMost(LONG).ignoreExceptionsInstanceOf(AdminRequestFailedException.class)
+                    .until(() -> request("now"), "now"::equals);
         } finally {
             for (SocketChannel channel : idle) {
                 channel.close();
@@ -189,7 +192,8 @@ class AdminSocketTest {
     }
 
     private String request(String text) throws AdminSocketUnreachableException, AdminRequestFailedException {
-        return AdminSocketClient.request(directory, JSON.createObjectNode().put("text", text), LONG).get("text").asString();
+        return AdminSocketClient.request(directory, JSON.createObjectNode().put("text", text), LONG).get("text")
+                .asString();
     }
 
     private static SocketChannel connect(AdminSocket socket) throws IOException {

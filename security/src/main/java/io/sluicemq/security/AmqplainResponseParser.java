@@ -33,7 +33,8 @@ final class AmqplainResponseParser {
                 continue;
             }
             if (type != 'S' || (login ? name != null : passwordOffset >= 0)) {
-                throw AuthenticationException.malformed("AMQPLAIN LOGIN and PASSWORD must each be a single long string");
+                throw AuthenticationException
+                        .malformed("AMQPLAIN LOGIN and PASSWORD must each be a single long string");
             }
             int length = lengthOf(type);
             if (login) {

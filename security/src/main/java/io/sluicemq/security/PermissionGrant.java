@@ -5,7 +5,8 @@ import io.sluicemq.api.VirtualHostPermissions;
 import java.util.List;
 
 /** A user's permissions in a virtual host. A permission applies to names that match any of its patterns. */
-public record PermissionGrant(List<ResourceNamePattern> configure, List<ResourceNamePattern> write, List<ResourceNamePattern> read)
+public record PermissionGrant(List<ResourceNamePattern> configure, List<ResourceNamePattern> write,
+        List<ResourceNamePattern> read)
         implements VirtualHostPermissions {
 
     public PermissionGrant {

@@ -53,7 +53,8 @@ public final class ResourceNamePattern {
         }
         if (text.startsWith(REGEX)) {
             try {
-                return new ResourceNamePattern(text, null, Pattern.compile(text.substring(REGEX.length()), Pattern.DOTALL));
+                return new ResourceNamePattern(text, null,
+                        Pattern.compile(text.substring(REGEX.length()), Pattern.DOTALL));
             } catch (PatternSyntaxException e) {
                 throw new IllegalArgumentException("'" + text + "' is not a valid RE2 regular expression (lookaround"
                         + " and backreferences are unsupported): " + e.getDescription(), e);

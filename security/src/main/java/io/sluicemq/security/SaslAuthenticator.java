@@ -1,17 +1,17 @@
 package io.sluicemq.security;
 
-import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.Authenticator;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.SaslExchange;
 import io.sluicemq.api.SaslStep;
+import io.sluicemq.api.UserAccess;
+import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
-import io.sluicemq.base.Loop;
 import io.sluicemq.base.LogSanitizer;
+import io.sluicemq.base.Loop;
 import io.sluicemq.base.SnapshotRef;
 import java.util.ArrayList;
 import java.util.List;
@@ -50,7 +50,8 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
     /** Bounds the cost of a login while allowing tokens of several kilobytes as passwords. */
     private static final int MAX_RESPONSE_BYTES = 32 * 1024;
 
-    private static final UserPrincipal ANONYMOUS_USER = new UserPrincipal("anonymous", true, new SnapshotRef<>(UserAccess.ALL));
+    private static final UserPrincipal ANONYMOUS_USER =
+            new UserPrincipal("anonymous", true, new SnapshotRef<>(UserAccess.ALL));
 
     private final SnapshotRef<UserSnapshot> users;
     private final boolean anonymousAllowed;
@@ -71,7 +72,8 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
         this(users, anonymousAllowed, failuresPerMinute, new PasswordHashExecutor());
     }
 
-    SaslAuthenticator(SnapshotRef<UserSnapshot> users, boolean anonymousAllowed, int failuresPerMinute, PasswordHashExecutor hashExecutor) {
+    SaslAuthenticator(SnapshotRef<UserSnapshot> users, boolean anonymousAllowed, int failuresPerMinute,
+            PasswordHashExecutor hashExecutor) {
         this.users = users;
         this.anonymousAllowed = anonymousAllowed;
         this.hashExecutor = hashExecutor;
@@ -202,13 +204,15 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
 
     /** Reports a result on the event loop, subject to login throttling. */
     private void complete(
-            AuthenticationResult result, Peer peer, Loop loop, Consumer<SaslStep> done, Consumer<AuthenticationException> refused) {
+            AuthenticationResult result, Peer peer, Loop loop, Consumer<SaslStep> done,
+            Consumer<AuthenticationException> refused) {
         switch (result) {
-            case AuthenticationResult.Immediate now when now.step() instanceof SaslStep.Success success -> applyThrottle(
-                    success.user().name(), peer, loop, refused, () -> {
-                        throttle.onSuccess(peer, success.user().name());
-                        done.accept(success);
-                    });
+            case AuthenticationResult.Immediate now when now.step() instanceof SaslStep.Success success ->
+                applyThrottle(
+                        success.user().name(), peer, loop, refused, () -> {
+                            throttle.onSuccess(peer, success.user().name());
+                            done.accept(success);
+                        });
             case AuthenticationResult.Immediate now -> done.accept(now.step());
             case AuthenticationResult.Deferred deferred -> applyThrottle(
                     deferred.user(), peer, loop, refused, () -> hash(deferred, peer, loop, done, refused));
@@ -216,7 +220,8 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
     }
 
     /** Continues, delays or rejects a login, depending on recent failures. */
-    private void applyThrottle(String user, Peer peer, Loop loop, Consumer<AuthenticationException> refused, Runnable proceed) {
+    private void applyThrottle(String user, Peer peer, Loop loop, Consumer<AuthenticationException> refused,
+            Runnable proceed) {
         switch (throttle.decide(peer, user, loop.nanoTime())) {
             case ALLOW -> proceed.run();
             case DELAY -> {
@@ -228,7 +233,8 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
     }
 
     private void hash(
-            AuthenticationResult.Deferred deferred, Peer peer, Loop loop, Consumer<SaslStep> done, Consumer<AuthenticationException> refused) {
+            AuthenticationResult.Deferred deferred, Peer peer, Loop loop, Consumer<SaslStep> done,
+            Consumer<AuthenticationException> refused) {
         boolean submitted = hashExecutor.tryRun(() -> {
             Runnable outcome = runVerification(deferred, step -> {
                 throttle.onSuccess(peer, deferred.user());
@@ -245,7 +251,8 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
         }
     }
 
-    private Runnable runVerification(AuthenticationResult.Deferred deferred, Consumer<SaslStep> done, Consumer<AuthenticationException> refused) {
+    private Runnable runVerification(AuthenticationResult.Deferred deferred, Consumer<SaslStep> done,
+            Consumer<AuthenticationException> refused) {
         try {
             SaslStep step = deferred.verification().get();
             return () -> done.accept(step);
@@ -258,7 +265,8 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
                         "Password verification failed with an internal error{}",
                         count == 1 ? "" : " (" + (count - 1) + " similar lines suppressed)", e);
             }
-            return () -> refused.accept(new AuthenticationException(null, "internal error during password verification"));
+            return () -> refused
+                    .accept(new AuthenticationException(null, "internal error during password verification"));
         }
     }
 
@@ -302,7 +310,9 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
         public void respond(byte[] response, Callback<SaslStep> callback) {
             if (finished || inProgress) {
                 throw new IllegalStateException(
-                        finished ? "SASL response after the outcome" : "SASL response while another is being evaluated");
+                        finished
+                                ? "SASL response after the outcome"
+                                : "SASL response while another is being evaluated");
             }
             AuthenticationResult next;
             inProgress = true;
@@ -313,7 +323,8 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
                     refused(e, callback);
                 } else {
                     // Throttle failures like successes, so that timing does not reveal the outcome.
-                    applyThrottle(e.user(), peer, loop, failure -> refused(failure, callback), () -> refused(e, callback));
+                    applyThrottle(e.user(), peer, loop, failure -> refused(failure, callback),
+                            () -> refused(e, callback));
                 }
                 return;
             }

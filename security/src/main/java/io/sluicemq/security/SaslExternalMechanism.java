@@ -54,7 +54,8 @@ final class SaslExternalMechanism implements SaslMechanism {
             throw new AuthenticationException(null, "cannot parse the client certificate subject");
         }
         if (names.size() != 1) {
-            throw new AuthenticationException(null, "client certificate must have one common name, but has " + names.size());
+            throw new AuthenticationException(null,
+                    "client certificate must have one common name, but has " + names.size());
         }
         return names.getFirst();
     }

@@ -74,13 +74,15 @@ final class ScramMechanism implements SaslMechanism {
         byte[] authMessage = ScramMessageParser.bytes(first.bare() + "," + serverFirst + "," + message.withoutProof());
         boolean verified = verifyProof(message.proof(), hash.hmac(keys.storedKey(), authMessage));
         if (user == null) {
-            throw new AuthenticationException(first.name(), "unknown user, or password not valid for SASLprep (RFC 4013)");
+            throw new AuthenticationException(first.name(),
+                    "unknown user, or password not valid for SASLprep (RFC 4013)");
         }
         if (!verified) {
             throw new AuthenticationException(first.name(), "wrong password");
         }
         String signature = "v=" + ScramMessageParser.base64(hash.hmac(keys.serverKey(), authMessage));
-        return AuthenticationResult.immediate(new SaslStep.Success(user.admit(peer), ScramMessageParser.bytes(signature)));
+        return AuthenticationResult
+                .immediate(new SaslStep.Success(user.admit(peer), ScramMessageParser.bytes(signature)));
     }
 
     /** Recovers the client key from the proof and checks it against the stored key (RFC 5802 §3). */

@@ -23,7 +23,8 @@ final class ScramMessageParser {
             int headerEnd = comma(text, flagEnd + 1) + 1;
             switch (text.substring(0, flagEnd)) {
                 case "n", "y" -> {}
-                case String flag when flag.startsWith("p=") -> throw AuthenticationException.malformed("SCRAM channel binding is not supported");
+                case String flag when flag.startsWith("p=") ->
+                    throw AuthenticationException.malformed("SCRAM channel binding is not supported");
                 default -> throw AuthenticationException.malformed("invalid SCRAM channel binding flag");
             }
             String authzid = text.substring(flagEnd + 1, headerEnd - 1);

@@ -1,9 +1,9 @@
 package io.sluicemq.security;
 
-import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.Authenticator.Peer;
-import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.ResourceQuotas;
+import io.sluicemq.api.UserAccess;
+import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.api.users.UserLimits;
@@ -29,7 +29,8 @@ public final class User {
     private final UserLimits limits;
 
     private User(
-            String name, ConfiguredPassword password, HashedPassword stored, Optional<AdminRole> role, boolean loopbackOnly,
+            String name, ConfiguredPassword password, HashedPassword stored, Optional<AdminRole> role,
+            boolean loopbackOnly,
             UserAccess access, SnapshotRef<UserAccess> accessRef, ResourceQuotas quotas, UserLimits limits) {
         this.quotas = quotas;
         this.limits = limits;
@@ -49,7 +50,8 @@ public final class User {
      * @throws IllegalArgumentException if the name or password is empty or contains NUL (RFC 4616 §2)
      */
     public User(String name, String password, Optional<AdminRole> role, boolean loopbackOnly, UserAccess access) {
-        this(name, passwordOf(name, password), null, role, loopbackOnly, access, new SnapshotRef<>(access), new ResourceQuotas(),
+        this(name, passwordOf(name, password), null, role, loopbackOnly, access, new SnapshotRef<>(access),
+                new ResourceQuotas(),
                 UserLimits.NONE);
     }
 
@@ -73,7 +75,8 @@ public final class User {
     public static User stored(
             String name, HashedPassword password, Optional<AdminRole> role, boolean loopbackOnly, UserAccess access) {
         checkName(name);
-        return new User(name, null, password, role, loopbackOnly, access, new SnapshotRef<>(access), new ResourceQuotas(),
+        return new User(name, null, password, role, loopbackOnly, access, new SnapshotRef<>(access),
+                new ResourceQuotas(),
                 UserLimits.NONE);
     }
 

@@ -1,8 +1,8 @@
 package io.sluicemq.security;
 
-import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.Authenticator.Peer;
 import io.sluicemq.api.SaslStep;
+import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.users.AdminRole;
 import java.util.Arrays;
 import java.util.Collection;
@@ -51,7 +51,8 @@ public final class UserSnapshot {
             }
         }
         boolean slow = users.stream().anyMatch(user -> user.storedPassword() != null);
-        return new UserSnapshot(byName, byPreparedName, slow ? new DecoyKeyGenerator(decoySecret, true) : ConfiguredPassword.decoys());
+        return new UserSnapshot(byName, byPreparedName,
+                slow ? new DecoyKeyGenerator(decoySecret, true) : ConfiguredPassword.decoys());
     }
 
     public static byte[] newDecoySecret() {
@@ -109,12 +110,15 @@ public final class UserSnapshot {
             return authenticate(user, user.storedPassword(), credentials, peer);
         }
         ConfiguredPassword expected = user == null || user.password() == null ? decoyPassword : user.password();
-        if (expected.matches(credentials.response(), credentials.passwordOffset(), credentials.passwordLength()) && user != null) {
+        if (expected.matches(credentials.response(), credentials.passwordOffset(), credentials.passwordLength())
+                && user != null) {
             return AuthenticationResult.success(user.admit(peer));
         }
         AuthenticationException failure = user == null
                 ? new AuthenticationException(credentials.name(), "unknown user")
-                : user.password() == null ? new AuthenticationException(credentials.name(), "the user has no password") : wrongPassword(user);
+                : user.password() == null
+                        ? new AuthenticationException(credentials.name(), "the user has no password")
+                        : wrongPassword(user);
         if (!decoys.isSlow()) {
             throw failure;
         }
@@ -124,9 +128,11 @@ public final class UserSnapshot {
         });
     }
 
-    private static AuthenticationResult authenticate(User user, HashedPassword expected, Credentials credentials, Peer peer) {
+    private static AuthenticationResult authenticate(User user, HashedPassword expected, Credentials credentials,
+            Peer peer) {
         byte[] password = Arrays.copyOfRange(
-                credentials.response(), credentials.passwordOffset(), credentials.passwordOffset() + credentials.passwordLength());
+                credentials.response(), credentials.passwordOffset(),
+                credentials.passwordOffset() + credentials.passwordLength());
         if (expected.matchesCached(password)) {
             return AuthenticationResult.success(user.admit(peer));
         }

@@ -4,13 +4,13 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.Authenticator.Peer;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.SaslExchange;
 import io.sluicemq.api.SaslStep;
+import io.sluicemq.api.UserAccess;
+import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.testkit.ManualLoop;
 import java.util.ArrayDeque;
@@ -35,13 +35,15 @@ class HashedPasswordTest {
 
     private final Queue<Runnable> slow = new ArrayDeque<>();
     private boolean full;
-    private final SnapshotRef<UserSnapshot> users = new SnapshotRef<>(UserSnapshot.of(List.of(ann("pencil", UserAccess.ALL)), secret()));
-    private final SaslAuthenticator authenticator = new SaslAuthenticator(users, false, NO_THROTTLING, new PasswordHashExecutor(task -> {
-        if (full) {
-            throw new RejectedExecutionException("full");
-        }
-        slow.add(task);
-    }, () -> {}));
+    private final SnapshotRef<UserSnapshot> users =
+            new SnapshotRef<>(UserSnapshot.of(List.of(ann("pencil", UserAccess.ALL)), secret()));
+    private final SaslAuthenticator authenticator =
+            new SaslAuthenticator(users, false, NO_THROTTLING, new PasswordHashExecutor(task -> {
+                if (full) {
+                    throw new RejectedExecutionException("full");
+                }
+                slow.add(task);
+            }, () -> {}));
     private final ManualLoop loop = ManualLoop.single();
 
     private static byte[] secret() {
@@ -49,7 +51,8 @@ class HashedPasswordTest {
     }
 
     private static User ann(String password, UserAccess access) {
-        return User.stored("ann", HashedPassword.of(password, FEW_ITERATIONS, FEW_ITERATIONS), Optional.empty(), false, access);
+        return User.stored("ann", HashedPassword.of(password, FEW_ITERATIONS, FEW_ITERATIONS), Optional.empty(), false,
+                access);
     }
 
     private static final class Outcome implements Callback<SaslStep> {

@@ -118,7 +118,8 @@ class ResourceNamePatternTest {
     @Property
     void shouldMatchSameNamesAsEquivalentRegex(@ForAll("texts") String pattern, @ForAll("names") String name) {
         ResourceNamePattern words = ResourceNamePattern.of(pattern);
-        assertThat(ResourceNamePattern.of(ResourceNamePattern.REGEX + words.regex()).matches(name)).isEqualTo(words.matches(name));
+        assertThat(ResourceNamePattern.of(ResourceNamePattern.REGEX + words.regex()).matches(name))
+                .isEqualTo(words.matches(name));
     }
 
     @Test

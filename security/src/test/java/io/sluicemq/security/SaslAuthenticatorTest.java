@@ -5,13 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import ch.qos.logback.classic.Level;
-import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.Authenticator.Peer;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.SaslExchange;
 import io.sluicemq.api.SaslStep;
+import io.sluicemq.api.UserAccess;
+import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.testkit.LogCapture;
 import io.sluicemq.testkit.ManualLoop;
@@ -72,7 +72,8 @@ class SaslAuthenticatorTest {
     @ValueSource(strings = {"EXTERNAL", "CRAM-MD5", "SCRAM-SHA-1", "SCRAM-SHA-256-PLUS", "RABBIT-CR-DEMO", "plain", "",
         "PLAIN "})
     void shouldRefuseMechanismsThatAreNotOffered(String mechanism) {
-        assertRefused(login(permissive, mechanism, plain("", "guest", "guest"), LOCAL), "the SASL mechanism was not offered");
+        assertRefused(login(permissive, mechanism, plain("", "guest", "guest"), LOCAL),
+                "the SASL mechanism was not offered");
     }
 
     // ------------------------------------------------------------------------------------ PLAIN, RFC 4616 §2
@@ -95,7 +96,8 @@ class SaslAuthenticatorTest {
 
     @Test
     void shouldNotLetAUserActAsAnother() {
-        assertRefused(login("PLAIN", plain("admin", "guest", "guest"), LOCAL), "authorization identity differs from the user name");
+        assertRefused(login("PLAIN", plain("admin", "guest", "guest"), LOCAL),
+                "authorization identity differs from the user name");
     }
 
     @ParameterizedTest
@@ -108,7 +110,8 @@ class SaslAuthenticatorTest {
     @ParameterizedTest
     @ValueSource(strings = {"\0guest\0guest\0", "\0guest\0guest\0guest", "\0guest\0\0guest", "\0\0guest\0guest"})
     void shouldRefusePlainWithExtraParts(String response) {
-        assertRefused(login("PLAIN", response.getBytes(UTF_8), LOCAL), "SASL PLAIN response has more than two NUL separators");
+        assertRefused(login("PLAIN", response.getBytes(UTF_8), LOCAL),
+                "SASL PLAIN response has more than two NUL separators");
     }
 
     @Test
@@ -122,7 +125,8 @@ class SaslAuthenticatorTest {
             @ForAll @NotEmpty @CharRange(from = 1, to = '\ud7ff') String name,
             @ForAll @NotEmpty @CharRange(from = 1, to = '\ud7ff') String password) {
         var own = new SaslAuthenticator(
-                new SnapshotRef<>(UserSnapshot.of(List.of(new User(name, password, Optional.empty(), false, UserAccess.ALL)))),
+                new SnapshotRef<>(
+                        UserSnapshot.of(List.of(new User(name, password, Optional.empty(), false, UserAccess.ALL)))),
                 false, NO_THROTTLING);
         assertThat(login(own, "PLAIN", plain("", name, password), REMOTE).principal.name()).isEqualTo(name);
         assertThat(login(own, "AMQPLAIN", table("LOGIN", name, "PASSWORD", password), REMOTE).principal.name())
@@ -177,8 +181,10 @@ class SaslAuthenticatorTest {
 
     @Test
     void shouldRefuseAmqplainWithoutBothFields() {
-        assertRefused(login("AMQPLAIN", table("LOGIN", "guest"), LOCAL), "AMQPLAIN response is missing LOGIN or PASSWORD");
-        assertRefused(login("AMQPLAIN", table("PASSWORD", "guest"), LOCAL), "AMQPLAIN response is missing LOGIN or PASSWORD");
+        assertRefused(login("AMQPLAIN", table("LOGIN", "guest"), LOCAL),
+                "AMQPLAIN response is missing LOGIN or PASSWORD");
+        assertRefused(login("AMQPLAIN", table("PASSWORD", "guest"), LOCAL),
+                "AMQPLAIN response is missing LOGIN or PASSWORD");
         assertRefused(login("AMQPLAIN", table("login", "guest", "password", "guest"), LOCAL), null);
     }
 
@@ -269,7 +275,8 @@ class SaslAuthenticatorTest {
         SaslExchange silent = authenticator.begin("EXTERNAL", peer, loop);
         assertThat(respond(silent, null).challenge).isEmpty();
         assertThat(respond(silent, new byte[0]).principal).isEqualTo(expected);
-        assertRefused(login("EXTERNAL", "guest".getBytes(UTF_8), peer), "authorization identity differs from the user name");
+        assertRefused(login("EXTERNAL", "guest".getBytes(UTF_8), peer),
+                "authorization identity differs from the user name");
     }
 
     @Test
@@ -326,7 +333,8 @@ class SaslAuthenticatorTest {
     @Test
     void shouldReturnCurrentAccessOnSecretUpdate() {
         users.publish(
-                UserSnapshot.of(List.of(new User("jürgen", "new", Optional.empty(), false, UserAccess.allIn(Set.of("/"))))));
+                UserSnapshot.of(
+                        List.of(new User("jürgen", "new", Optional.empty(), false, UserAccess.allIn(Set.of("/"))))));
         UserPrincipal before = UserPrincipal.named("jürgen", UserAccess.allIn(Set.of("/", "shop")));
         assertThat(renewal(before, "new", REMOTE).principal.canAccess("shop")).isFalse();
     }

@@ -5,13 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import ch.qos.logback.classic.Level;
-import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.Authenticator.Peer;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.SaslExchange;
 import io.sluicemq.api.SaslStep;
+import io.sluicemq.api.UserAccess;
+import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.testkit.LogCapture;
 import io.sluicemq.testkit.ManualLoop;
@@ -274,7 +274,8 @@ class ScramTest {
     void shouldRejectResponseAfterOutcome() {
         SaslExchange exchange = authenticator.begin("SCRAM-SHA-256", REMOTE, loop);
         assertRefused(respond(exchange, "x".getBytes(UTF_8)), null);
-        assertThatThrownBy(() -> exchange.respond(new byte[0], new LoginResult())).isInstanceOf(IllegalStateException.class);
+        assertThatThrownBy(() -> exchange.respond(new byte[0], new LoginResult()))
+                .isInstanceOf(IllegalStateException.class);
     }
 
     @Test

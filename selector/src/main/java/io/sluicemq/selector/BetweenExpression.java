@@ -7,7 +7,8 @@ import io.sluicemq.selector.ComparisonExpression.Operator;
  * [NOT] BETWEEN (§3.8.1.2): {@code low <= v AND v <= high}, or {@code v < low OR v > high} if negated. Both forms are
  * false for non-numeric values.
  */
-record BetweenExpression(SelectorExpression operand, boolean negated, SelectorExpression low, SelectorExpression high) implements SelectorExpression {
+record BetweenExpression(SelectorExpression operand, boolean negated, SelectorExpression low, SelectorExpression high)
+        implements SelectorExpression {
 
     @Override
     public Object evaluate(Message message) {

@@ -3,7 +3,8 @@ package io.sluicemq.selector;
 import io.sluicemq.api.Message;
 
 /** One of the comparison operators of §3.8.1.2. */
-record ComparisonExpression(SelectorExpression left, Operator operator, SelectorExpression right) implements SelectorExpression {
+record ComparisonExpression(SelectorExpression left, Operator operator, SelectorExpression right)
+        implements SelectorExpression {
 
     enum Operator {
         EQUAL("="),

@@ -4,7 +4,8 @@ import io.sluicemq.api.Message;
 import java.util.Set;
 
 /** [NOT] IN (§3.8.1.2): unknown if the property is absent. */
-record InExpression(IdentifierExpression identifier, boolean negated, Set<String> strings) implements SelectorExpression {
+record InExpression(IdentifierExpression identifier, boolean negated, Set<String> strings)
+        implements SelectorExpression {
 
     @Override
     public Object evaluate(Message message) {

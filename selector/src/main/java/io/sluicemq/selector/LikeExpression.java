@@ -3,7 +3,8 @@ package io.sluicemq.selector;
 import io.sluicemq.api.Message;
 
 /** [NOT] LIKE (§3.8.1.2): unknown if the property is absent. */
-record LikeExpression(IdentifierExpression identifier, boolean negated, LikePattern pattern) implements SelectorExpression {
+record LikeExpression(IdentifierExpression identifier, boolean negated, LikePattern pattern)
+        implements SelectorExpression {
 
     @Override
     public Object evaluate(Message message) {

@@ -33,7 +33,8 @@ final class NumberLiteralParser {
                 return signed(Long.parseUnsignedLong(withoutSuffix(text), OCT), negated);
             }
         } catch (NumberFormatException _) {
-            throw new InvalidSelectorException("the number " + token.description() + " does not fit into 64 bits", token.position());
+            throw new InvalidSelectorException("the number " + token.description() + " does not fit into 64 bits",
+                    token.position());
         }
         if (!APPROXIMATE.matcher(text).matches()) {
             throw new InvalidSelectorException(token.description() + " is not a number", token.position());

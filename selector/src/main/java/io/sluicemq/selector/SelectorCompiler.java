@@ -34,7 +34,8 @@ public final class SelectorCompiler {
             return null;
         }
         if (text.length() > MAX_LENGTH) {
-            throw new InvalidSelectorException("selector length " + text.length() + " exceeds the limit of " + MAX_LENGTH, MAX_LENGTH);
+            throw new InvalidSelectorException(
+                    "selector length " + text.length() + " exceeds the limit of " + MAX_LENGTH, MAX_LENGTH);
         }
         return new CompiledSelector(text, new SelectorParser(text).parse());
     }

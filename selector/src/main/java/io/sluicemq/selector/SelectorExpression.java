@@ -4,7 +4,8 @@ import io.sluicemq.api.Message;
 
 /** An immutable node of a selector's syntax tree. Evaluation allocates only arithmetic results and property values. */
 sealed interface SelectorExpression permits
-        LiteralExpression, IdentifierExpression, AndExpression, OrExpression, NotExpression, ComparisonExpression, BetweenExpression, InExpression, LikeExpression, IsNullExpression, ArithmeticExpression, UnaryMinusExpression {
+        LiteralExpression, IdentifierExpression, AndExpression, OrExpression, NotExpression, ComparisonExpression,
+        BetweenExpression, InExpression, LikeExpression, IsNullExpression, ArithmeticExpression, UnaryMinusExpression {
 
     /** The type of an expression as known at parse time. */
     enum Type {

@@ -210,7 +210,8 @@ final class SelectorParser {
             int position = token.position();
             operands.add(number(product(), position));
         }
-        return new ArithmeticExpression(operands.toArray(SelectorExpression[]::new), operators.toString().toCharArray());
+        return new ArithmeticExpression(operands.toArray(SelectorExpression[]::new),
+                operators.toString().toCharArray());
     }
 
     private SelectorExpression product() throws InvalidSelectorException {
@@ -227,7 +228,8 @@ final class SelectorParser {
             int position = token.position();
             operands.add(number(signed(), position));
         }
-        return new ArithmeticExpression(operands.toArray(SelectorExpression[]::new), operators.toString().toCharArray());
+        return new ArithmeticExpression(operands.toArray(SelectorExpression[]::new),
+                operators.toString().toCharArray());
     }
 
     private SelectorExpression signed() throws InvalidSelectorException {
@@ -305,15 +307,18 @@ final class SelectorParser {
 
     // ---- types
 
-    private static SelectorExpression condition(SelectorExpression expression, int position) throws InvalidSelectorException {
+    private static SelectorExpression condition(SelectorExpression expression, int position)
+            throws InvalidSelectorException {
         return expect(Type.BOOLEAN, expression, position);
     }
 
-    private static SelectorExpression number(SelectorExpression expression, int position) throws InvalidSelectorException {
+    private static SelectorExpression number(SelectorExpression expression, int position)
+            throws InvalidSelectorException {
         return expect(Type.NUMBER, expression, position);
     }
 
-    private static SelectorExpression expect(Type expected, SelectorExpression expression, int position) throws InvalidSelectorException {
+    private static SelectorExpression expect(Type expected, SelectorExpression expression, int position)
+            throws InvalidSelectorException {
         if (!expression.type().mayBe(expected)) {
             throw new InvalidSelectorException(
                     "expected " + expected.description + ", but found " + expression.type().description, position);
@@ -321,7 +326,8 @@ final class SelectorParser {
         return expression;
     }
 
-    private static SelectorExpression ordered(SelectorExpression expression, int position) throws InvalidSelectorException {
+    private static SelectorExpression ordered(SelectorExpression expression, int position)
+            throws InvalidSelectorException {
         if (!expression.type().mayBe(Type.NUMBER)) {
             throw new InvalidSelectorException(
                     "ordering comparisons require a number, but found " + expression.type().description, position);
@@ -329,7 +335,8 @@ final class SelectorParser {
         return expression;
     }
 
-    private static IdentifierExpression identifier(SelectorExpression expression, int position) throws InvalidSelectorException {
+    private static IdentifierExpression identifier(SelectorExpression expression, int position)
+            throws InvalidSelectorException {
         if (expression instanceof IdentifierExpression identifier) {
             return identifier;
         }
@@ -373,11 +380,13 @@ final class SelectorParser {
 
     private void enterNested() throws InvalidSelectorException {
         if (++depth > SelectorCompiler.MAX_DEPTH) {
-            throw new InvalidSelectorException("expression is nested more than " + SelectorCompiler.MAX_DEPTH + " deep", token.position());
+            throw new InvalidSelectorException("expression is nested more than " + SelectorCompiler.MAX_DEPTH + " deep",
+                    token.position());
         }
     }
 
     private InvalidSelectorException unexpected(String expected) {
-        return new InvalidSelectorException("expected " + expected + ", but found " + token.description(), token.position());
+        return new InvalidSelectorException("expected " + expected + ", but found " + token.description(),
+                token.position());
     }
 }

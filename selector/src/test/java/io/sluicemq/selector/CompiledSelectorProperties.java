@@ -52,7 +52,8 @@ class CompiledSelectorProperties {
     void shouldMatchPatternsAsARegularExpressionDoes(@ForAll("patterns") String pattern, @ForAll("texts") String text)
             throws InvalidSelectorException {
         String regex = "(?s)" + pattern.replace("_", ".").replace("%", ".*");
-        assertThat(SelectorCompiler.parse("s LIKE '" + pattern + "'").matches(SelectorTestMessages.message(Map.of("s", text))))
+        assertThat(SelectorCompiler.parse("s LIKE '" + pattern + "'")
+                .matches(SelectorTestMessages.message(Map.of("s", text))))
                 .isEqualTo(text.matches(regex));
     }
 
@@ -90,7 +91,8 @@ class CompiledSelectorProperties {
 
     private static Arbitrary<Meaning> conditions(int depth) {
         Arbitrary<Meaning> tests = Arbitraries.oneOf(
-                Combinators.combine(values(2), Arbitraries.of("=", "<>"), values(2)).as(CompiledSelectorProperties::compared),
+                Combinators.combine(values(2), Arbitraries.of("=", "<>"), values(2))
+                        .as(CompiledSelectorProperties::compared),
                 Combinators.combine(numbers(2), Arbitraries.of("<", "<=", ">", ">="), numbers(2))
                         .as(CompiledSelectorProperties::compared),
                 Combinators.combine(numbers(1), Arbitraries.of(false, true), numbers(1), numbers(1))

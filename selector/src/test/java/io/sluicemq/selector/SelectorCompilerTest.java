@@ -52,7 +52,8 @@ class SelectorCompilerTest {
     }
 
     private static InvalidSelectorException refused(String text) {
-        InvalidSelectorException refused = catchThrowableOfType(InvalidSelectorException.class, () -> SelectorCompiler.parse(text));
+        InvalidSelectorException refused =
+                catchThrowableOfType(InvalidSelectorException.class, () -> SelectorCompiler.parse(text));
         assertThat(refused).as("what is said of %s", text).isNotNull();
         return refused;
     }
@@ -251,7 +252,8 @@ class SelectorCompilerTest {
 
     @Test
     void shouldCompareByText() throws InvalidSelectorException {
-        assertThat(SelectorCompiler.parse("i = 1")).isEqualTo(SelectorCompiler.parse("i = 1")).isNotEqualTo(SelectorCompiler.parse("i = 2"));
+        assertThat(SelectorCompiler.parse("i = 1")).isEqualTo(SelectorCompiler.parse("i = 1"))
+                .isNotEqualTo(SelectorCompiler.parse("i = 2"));
         assertThat(SelectorCompiler.parse(" i = 1").text()).isEqualTo(" i = 1");
     }
 }

@@ -11,7 +11,8 @@ record SelectorTestMessages(Map<String, Object> headers) implements MessageForma
 
     static Message message(Map<String, Object> headers) {
         return new Message(
-                new SelectorTestMessages(headers), "", "q", List.of(), new byte[0], new byte[0], false, 0, Message.NO_TTL, null);
+                new SelectorTestMessages(headers), "", "q", List.of(), new byte[0], new byte[0], false, 0,
+                Message.NO_TTL, null);
     }
 
     @Override

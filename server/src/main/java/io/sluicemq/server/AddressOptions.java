@@ -1,10 +1,10 @@
 package io.sluicemq.server;
 
-import io.sluicemq.base.option.InvalidOptionValueException;
-import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.base.option.InvalidOptionValueException;
+import io.sluicemq.base.option.Option;
 import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.server.config.AddressConfigKeys;
 import io.sluicemq.server.config.AddressConfigKeys.UncooperativeProducerAction;
@@ -116,12 +116,14 @@ public final class AddressOptions {
         }
     }
 
-    private <T> void put(ConfigValues section, OptionValue<T> each, ConfigLocation location, List<ConfigProblem> problems) {
+    private <T> void put(ConfigValues section, OptionValue<T> each, ConfigLocation location,
+            List<ConfigProblem> problems) {
         try {
             section.set(each.option(), each.value(), location);
         } catch (InvalidOptionValueException e) {
-            problems.add(ConfigProblem.invalidValue(location, each.option().key() + " of '" + match + "'", each.option(),
-                    String.valueOf(each.value()), e.expected()));
+            problems.add(
+                    ConfigProblem.invalidValue(location, each.option().key() + " of '" + match + "'", each.option(),
+                            String.valueOf(each.value()), e.expected()));
         }
     }
 }

@@ -2,9 +2,9 @@ package io.sluicemq.server;
 
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.server.config.ConfigException;
-import io.sluicemq.server.config.EffectiveConfigWriter;
 import io.sluicemq.server.config.ConfigKeyExplainer;
 import io.sluicemq.server.config.ConfigSchemaWriter;
+import io.sluicemq.server.config.EffectiveConfigWriter;
 import io.sluicemq.server.config.ServerConfigKeys;
 import java.io.PrintWriter;
 

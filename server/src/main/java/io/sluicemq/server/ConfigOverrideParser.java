@@ -1,9 +1,9 @@
 package io.sluicemq.server;
 
-import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.server.config.ConfigKeyPath;
 import java.util.List;
 import java.util.Map;

@@ -1,10 +1,10 @@
 package io.sluicemq.server;
 
-import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.base.option.Option;
 import io.sluicemq.security.UserSnapshot;
 import io.sluicemq.server.config.ConfigException;
 import io.sluicemq.server.config.HttpConfigKeys;
@@ -16,11 +16,11 @@ import io.sluicemq.server.config.ServerConfigKeys;
 import io.sluicemq.server.config.TlsConfig;
 import io.sluicemq.server.config.UserConfigKeys;
 import io.sluicemq.server.config.YamlConfigReader;
-import io.sluicemq.server.users.UsersFileContents;
 import io.sluicemq.server.users.UserRegistry;
 import io.sluicemq.server.users.UsersFile;
-import io.sluicemq.transport.TlsServerContext;
+import io.sluicemq.server.users.UsersFileContents;
 import io.sluicemq.transport.TlsFileException;
+import io.sluicemq.transport.TlsServerContext;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -55,7 +55,8 @@ record ConfigSource(Path file, ConfigLocation location, List<ConfigOverride> ove
      * @param users the configured and stored users combined
      */
     record LoadedConfig(
-            ConfigSource source, ConfigValues settings, ServerConfig config, Map<String, TlsServerContext> tls, UsersFileContents stored,
+            ConfigSource source, ConfigValues settings, ServerConfig config, Map<String, TlsServerContext> tls,
+            UsersFileContents stored,
             UserSnapshot users) {
 
         /** Null for plain HTTP. */
@@ -88,7 +89,8 @@ record ConfigSource(Path file, ConfigLocation location, List<ConfigOverride> ove
         return file != null && (config.usersFileRequired() || file.exists()) ? file.read() : null;
     }
 
-    private static UserSnapshot users(ConfigValues settings, ServerConfig config, UsersFileContents stored) throws ConfigException {
+    private static UserSnapshot users(ConfigValues settings, ServerConfig config, UsersFileContents stored)
+            throws ConfigException {
         try {
             return UserRegistry.assemble(config.users(), stored);
         } catch (IllegalArgumentException e) {
@@ -97,7 +99,8 @@ record ConfigSource(Path file, ConfigLocation location, List<ConfigOverride> ove
         }
     }
 
-    private static Map<String, TlsServerContext> tls(ConfigValues settings, ServerConfig config) throws ConfigException {
+    private static Map<String, TlsServerContext> tls(ConfigValues settings, ServerConfig config)
+            throws ConfigException {
         Map<String, TlsServerContext> read = new HashMap<>();
         List<ConfigProblem> problems = new ArrayList<>();
         for (ListenerConfig listener : config.listeners()) {
@@ -116,13 +119,15 @@ record ConfigSource(Path file, ConfigLocation location, List<ConfigOverride> ove
 
     /** @param tls null for plain TCP */
     private static void read(
-            String name, TlsConfig tls, ConfigValues parent, ConfigSection inner, String key, Map<String, TlsServerContext> read,
+            String name, TlsConfig tls, ConfigValues parent, ConfigSection inner, String key,
+            Map<String, TlsServerContext> read,
             List<ConfigProblem> problems) {
         if (tls == null) {
             return;
         }
         try {
-            read.put(name, TlsServerContext.read(tls.certificate(), tls.key(), tls.clientCa(), tls.clientAuth(), tls.minVersion()));
+            read.put(name, TlsServerContext.read(tls.certificate(), tls.key(), tls.clientCa(), tls.clientAuth(),
+                    tls.minVersion()));
         } catch (TlsFileException e) {
             problems.add(problem(parent.section(inner), key, e));
         }

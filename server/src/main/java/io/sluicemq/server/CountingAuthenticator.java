@@ -2,9 +2,9 @@ package io.sluicemq.server;
 
 import io.sluicemq.api.Authenticator;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.SaslExchange;
+import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.Loop;
 import java.util.List;

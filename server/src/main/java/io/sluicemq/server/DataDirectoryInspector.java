@@ -1,8 +1,8 @@
 package io.sluicemq.server;
 
 import io.sluicemq.broker.journal.JournalRecordFormatter;
-import io.sluicemq.server.data.DataDirectoryReadLock;
 import io.sluicemq.server.data.DataDirectoryException;
+import io.sluicemq.server.data.DataDirectoryReadLock;
 import io.sluicemq.store.JournalInspector;
 import java.io.BufferedWriter;
 import java.io.IOException;
@@ -49,7 +49,8 @@ public final class DataDirectoryInspector {
      * @param from the journal position to start at; 0 for the beginning
      */
     public static int dump(Path dir, long from, boolean payloads, PrintWriter out, PrintWriter err) {
-        return run(dir, (journal, to) -> JournalInspector.dump(journal, from, payloads, JournalRecordFormatter::of, to), out, err);
+        return run(dir, (journal, to) -> JournalInspector.dump(journal, from, payloads, JournalRecordFormatter::of, to),
+                out, err);
     }
 
     private static int run(Path dir, JournalScan scan, PrintWriter out, PrintWriter err) {
@@ -67,7 +68,8 @@ public final class DataDirectoryInspector {
         return EXIT_UNUSABLE;
     }
 
-    private static boolean locateAndScan(Path dir, JournalScan scan, PrintWriter out) throws IOException, DataDirectoryException {
+    private static boolean locateAndScan(Path dir, JournalScan scan, PrintWriter out)
+            throws IOException, DataDirectoryException {
         if (!Files.isDirectory(dir)) {
             throw new IOException("no such directory: " + dir);
         }

@@ -3,17 +3,17 @@ package io.sluicemq.server;
 import io.sluicemq.api.Authenticator;
 import io.sluicemq.api.Authenticator.Peer;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.SaslStep;
+import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.admin.AdminCaller;
-import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.AdminLogin;
-import io.sluicemq.api.admin.NotReadyReason;
 import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.api.admin.NotReadyReason;
 import io.sluicemq.api.admin.OperationRejectedException;
-import io.sluicemq.api.admin.ServerMetricsSnapshot;
 import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.admin.ServerMetricsSnapshot;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.api.users.UserView;
@@ -43,7 +43,8 @@ final class LocalServerAdmin implements ServerAdmin {
     private final String nodeName = "sluicemq@" + hostName();
 
     /** @param loop the event loop that authenticates logins */
-    LocalServerAdmin(SluiceMQ broker, Authenticator authenticator, Loop loop, BrokerAdmin admin, ServerMetricsCollector metrics) {
+    LocalServerAdmin(SluiceMQ broker, Authenticator authenticator, Loop loop, BrokerAdmin admin,
+            ServerMetricsCollector metrics) {
         this.broker = broker;
         this.authenticator = authenticator;
         this.loop = loop;
@@ -140,7 +141,8 @@ final class LocalServerAdmin implements ServerAdmin {
     @Override
     public void setAddressLimits(AdminCaller actor, String match, Map<String, String> limits) {
         broker.limitAddresses(match, limits);
-        AuditLogger.logChange(LogEvent.LIMITS_SET, actor.toString(), "set limits of addresses '" + match + "': " + limits);
+        AuditLogger.logChange(LogEvent.LIMITS_SET, actor.toString(),
+                "set limits of addresses '" + match + "': " + limits);
     }
 
     @Override

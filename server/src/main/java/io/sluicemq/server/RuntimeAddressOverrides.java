@@ -65,6 +65,7 @@ final class RuntimeAddressOverrides {
     /** Whether the configuration has the same value as the override. */
     private boolean isConfigured(String match, Map.Entry<String, String> limit, AddressSettings next) {
         AddressSettings.Rule parsed = parser.parse(match, Map.of(limit.getKey(), limit.getValue()));
-        return next.rules().stream().anyMatch(rule -> rule.match().equals(match) && parsed.withDefaults(rule).equals(rule));
+        return next.rules().stream()
+                .anyMatch(rule -> rule.match().equals(match) && parsed.withDefaults(rule).equals(rule));
     }
 }

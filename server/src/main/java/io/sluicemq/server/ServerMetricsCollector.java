@@ -2,16 +2,16 @@ package io.sluicemq.server;
 
 import io.sluicemq.api.admin.NotReadyReason;
 import io.sluicemq.api.admin.ServerMetricsSnapshot;
-import io.sluicemq.api.admin.ServerMetricsSnapshot.ListenerMetrics;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.JournalMetrics;
+import io.sluicemq.api.admin.ServerMetricsSnapshot.ListenerMetrics;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.ReadDelayMetrics;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.broker.engine.BrokerStore;
 import io.sluicemq.store.Journal;
 import io.sluicemq.store.Journal.SegmentUsage;
-import io.sluicemq.transport.TcpListener;
 import io.sluicemq.transport.ListenerCounters;
 import io.sluicemq.transport.NettyLoopGroup;
+import io.sluicemq.transport.TcpListener;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -37,7 +37,8 @@ final class ServerMetricsCollector {
     private final Path dir;
 
     ServerMetricsCollector(
-            NettyLoopGroup loops, TaskFailureHandler failures, Map<String, TcpListener> listeners, CountingAuthenticator logins,
+            NettyLoopGroup loops, TaskFailureHandler failures, Map<String, TcpListener> listeners,
+            CountingAuthenticator logins,
             BrokerStore store, Path dir) {
         this.loops = loops;
         this.failures = failures;

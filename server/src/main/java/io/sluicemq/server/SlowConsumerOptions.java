@@ -1,11 +1,11 @@
 package io.sluicemq.server;
 
 import io.sluicemq.api.ConsumerTarget;
-import io.sluicemq.base.option.InvalidOptionValueException;
-import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.base.option.InvalidOptionValueException;
+import io.sluicemq.base.option.Option;
 import io.sluicemq.broker.flow.SlowConsumerPolicy;
 import io.sluicemq.server.config.AddressConfigKeys;
 import java.time.Duration;
@@ -83,12 +83,14 @@ public final class SlowConsumerOptions {
         }
     }
 
-    private static <T> void put(ConfigValues section, OptionValue<T> each, ConfigLocation location, List<ConfigProblem> problems) {
+    private static <T> void put(ConfigValues section, OptionValue<T> each, ConfigLocation location,
+            List<ConfigProblem> problems) {
         try {
             section.set(each.option, each.value, location);
         } catch (InvalidOptionValueException e) {
-            problems.add(ConfigProblem.invalidValue(location, each.option.key(), each.option, String.valueOf(each.value),
-                    e.expected()));
+            problems.add(
+                    ConfigProblem.invalidValue(location, each.option.key(), each.option, String.valueOf(each.value),
+                            e.expected()));
         }
     }
 }

@@ -8,11 +8,11 @@ import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.TaskFailureHandler;
-import io.sluicemq.base.option.HostPort;
-import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.base.option.HostPort;
+import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.broker.engine.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerCounters;
 import io.sluicemq.broker.engine.BrokerEngine;
@@ -23,16 +23,16 @@ import io.sluicemq.management.AdminSocket;
 import io.sluicemq.management.console.ConsoleRoutes;
 import io.sluicemq.management.http.HttpApi;
 import io.sluicemq.management.http.HttpOptions;
-import io.sluicemq.management.http.HttpServer;
 import io.sluicemq.management.http.HttpRoute;
+import io.sluicemq.management.http.HttpServer;
 import io.sluicemq.management.metrics.HealthRoutes;
 import io.sluicemq.management.metrics.MetricsRoutes;
 import io.sluicemq.server.config.AddressConfigKeys;
 import io.sluicemq.server.config.ConfigDiff;
 import io.sluicemq.server.config.ConfigException;
+import io.sluicemq.server.config.ConfigKeyPath;
 import io.sluicemq.server.config.HttpConfig;
 import io.sluicemq.server.config.HttpConfigKeys;
-import io.sluicemq.server.config.ConfigKeyPath;
 import io.sluicemq.server.config.LimitsConfig;
 import io.sluicemq.server.config.ListenerConfig;
 import io.sluicemq.server.config.ListenerConfigKeys;
@@ -45,11 +45,11 @@ import io.sluicemq.server.data.JournalLoader;
 import io.sluicemq.server.users.UserRegistry;
 import io.sluicemq.store.JournalState;
 import io.sluicemq.transport.ListenException;
-import io.sluicemq.transport.TcpListener;
 import io.sluicemq.transport.ListenerCounters;
 import io.sluicemq.transport.ListenerOptions;
 import io.sluicemq.transport.NettyLoopGroup;
 import io.sluicemq.transport.SocketIoBackend;
+import io.sluicemq.transport.TcpListener;
 import io.sluicemq.transport.TlsServerContext;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -178,7 +178,8 @@ public final class SluiceMQ implements AutoCloseable {
         try {
             store = openStore(data, config);
             TaskFailureHandler failures = new TaskFailureHandler();
-            loops = new NettyLoopGroup(config.ioThreads(), SocketIoBackend.preferred(), failures, config.maxReadDelay());
+            loops = new NettyLoopGroup(config.ioThreads(), SocketIoBackend.preferred(), failures,
+                    config.maxReadDelay());
             BrokerConfig brokerConfig = new BrokerConfig(config.virtualHosts(), config.limits().messageMemory())
                     .withFormats(ProtocolFactory.formats())
                     .withAddressSettings(config.addressSettings())
@@ -336,7 +337,8 @@ public final class SluiceMQ implements AutoCloseable {
     /** After a journal failure the broker can no longer guarantee durability, so it stops. */
     private void stopOnFailure() {
         failure.thenAccept(reason -> {
-            LogEvent.STOPPING_AFTER_JOURNAL_FAILURE.log(LOG, "Stopping the broker because the journal failed: {}", reason);
+            LogEvent.STOPPING_AFTER_JOURNAL_FAILURE.log(LOG, "Stopping the broker because the journal failed: {}",
+                    reason);
             Thread.ofPlatform().name("sluicemq-stop").start(this::stop);
         });
     }
@@ -525,7 +527,8 @@ public final class SluiceMQ implements AutoCloseable {
         return hostLimits;
     }
 
-    private static void set(ConfigValues section, String name, String value, ConfigLocation location, List<ConfigProblem> problems) {
+    private static void set(ConfigValues section, String name, String value, ConfigLocation location,
+            List<ConfigProblem> problems) {
         try {
             ConfigKeyPath.of(name, location).set(section, value, problems);
         } catch (InvalidOptionValueException e) {
@@ -568,7 +571,8 @@ public final class SluiceMQ implements AutoCloseable {
             reloadTls(next, applied, needRestart);
             applied.addAll(reverted);
             applied.addAll(hosts.reverted());
-            hosts.needRestart().forEach(name -> needRestart.add("virtual-host-limits of '" + name + "', which had none"));
+            hosts.needRestart()
+                    .forEach(name -> needRestart.add("virtual-host-limits of '" + name + "', which had none"));
             current = next;
             ReloadResult reload = new ReloadResult(next.source().file(), applied, needRestart);
             LogEvent.CONFIGURATION_RELOADED.log(LOG, "{}", reload);
@@ -583,7 +587,8 @@ public final class SluiceMQ implements AutoCloseable {
             TlsServerContext read = next.tls().get(name);
             if (read != null && listener.tls() != null && !read.isEquivalentTo(listener.tls())) {
                 listener.tls(read);
-                applied.add(ListenerConfigKeys.LISTENERS.key() + "." + name + "." + ListenerConfigKeys.LISTENER_TLS.key());
+                applied.add(
+                        ListenerConfigKeys.LISTENERS.key() + "." + name + "." + ListenerConfigKeys.LISTENER_TLS.key());
                 LogEvent.CERTIFICATE_RENEWED.log(LOG, "Reloaded TLS files of listener {}: {}", name, read);
                 warnIfExpiring(name, read);
             }
@@ -613,7 +618,7 @@ public final class SluiceMQ implements AutoCloseable {
     private static void warnIfExpiring(String listener, TlsServerContext tls) {
         if (tls.validUntil().isBefore(Instant.now().plus(EXPIRY_WARNING_PERIOD))) {
             LogEvent.CERTIFICATE_EXPIRING.log(LOG,
-            "TLS certificate of {} expires soon or has expired: {}; renew it and run 'sluicemq reload'",
+                    "TLS certificate of {} expires soon or has expired: {}; renew it and run 'sluicemq reload'",
                     listener.equals(ConfigSource.HTTP) ? "HTTP" : "listener " + listener, tls);
         }
     }
@@ -698,8 +703,9 @@ public final class SluiceMQ implements AutoCloseable {
                     "Shutdown checkpoint did not complete; the next recovery will take longer");
         }
         // Close the journal before the event loops, because its threads post tasks to them.
-        boolean stored = store == null || awaitOrLog(JOURNAL_CLOSE_TIMEOUT, closeAsync(store), LogEvent.JOURNAL_NOT_CLOSED,
-                "Journal did not close (the disk may be hung); the data directory stays locked until exit");
+        boolean stored =
+                store == null || awaitOrLog(JOURNAL_CLOSE_TIMEOUT, closeAsync(store), LogEvent.JOURNAL_NOT_CLOSED,
+                        "Journal did not close (the disk may be hung); the data directory stays locked until exit");
         if (loops != null) {
             loops.close();
         }
@@ -707,7 +713,8 @@ public final class SluiceMQ implements AutoCloseable {
             try {
                 data.close();
             } catch (IOException e) {
-                LogEvent.DATA_DIRECTORY_NOT_CLOSED.log(LOG, "Cannot close data directory {}: {}", data.path(), e.toString());
+                LogEvent.DATA_DIRECTORY_NOT_CLOSED.log(LOG, "Cannot close data directory {}: {}", data.path(),
+                        e.toString());
             }
         }
     }
@@ -725,7 +732,8 @@ public final class SluiceMQ implements AutoCloseable {
         CompletableFuture<?>[] closed = listeners.values().stream()
                 .map(listener -> listener.stop("the broker is stopping", CONNECTION_CLOSE_TIMEOUT))
                 .toArray(CompletableFuture[]::new);
-        awaitOrLog(CONNECTION_CLOSE_TIMEOUT.plus(FORCE_CLOSE_TIMEOUT), CompletableFuture.allOf(closed), LogEvent.CONNECTIONS_LEAKED,
+        awaitOrLog(CONNECTION_CLOSE_TIMEOUT.plus(FORCE_CLOSE_TIMEOUT), CompletableFuture.allOf(closed),
+                LogEvent.CONNECTIONS_LEAKED,
                 "Connections still open after the shutdown timeout; closing them forcibly");
     }
 

@@ -1,11 +1,11 @@
 package io.sluicemq.server;
 
 import io.sluicemq.api.users.AdminRole;
-import io.sluicemq.base.option.InvalidOptionValueException;
-import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.base.option.InvalidOptionValueException;
+import io.sluicemq.base.option.Option;
 import io.sluicemq.server.config.AddressConfigKeys;
 import io.sluicemq.server.config.Amqp10ConfigKeys;
 import io.sluicemq.server.config.ConfigException;
@@ -76,7 +76,8 @@ public final class SluiceMQBuilder {
             throw new IllegalArgumentException(option.key() + " is not an option of section http");
         }
         return set(
-                option.key(), (settings, problems) -> settings.getOrCreate(HttpConfigKeys.HTTP, location), option, value);
+                option.key(), (settings, problems) -> settings.getOrCreate(HttpConfigKeys.HTTP, location), option,
+                value);
     }
 
     /** Sets the data directory, which is created if missing and locked by the broker. */
@@ -113,7 +114,8 @@ public final class SluiceMQBuilder {
                 .ifPresentOrElse(
                         user -> put(user, problems, "the role of " + name, UserConfigKeys.USER_ROLE, role),
                         () -> problems.add(ConfigProblem.of(
-                                location, UserConfigKeys.USERS.key(), "cannot set the role of unknown user '" + name + "'"))));
+                                location, UserConfigKeys.USERS.key(),
+                                "cannot set the role of unknown user '" + name + "'"))));
         return this;
     }
 
@@ -138,7 +140,8 @@ public final class SluiceMQBuilder {
             throw new IllegalArgumentException(limit.key() + " is not an option of section limits");
         }
         return set(
-                limit.key(), (settings, problems) -> settings.getOrCreate(LimitConfigKeys.LIMITS, location), limit, value);
+                limit.key(), (settings, problems) -> settings.getOrCreate(LimitConfigKeys.LIMITS, location), limit,
+                value);
     }
 
     /** Sets an {@code amqp10} option, such as {@link Amqp10ConfigKeys#AUTO_CREATE_QUEUES}. */
@@ -147,7 +150,8 @@ public final class SluiceMQBuilder {
             throw new IllegalArgumentException(option.key() + " is not an option of section amqp10");
         }
         return set(
-                option.key(), (settings, problems) -> settings.getOrCreate(Amqp10ConfigKeys.AMQP10, location), option, value);
+                option.key(), (settings, problems) -> settings.getOrCreate(Amqp10ConfigKeys.AMQP10, location), option,
+                value);
     }
 
     /** Adds to the file's address settings; patterns must be unique. See also {@link SluiceMQ#addressSettings}. */
@@ -209,7 +213,8 @@ public final class SluiceMQBuilder {
             throw new IllegalArgumentException(option.key() + " is not an option of section storage");
         }
         return set(
-                option.key(), (settings, problems) -> settings.getOrCreate(StorageConfigKeys.STORAGE, location), option, value);
+                option.key(), (settings, problems) -> settings.getOrCreate(StorageConfigKeys.STORAGE, location), option,
+                value);
     }
 
     /**
@@ -245,7 +250,8 @@ public final class SluiceMQBuilder {
         overrides.add((settings, problems) -> {
             if (!settings.section(HttpConfigKeys.HTTP).has(HttpConfigKeys.HTTP_ENABLED)) {
                 put(
-                        settings.getOrCreate(HttpConfigKeys.HTTP, DEFAULT), problems, "http", HttpConfigKeys.HTTP_ENABLED,
+                        settings.getOrCreate(HttpConfigKeys.HTTP, DEFAULT), problems, "http",
+                        HttpConfigKeys.HTTP_ENABLED,
                         enabled,
                         DEFAULT);
             }
@@ -276,7 +282,8 @@ public final class SluiceMQBuilder {
     }
 
     private <T> void put(
-            ConfigValues section, List<ConfigProblem> problems, String label, Option<T> option, T value, ConfigLocation from) {
+            ConfigValues section, List<ConfigProblem> problems, String label, Option<T> option, T value,
+            ConfigLocation from) {
         try {
             section.set(option, value, from);
         } catch (InvalidOptionValueException e) {

@@ -29,7 +29,8 @@ public final class StandaloneServer {
     public static final int EXIT_USAGE = 2;
 
     private static final Logger LOG = LoggerFactory.getLogger(StandaloneServer.class);
-    private static final Logger COUNTERS_LOG = LoggerFactory.getLogger(StandaloneServer.class.getPackageName() + ".Counters");
+    private static final Logger COUNTERS_LOG =
+            LoggerFactory.getLogger(StandaloneServer.class.getPackageName() + ".Counters");
     private static final Duration COUNTERS_INTERVAL = Duration.ofMinutes(5);
     private static final int MAX_LOGGED_USERS = 10;
     private static final Path DEFAULT_DATA = Path.of("data");
@@ -141,7 +142,8 @@ public final class StandaloneServer {
     }
 
     static String startLine(ServerConfig config, List<String> users) {
-        return "SluiceMQ " + ProductVersion.get() + " on Java " + Runtime.version() + ": I/O threads " + config.ioThreads()
+        return "SluiceMQ " + ProductVersion.get() + " on Java " + Runtime.version() + ": I/O threads "
+                + config.ioThreads()
                 + ", heap " + (Runtime.getRuntime().maxMemory() >> 20) + " MiB, message memory "
                 + (config.limits().messageMemory() >> 20) + " MiB, virtual hosts "
                 + String.join(", ", config.virtualHosts()) + ", users "

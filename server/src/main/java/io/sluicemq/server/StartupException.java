@@ -16,6 +16,7 @@ public final class StartupException extends RuntimeException {
 
     static StartupException of(ConfigException e) {
         List<ConfigProblem> problems = e.problems();
-        return new StartupException(problems.stream().map(ConfigProblem::toString).collect(Collectors.joining("; ")), e);
+        return new StartupException(problems.stream().map(ConfigProblem::toString).collect(Collectors.joining("; ")),
+                e);
     }
 }

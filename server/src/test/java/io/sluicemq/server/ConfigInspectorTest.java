@@ -8,10 +8,10 @@ import com.networknt.schema.Schema;
 import com.networknt.schema.SchemaRegistry;
 import com.networknt.schema.SpecificationVersion;
 import io.sluicemq.base.option.ConfigEntry;
-import io.sluicemq.base.option.ConfigSectionMap;
-import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionList;
+import io.sluicemq.base.option.ConfigSectionMap;
+import io.sluicemq.base.option.Option;
 import io.sluicemq.server.config.ConfigException;
 import io.sluicemq.server.config.ConfigKeyExplainer;
 import io.sluicemq.server.config.ConfigSchemaWriter;
@@ -153,7 +153,8 @@ class ConfigInspectorTest {
                 .contains("  default   60s\n")
                 .contains("  changes   after a restart\n")
                 .contains("  variable  SLUICEMQ__LIMITS__HEARTBEAT\n");
-        assertThat(ConfigKeyExplainer.explain("address-settings[orders.#].max-messages")).contains("  changes   on sluicemq reload");
+        assertThat(ConfigKeyExplainer.explain("address-settings[orders.#].max-messages"))
+                .contains("  changes   on sluicemq reload");
         assertThat(ConfigKeyExplainer.explain("listeners.amqp.port")).contains("SLUICEMQ__LISTENERS__AMQP__PORT");
         assertThat(ConfigKeyExplainer.explain("")).contains("virtual-hosts");
     }

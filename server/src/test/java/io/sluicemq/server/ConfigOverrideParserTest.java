@@ -72,7 +72,8 @@ class ConfigOverrideParserTest {
 
         assertThat(problems).isEmpty();
         assertThat(settings.sections(ListenerConfigKeys.LISTENERS)).containsOnlyKeys("Outside.TLS", "new-one");
-        assertThat(settings.sections(ListenerConfigKeys.LISTENERS).get("Outside.TLS").get(ListenerConfigKeys.LISTENER_PORT))
+        assertThat(settings.sections(ListenerConfigKeys.LISTENERS).get("Outside.TLS")
+                .get(ListenerConfigKeys.LISTENER_PORT))
                 .isEqualTo(2);
     }
 

@@ -3,12 +3,12 @@ package io.sluicemq.server;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.AddressState;
-import io.sluicemq.broker.flow.AddressFullPolicy;
-import io.sluicemq.management.AdminSocketClient;
 import io.sluicemq.management.AdminRequestFailedException;
 import io.sluicemq.management.AdminSocket;
+import io.sluicemq.management.AdminSocketClient;
 import io.sluicemq.server.config.ConfigException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -42,7 +42,8 @@ class ConfigReloadTest {
                     address-settings: [{match: a, max-messages: 1, address-full-policy: block}]
                     """);
             assertThat(broker.reload())
-                    .isEqualTo(new ReloadResult(file, List.of("users", "address-settings"), List.of("limits.heartbeat")));
+                    .isEqualTo(
+                            new ReloadResult(file, List.of("users", "address-settings"), List.of("limits.heartbeat")));
             // Applied keys are not reported again; keys that need a restart are.
             assertThat(broker.reload())
                     .isEqualTo(new ReloadResult(file, List.of(), List.of("limits.heartbeat")))
@@ -96,7 +97,8 @@ class ConfigReloadTest {
                     .isInstanceOf(ConfigException.class)
                     .hasMessageStartingWith(file + ":2:28: address-settings[0].match 'a*' has a wildcard inside");
             JsonNode response = ask("{\"command\": \"reload\"}");
-            assertThat(response.get("problems").get(0).asString()).startsWith(file + ":2:28: address-settings[0].match");
+            assertThat(response.get("problems").get(0).asString())
+                    .startsWith(file + ":2:28: address-settings[0].match");
 
             Files.writeString(file, "loops: 1\naddress-settings: [{match: b, max-messages: 1}]");
             assertThat(ask("{\"command\": \"reload\"}"))

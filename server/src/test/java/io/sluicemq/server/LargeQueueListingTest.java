@@ -2,19 +2,19 @@ package io.sluicemq.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.Authenticator.Peer;
 import io.sluicemq.api.Broker.SessionSpec;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.BrokerSession.QueueSpec;
-import io.sluicemq.api.SessionListener;
-import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.SessionListener;
+import io.sluicemq.api.UserAccess;
+import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.AdminLogin;
-import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.AdminPublishRequest;
+import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserDirectory;

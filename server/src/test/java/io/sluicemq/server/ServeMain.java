@@ -24,7 +24,8 @@ final class ServeMain {
                 number(given.get("loops")),
                 List.of("http.port=0"),
                 System.getenv());
-        System.exit(StandaloneServer.run(options, new PrintWriter(System.out, true), new PrintWriter(System.err, true)));
+        System.exit(
+                StandaloneServer.run(options, new PrintWriter(System.out, true), new PrintWriter(System.err, true)));
     }
 
     private static Path path(String text) {

@@ -208,7 +208,8 @@ class StandaloneServerTest {
                 .limit(LimitConfigKeys.MESSAGE_MEMORY, 20L << 20)
                 .toConfig();
         assertThat(StandaloneServer.startLine(config, List.of("ann")))
-                .startsWith("SluiceMQ " + ProductVersion.get() + " on Java " + Runtime.version() + ": I/O threads 3, heap ")
+                .startsWith(
+                        "SluiceMQ " + ProductVersion.get() + " on Java " + Runtime.version() + ": I/O threads 3, heap ")
                 .endsWith(" MiB, message memory 20 MiB, virtual hosts /, orders, users ann");
     }
 

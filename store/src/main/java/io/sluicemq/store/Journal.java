@@ -93,12 +93,14 @@ public final class Journal {
      * @throws CorruptJournalException if synced data is missing or corrupt
      * @throws UnsupportedJournalFormatException if the directory holds foreign files or an unsupported format
      */
-    public static Journal open(Disk disk, JournalOptions options, WorkerScheduler workers, JournalReplayVisitor visitor) throws IOException {
+    public static Journal open(Disk disk, JournalOptions options, WorkerScheduler workers, JournalReplayVisitor visitor)
+            throws IOException {
         return open(disk, options, workers, visitor, UUID.randomUUID());
     }
 
     /** Opens the journal, using the given ID if it has to be created. */
-    public static Journal open(Disk disk, JournalOptions options, WorkerScheduler workers, JournalReplayVisitor visitor, UUID newId)
+    public static Journal open(Disk disk, JournalOptions options, WorkerScheduler workers, JournalReplayVisitor visitor,
+            UUID newId)
             throws IOException {
         JournalRecovery recovery = new JournalRecovery(disk, visitor);
         recovery.read();
@@ -437,7 +439,9 @@ public final class Journal {
 
     /** Logs a non-fatal I/O error, rate-limited. */
     void warn(LogEvent event, String detail, IOException cause) {
-        long times = logLimiters.computeIfAbsent(event, each -> new LogRateLimiter(WARNING_INTERVAL_NANOS, MAX_WARNINGS)).tryAcquire(workers.nanoTime());
+        long times =
+                logLimiters.computeIfAbsent(event, each -> new LogRateLimiter(WARNING_INTERVAL_NANOS, MAX_WARNINGS))
+                        .tryAcquire(workers.nanoTime());
         if (times > 0) {
             event.log(LOG, "{} in {}: {}{}", detail, disk.location(), cause.toString(),
                     times == 1 ? "" : " (" + (times - 1) + " similar messages suppressed)");

@@ -58,7 +58,8 @@ final class JournalCompactor {
     private long bytesCopied;
     private int batchBytes;
 
-    JournalCompactor(Journal journal, Disk disk, SegmentIndex segments, JournalTail tail, JournalOptions options, CompactionListener listener, Runnable wake) {
+    JournalCompactor(Journal journal, Disk disk, SegmentIndex segments, JournalTail tail, JournalOptions options,
+            CompactionListener listener, Runnable wake) {
         this.journal = journal;
         this.disk = disk;
         this.segments = segments;

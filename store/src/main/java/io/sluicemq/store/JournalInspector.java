@@ -58,7 +58,8 @@ public final class JournalInspector {
      * @throws IOException if the directory is unreadable or holds no journal
      */
     public static boolean dump(
-            Path directory, long from, boolean payloads, BiFunction<Integer, ByteBuffer, String> formatter, PrintWriter out)
+            Path directory, long from, boolean payloads, BiFunction<Integer, ByteBuffer, String> formatter,
+            PrintWriter out)
             throws IOException {
         return new JournalInspector(out, new FileSystemDisk(directory), true, payloads, from, formatter).run();
     }
@@ -128,7 +129,8 @@ public final class JournalInspector {
         for (int i = segments.size() - 1; i > 0; i--) {
             try (DiskFile file = disk.openReadOnly(segments.get(i).name())) {
                 SegmentHeader header = header(file);
-                JournalSegment segment = new JournalSegment(header.start(), header.start() + segments.get(i).sizeBytes());
+                JournalSegment segment =
+                        new JournalSegment(header.start(), header.start() + segments.get(i).sizeBytes());
                 if (!new SegmentScanner(file, segment, SegmentHeader.maskOf(header.journalId()), 0).isUnused()) {
                     return i;
                 }
@@ -163,7 +165,8 @@ public final class JournalInspector {
         }
     }
 
-    private void checkRecords(DiskFile file, JournalSegment segment, boolean mustBeSealed, boolean isSpare) throws IOException {
+    private void checkRecords(DiskFile file, JournalSegment segment, boolean mustBeSealed, boolean isSpare)
+            throws IOException {
         SegmentScanner scanner =
                 new SegmentScanner(file, segment, SegmentHeader.maskOf(journalId), segment.firstRecord());
         long records = 0;
@@ -186,7 +189,8 @@ public final class JournalInspector {
     }
 
     private void checkTail(
-            DiskFile file, JournalSegment segment, SegmentScanner scanner, long records, boolean mustBeSealed, boolean isSpare)
+            DiskFile file, JournalSegment segment, SegmentScanner scanner, long records, boolean mustBeSealed,
+            boolean isSpare)
             throws IOException {
         long offset = scanner.position() - segment.start;
         SegmentScanner.TrailingData leftover = scanner.trailingData();
@@ -200,8 +204,8 @@ public final class JournalInspector {
         } else {
             out.println(file.name() + ": " + records + " records, the journal ends at offset " + offset
                     + (leftover.bytes() == 0
-                    ? ""
-                    : "; recovery will truncate " + leftover.bytes() + " bytes of incomplete writes"));
+                            ? ""
+                            : "; recovery will truncate " + leftover.bytes() + " bytes of incomplete writes"));
         }
     }
 

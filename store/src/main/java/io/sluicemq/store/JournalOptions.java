@@ -38,7 +38,7 @@ public record JournalOptions(
         check(bufferBytes >= 256 && bufferBytes % JournalRecordFormat.ALIGNMENT == 0, "buffer size " + bufferBytes);
         check(buffers >= 2 && buffers <= 1024, "buffer count " + buffers);
         check(maxRecordBytes > 0 && maxRecordBytes <= JournalRecordFormat.MAX_PAYLOAD_BYTES,
-        "maximum record size " + maxRecordBytes);
+                "maximum record size " + maxRecordBytes);
         check(diskFreeLimitBytes >= 0, "disk free limit " + diskFreeLimitBytes);
         check(readers >= 1, "reader count " + readers);
         check(readsPerLoop >= 1, "reads per event loop " + readsPerLoop);
@@ -47,7 +47,7 @@ public record JournalOptions(
         check(compactionThreshold >= 0 && compactionThreshold <= 1, "compaction threshold " + compactionThreshold);
         check(compactionBytesPerSecond >= 1, "compaction rate " + compactionBytesPerSecond);
         check(maxBytes == 0 || maxBytes >= 4L * segmentBytes,
-        "maximum size " + maxBytes + " is less than four segments of " + segmentBytes + " bytes");
+                "maximum size " + maxBytes + " is less than four segments of " + segmentBytes + " bytes");
     }
 
     /** 64 MiB segments, 8 buffers of 4 MiB, every confirm synced. */
@@ -75,13 +75,15 @@ public record JournalOptions(
     }
 
     public JournalOptions withSync(SyncMode value) {
-        return new JournalOptions(segmentBytes, bufferBytes, buffers, maxRecordBytes, value, diskFreeLimitBytes, readers,
+        return new JournalOptions(segmentBytes, bufferBytes, buffers, maxRecordBytes, value, diskFreeLimitBytes,
+                readers,
                 readsPerLoop, readBatchBytes, readAheadBytes, compactionThreshold, compactionBytesPerSecond,
                 maxBytes);
     }
 
     public JournalOptions withDiskFreeLimitBytes(long value) {
-        return new JournalOptions(segmentBytes, bufferBytes, buffers, maxRecordBytes, sync, value, readers, readsPerLoop,
+        return new JournalOptions(segmentBytes, bufferBytes, buffers, maxRecordBytes, sync, value, readers,
+                readsPerLoop,
                 readBatchBytes, readAheadBytes, compactionThreshold, compactionBytesPerSecond,
                 maxBytes);
     }

@@ -164,8 +164,9 @@ final class JournalReader implements WorkerScheduler.Step {
     private static void deliver(ByteBuffer in, int offset, int length, long position, JournalReadRequest request)
             throws IOException {
         int type = JournalRecordFormat.type(in, offset);
-        ByteBuffer payload = in.slice(offset + JournalRecordFormat.HEADER_BYTES, length - JournalRecordFormat.HEADER_BYTES)
-                .order(ByteOrder.LITTLE_ENDIAN);
+        ByteBuffer payload =
+                in.slice(offset + JournalRecordFormat.HEADER_BYTES, length - JournalRecordFormat.HEADER_BYTES)
+                        .order(ByteOrder.LITTLE_ENDIAN);
         if (type == JournalRecordFormat.MOVED) {
             RelocatedRecord moved = RelocatedRecord.decode(payload);
             request.add(moved.type(), moved.payload());

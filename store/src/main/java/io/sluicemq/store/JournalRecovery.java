@@ -88,11 +88,14 @@ final class JournalRecovery {
                 add(name, start, entry.sizeBytes());
             } else if (CheckpointFile.isName(name)) {
                 checkpointNames.add(name);
-            } else if (name.endsWith(TEMP_SUFFIX) && isJournalFile(name.substring(0, name.length() - TEMP_SUFFIX.length()))) {
-                leftovers.add(name);
-            } else if (!IGNORED.contains(name)) {
-                throw new UnsupportedJournalFormatException(disk.location(), name + " is not a journal file");
-            }
+            } else
+                if (name.endsWith(TEMP_SUFFIX)
+                        && isJournalFile(name.substring(0, name.length() - TEMP_SUFFIX.length()))) {
+                            leftovers.add(name);
+                        } else
+                    if (!IGNORED.contains(name)) {
+                        throw new UnsupportedJournalFormatException(disk.location(), name + " is not a journal file");
+                    }
         }
     }
 
@@ -120,7 +123,8 @@ final class JournalRecovery {
             file.read(block, 0);
             SegmentHeader header = SegmentHeader.decode(block.flip(), disk.location(), segment.fileName());
             if (journalId != null && !header.journalId().equals(journalId)) {
-                throw new UnsupportedJournalFormatException(disk.location(), segment.fileName() + " belongs to another journal");
+                throw new UnsupportedJournalFormatException(disk.location(),
+                        segment.fileName() + " belongs to another journal");
             }
             return header;
         }
@@ -287,7 +291,8 @@ final class JournalRecovery {
     private void extendLastSegment() throws IOException {
         long blocks = Math.max(last.end - last.start, end + JournalRecordFormat.SEAL_BYTES - last.start)
                 + SegmentHeader.BYTES - 1;
-        JournalSegment fitting = new JournalSegment(last.start, last.start + blocks / SegmentHeader.BYTES * SegmentHeader.BYTES);
+        JournalSegment fitting =
+                new JournalSegment(last.start, last.start + blocks / SegmentHeader.BYTES * SegmentHeader.BYTES);
         if (fitting.end == last.end) {
             return;
         }
@@ -321,7 +326,8 @@ final class JournalRecovery {
 
     RecoveryReport report() {
         return new RecoveryReport(checkpoints.isEmpty() ? 0 : checkpoints.getLast().position(), end, records,
-                scannedBytes, truncatedBytes > 0 ? last.fileName() : null, truncatedBytes > 0 ? end - last.start : 0, truncatedBytes,
+                scannedBytes, truncatedBytes > 0 ? last.fileName() : null, truncatedBytes > 0 ? end - last.start : 0,
+                truncatedBytes,
                 List.copyOf(corruptCheckpoints));
     }
 

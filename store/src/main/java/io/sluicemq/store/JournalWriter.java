@@ -1,7 +1,7 @@
 package io.sluicemq.store;
 
-import io.sluicemq.base.HistogramData;
 import io.sluicemq.base.Histogram;
+import io.sluicemq.base.HistogramData;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.disk.DiskFile;
@@ -57,7 +57,8 @@ final class JournalWriter implements WorkerScheduler.Step {
     private final Histogram syncNanos = Histogram.ofLatencies();
     private final Histogram syncBytes = Histogram.ofSizes();
 
-    JournalWriter(Journal journal, Disk disk, JournalOptions options, WorkerScheduler workers, JournalTail tail, long recoveredEnd) {
+    JournalWriter(Journal journal, Disk disk, JournalOptions options, WorkerScheduler workers, JournalTail tail,
+            long recoveredEnd) {
         this.journal = journal;
         this.disk = disk;
         this.mode = options.sync();
@@ -247,7 +248,8 @@ final class JournalWriter implements WorkerScheduler.Step {
         open();
         long position = buffer.base + offset;
         seal.clear().putLong(JournalRecordFormat.HEADER_BYTES, next.start);
-        JournalRecordFormat.complete(seal, 0, JournalRecordFormat.SEAL_PAYLOAD_BYTES, JournalRecordFormat.SEAL, position, synced,
+        JournalRecordFormat.complete(seal, 0, JournalRecordFormat.SEAL_PAYLOAD_BYTES, JournalRecordFormat.SEAL,
+                position, synced,
                 journal.journalId(), new java.util.zip.CRC32C());
         file.write(seal.clear(), position - buffer.segment.start);
         syncFile(position - synced);

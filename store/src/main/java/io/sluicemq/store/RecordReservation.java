@@ -43,7 +43,8 @@ final class RecordReservation {
     /** Publishes the record to the writer. */
     void complete(int payloadBytes, int type, long synced, long journalId) {
         long position = buffer.base + offset;
-        JournalRecordFormat.complete(view, offset, payloadBytes, type, position, Math.min(synced, position), journalId, crc);
+        JournalRecordFormat.complete(view, offset, payloadBytes, type, position, Math.min(synced, position), journalId,
+                crc);
         buffer = null;
         view = null;
     }

@@ -64,7 +64,8 @@ record SegmentHeader(long start, UUID journalId) {
      * @throws UnsupportedJournalFormatException if the magic bytes or the format version are wrong
      * @throws CorruptJournalException if the header is truncated or corrupt
      */
-    static SegmentHeader decode(ByteBuffer block, String directory, String file) throws UnsupportedJournalFormatException, CorruptJournalException {
+    static SegmentHeader decode(ByteBuffer block, String directory, String file)
+            throws UnsupportedJournalFormatException, CorruptJournalException {
         ByteBuffer in = block.duplicate().order(ByteOrder.LITTLE_ENDIAN);
         byte[] magic = new byte[MAGIC.length];
         if (in.remaining() < BYTES) {

@@ -125,7 +125,8 @@ class JournalConcurrencyTest {
 
     @Test
     void shouldKeepAllRecordsOfConcurrentLoops() throws Exception {
-        Journal journal = Journal.open(new FileSystemDisk(directory), OPTIONS, new ThreadWorkerScheduler("test-"), new SimulatedJournal.Recovered());
+        Journal journal = Journal.open(new FileSystemDisk(directory), OPTIONS, new ThreadWorkerScheduler("test-"),
+                new SimulatedJournal.Recovered());
         List<Producer> producers = new ArrayList<>();
         for (int i = 0; i < LOOPS; i++) {
             Producer producer = new Producer(i);
@@ -149,23 +150,24 @@ class JournalConcurrencyTest {
                 .forEach(position -> expected.put(position, producer.loop.index())));
         assertThat(expected).hasSize(LOOPS * RECORDS);
         int[] nextOf = new int[LOOPS];
-        Journal again = Journal.open(new FileSystemDisk(directory), OPTIONS, new ThreadWorkerScheduler("test-"), new JournalReplayVisitor() {
-            @Override
-            public void checkpoint(long position, ByteBuffer chunk) {}
+        Journal again = Journal.open(new FileSystemDisk(directory), OPTIONS, new ThreadWorkerScheduler("test-"),
+                new JournalReplayVisitor() {
+                    @Override
+                    public void checkpoint(long position, ByteBuffer chunk) {}
 
-            @Override
-            public void record(long position, int type, ByteBuffer payload) {
-                assertThat(expected.remove(position)).isEqualTo(type - 1);
-                assertThat(payload.getInt()).isEqualTo(type - 1);
-                assertThat(payload.getInt()).isEqualTo(nextOf[type - 1]++);
-                while (payload.hasRemaining()) {
-                    assertThat(payload.get()).isEqualTo((byte) (nextOf[type - 1] - 1));
-                }
-            }
+                    @Override
+                    public void record(long position, int type, ByteBuffer payload) {
+                        assertThat(expected.remove(position)).isEqualTo(type - 1);
+                        assertThat(payload.getInt()).isEqualTo(type - 1);
+                        assertThat(payload.getInt()).isEqualTo(nextOf[type - 1]++);
+                        while (payload.hasRemaining()) {
+                            assertThat(payload.get()).isEqualTo((byte) (nextOf[type - 1] - 1));
+                        }
+                    }
 
-            @Override
-            public void moved(long from, long to, int type, ByteBuffer payload) {}
-        });
+                    @Override
+                    public void moved(long from, long to, int type, ByteBuffer payload) {}
+                });
         assertThat(expected).isEmpty();
         assertThat(again.recovery().truncatedBytes()).isZero();
         assertThat(producers.stream().mapToInt(producer -> producer.rooms).sum()).isPositive();

@@ -208,7 +208,8 @@ class JournalDiskFullTest {
 
         Appender(JournalOptions options) throws IOException {
             journal = Journal.open(
-                    new FileSystemDisk(directory), options, new ThreadWorkerScheduler("full-"), new SimulatedJournal.Recovered());
+                    new FileSystemDisk(directory), options, new ThreadWorkerScheduler("full-"),
+                    new SimulatedJournal.Recovered());
             client = journal.attach(loop, this);
             journal.start(null);
         }

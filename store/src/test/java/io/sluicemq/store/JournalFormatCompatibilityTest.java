@@ -65,7 +65,8 @@ class JournalFormatCompatibilityTest {
     @Test
     void shouldReadFormat1() throws IOException {
         SimulatedJournal.Recovered recovered = new SimulatedJournal.Recovered();
-        Journal journal = Journal.open(new FileSystemDisk(directory), SimulatedJournal.SMALL, new ThreadWorkerScheduler("golden-"), recovered);
+        Journal journal = Journal.open(new FileSystemDisk(directory), SimulatedJournal.SMALL,
+                new ThreadWorkerScheduler("golden-"), recovered);
         assertThat(journal.id()).isEqualTo(SimulatedJournal.ID);
         assertThat(recovered.checkpoint).containsExactly("one", "two");
         assertThat(recovered.payloads()).containsExactly("last");
@@ -80,7 +81,8 @@ class JournalFormatCompatibilityTest {
             }
         }
         SimulatedJournal.Recovered recovered = new SimulatedJournal.Recovered();
-        Journal.open(new FileSystemDisk(directory), SimulatedJournal.SMALL, new ThreadWorkerScheduler("golden-"), recovered);
+        Journal.open(new FileSystemDisk(directory), SimulatedJournal.SMALL, new ThreadWorkerScheduler("golden-"),
+                recovered);
         assertThat(recovered.payloads()).hasSize(18).startsWith("first", "").endsWith("last");
         assertThat(recovered.records.get(1).type()).isEqualTo(239);
     }
@@ -125,7 +127,8 @@ class JournalFormatCompatibilityTest {
         Files.delete(directory.resolve(SegmentHeader.fileName(16_384)));
         assertThat(verify()).isFalse();
         assertThat(output)
-                .contains("CORRUPT checkpoint-0000000000005be8 at offset 0: the segment containing replay position 23528 ");
+                .contains(
+                        "CORRUPT checkpoint-0000000000005be8 at offset 0: the segment containing replay position 23528 ");
     }
 
     @Test

@@ -25,7 +25,8 @@ import org.junit.jupiter.api.Timeout;
 class JournalRecoveryProperties {
 
     private static final int SEGMENT_BYTES = 96 << 10;
-    private static final JournalOptions OPTIONS = SimulatedJournal.SMALL.withSegmentBytes(SEGMENT_BYTES).withBuffers(8, 8192);
+    private static final JournalOptions OPTIONS =
+            SimulatedJournal.SMALL.withSegmentBytes(SEGMENT_BYTES).withBuffers(8, 8192);
 
     private final List<SimulatedJournal.Recovered.Found> written = new ArrayList<>();
     private SimulatedDisk disk;
@@ -336,7 +337,8 @@ class JournalRecoveryProperties {
         byte[] bytes = good.clone();
         bytes[0] = 'X';
         other.put(name, bytes);
-        assertThatThrownBy(() -> new SimulatedJournal(other, OPTIONS)).isInstanceOf(UnsupportedJournalFormatException.class);
+        assertThatThrownBy(() -> new SimulatedJournal(other, OPTIONS))
+                .isInstanceOf(UnsupportedJournalFormatException.class);
 
         byte[] newer = good.clone();
         newer[8] = 2;

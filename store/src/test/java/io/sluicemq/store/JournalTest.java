@@ -185,7 +185,8 @@ class JournalTest {
         journal.run();
         long second = journal.append(1, "second");
         List<String> seen = new ArrayList<>();
-        journal.loop.run(() -> assertThat(journal.client.read(new long[] {first, second}, 0, 2, collect(seen))).isTrue());
+        journal.loop
+                .run(() -> assertThat(journal.client.read(new long[] {first, second}, 0, 2, collect(seen))).isTrue());
         journal.workers.step("journal-reader-0");
         journal.loops.runAll();
         assertThat(seen).containsExactly("first", "second", "done 2");
@@ -308,7 +309,8 @@ class JournalTest {
         disk.setCapacityBytes(Long.MAX_VALUE);
         journal.advanceMillis(500);
         assertThat(journal.journal.state().kind()).isEqualTo(JournalState.Kind.OPEN);
-        assertThat(journal.states).extracting(JournalState::kind).containsExactly(JournalState.Kind.FULL, JournalState.Kind.OPEN);
+        assertThat(journal.states).extracting(JournalState::kind).containsExactly(JournalState.Kind.FULL,
+                JournalState.Kind.OPEN);
         assertThat(journal.roomEvents).isGreaterThan(rooms);
         assertThat(journal.append(1, "admitted")).isPositive();
     }
@@ -373,7 +375,8 @@ class JournalTest {
 
         disk.setCapacityBytes(Long.MAX_VALUE);
         journal.advanceMillis(500);
-        assertThat(journal.states).extracting(JournalState::kind).containsExactly(JournalState.Kind.FULL, JournalState.Kind.OPEN);
+        assertThat(journal.states).extracting(JournalState::kind).containsExactly(JournalState.Kind.FULL,
+                JournalState.Kind.OPEN);
         assertThat(journal.append(1, "l".repeat(60_000))).isPositive();
     }
 
@@ -397,8 +400,9 @@ class JournalTest {
         while (next < positions.length) {
             int from = next;
             int before = seen.size();
-            journal.loop.run(() -> assertThat(journal.client.read(positions, from, positions.length - from, collect(seen)))
-                    .isTrue());
+            journal.loop
+                    .run(() -> assertThat(journal.client.read(positions, from, positions.length - from, collect(seen)))
+                            .isTrue());
             journal.run();
             assertThat(seen.removeLast()).doesNotStartWith("done 0").startsWith("done");
             next += seen.size() - before;

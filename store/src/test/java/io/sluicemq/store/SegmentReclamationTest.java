@@ -350,7 +350,8 @@ class SegmentReclamationTest {
                 disk.put(each.name(), new byte[100]);
             }
         }
-        assertThatThrownBy(this::open).isInstanceOf(CorruptJournalException.class).hasMessageContaining("no intact checkpoint");
+        assertThatThrownBy(this::open).isInstanceOf(CorruptJournalException.class)
+                .hasMessageContaining("no intact checkpoint");
     }
 
     @Test
@@ -415,7 +416,8 @@ class SegmentReclamationTest {
         }
         long[] positions = owner.records.keySet().stream().mapToLong(Long::longValue).toArray();
         assertThat(JournalTest.read(owner.journal, positions)).containsExactlyElementsOf(owner.records.values());
-        long retained = owner.journal.journal.segmentUsage().stream().mapToLong(Journal.SegmentUsage::retainedRecords).sum();
+        long retained =
+                owner.journal.journal.segmentUsage().stream().mapToLong(Journal.SegmentUsage::retainedRecords).sum();
         assertThat(retained).isEqualTo(owner.records.size());
     }
 
@@ -441,7 +443,8 @@ class SegmentReclamationTest {
         long position = owner.journal.journal.end();
         Checkpoint checkpoint = owner.journal.journal.beginCheckpoint(position);
         assertThat(checkpoint.replayFrom).isLessThan(position);
-        snapshot.forEach((at, payload) -> checkpoint.append(ByteBuffer.wrap(SimulatedJournal.bytes(at + "|" + payload))));
+        snapshot.forEach(
+                (at, payload) -> checkpoint.append(ByteBuffer.wrap(SimulatedJournal.bytes(at + "|" + payload))));
         owner.holdMoves = false;
         owner.journal.loop.execute(() -> owner.apply(owner.held));
         checkpoint.commit(owner.journal.loop, failure -> assertThat(failure).isNull());

@@ -140,9 +140,11 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
 
     @Override
     public void channelActive(ChannelHandlerContext active) {
-        name = SocketAddressFormatter.format(channel.remoteAddress()) + " -> " + SocketAddressFormatter.format(channel.localAddress());
+        name = SocketAddressFormatter.format(channel.remoteAddress()) + " -> "
+                + SocketAddressFormatter.format(channel.localAddress());
         peer = new Authenticator.Peer(
-                SocketAddressFormatter.format(channel.remoteAddress()), SocketAddressFormatter.isLoopback(channel.remoteAddress()));
+                SocketAddressFormatter.format(channel.remoteAddress()),
+                SocketAddressFormatter.isLoopback(channel.remoteAddress()));
         timeout = loop.schedule(options.detectionTimeout().toNanos(), this::onDetectionTimeout);
         if (!connections.register(this)) {
             abort();

@@ -43,7 +43,8 @@ public final class NettyLoopGroup implements AutoCloseable {
     }
 
     NettyLoopGroup(
-            int count, SocketIoBackend kind, TaskFailureHandler failures, Duration maxReadDelay, ByteBufAllocator allocator) {
+            int count, SocketIoBackend kind, TaskFailureHandler failures, Duration maxReadDelay,
+            ByteBufAllocator allocator) {
         this.kind = kind;
         this.allocator = allocator;
         group = new BatchingGroup(count, threads, kind.handlerFactory(), maxReadDelay.toNanos());
@@ -69,7 +70,8 @@ public final class NettyLoopGroup implements AutoCloseable {
         List<CompletableFuture<ReadDelayStatistics>> parts = new ArrayList<>();
         for (NettyLoop loop : loops) {
             CompletableFuture<ReadDelayStatistics> part = new CompletableFuture<>();
-            loop.execute(() -> part.complete(new ReadDelayStatistics(loop.coalescer().count(), loop.coalescer().nanos())));
+            loop.execute(
+                    () -> part.complete(new ReadDelayStatistics(loop.coalescer().count(), loop.coalescer().nanos())));
             parts.add(part);
         }
         return CompletableFuture.allOf(parts.toArray(CompletableFuture<?>[]::new))

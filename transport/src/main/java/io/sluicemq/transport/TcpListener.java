@@ -36,7 +36,8 @@ public final class TcpListener {
     /** The TLS context for new connections; holds null for plain TCP. */
     private final SnapshotRef<TlsServerContext> tls;
 
-    private TcpListener(ServerChannel channel, ListenerConnectionRegistry connections, SnapshotRef<TlsServerContext> tls) {
+    private TcpListener(ServerChannel channel, ListenerConnectionRegistry connections,
+            SnapshotRef<TlsServerContext> tls) {
         this.channel = channel;
         this.connections = connections;
         this.tls = tls;
@@ -128,7 +129,8 @@ public final class TcpListener {
         private int next;
 
         Acceptor(
-                NettyLoopGroup loops, List<Protocol> protocols, ListenerOptions options, ListenerConnectionRegistry connections,
+                NettyLoopGroup loops, List<Protocol> protocols, ListenerOptions options,
+                ListenerConnectionRegistry connections,
                 SnapshotRef<TlsServerContext> tls) {
             this.tls = tls;
             this.loops = loops;
@@ -159,7 +161,8 @@ public final class TcpListener {
                 accepted.pipeline().addLast(handler);
             }
             accepted.pipeline()
-                    .addLast(new NettyConnection(loop, loop.coalescer(), accepted, handler, protocols, options, connections,
+                    .addLast(new NettyConnection(loop, loop.coalescer(), accepted, handler, protocols, options,
+                            connections,
                             loop.failures()));
             loop.eventLoop().register(accepted).addListener(registered -> {
                 if (!registered.isSuccess()) {

@@ -79,7 +79,8 @@ public final class TlsServerContext {
     }
 
     /** Calls {@link #read(Path, Path, Path, ClientAuth, Version)} with TLS 1.2 as the minimum version. */
-    public static TlsServerContext read(Path certificate, Path key, Path clientCa, ClientAuth clientAuth) throws TlsFileException {
+    public static TlsServerContext read(Path certificate, Path key, Path clientCa, ClientAuth clientAuth)
+            throws TlsFileException {
         return read(certificate, key, clientCa, clientAuth, Version.V1_2);
     }
 
@@ -91,7 +92,8 @@ public final class TlsServerContext {
      * @param clientCa the CAs trusted to issue client certificates; null if client authentication is disabled
      * @throws TlsFileException if a file is unreadable or invalid
      */
-    public static TlsServerContext read(Path certificate, Path key, Path clientCa, ClientAuth clientAuth, Version minVersion)
+    public static TlsServerContext read(Path certificate, Path key, Path clientCa, ClientAuth clientAuth,
+            Version minVersion)
             throws TlsFileException {
         if ((clientCa == null) != (clientAuth == ClientAuth.NONE)) {
             throw new IllegalArgumentException("a client CA must be set if and only if client authentication is on");
@@ -107,7 +109,8 @@ public final class TlsServerContext {
             builder.trustManager(issuers);
         }
         try {
-            return new TlsServerContext(builder.build(), chain[0], minVersion, fingerprint(chain, issuers, clientAuth + " " + minVersion));
+            return new TlsServerContext(builder.build(), chain[0], minVersion,
+                    fingerprint(chain, issuers, clientAuth + " " + minVersion));
         } catch (SSLException e) {
             throw new TlsFileException(Part.CERTIFICATE, "invalid certificate: " + e.getMessage(), e);
         }
@@ -186,7 +189,7 @@ public final class TlsServerContext {
                     other.find()
                             ? "unsupported key format " + other.group(1)
                                     + "; convert it to PKCS#8 with 'openssl pkcs8 -topk8 -nocrypt'"
-                                    : "file contains no PRIVATE KEY in PEM format",
+                            : "file contains no PRIVATE KEY in PEM format",
                     null);
         }
         PrivateKey key;

@@ -87,7 +87,8 @@ class TcpListenerTest {
         if (tls == null) {
             TestCertificates certificates = TestCertificates.in(dir);
             tls = TlsServerContext.read(
-                    certificates.certificate("server"), certificates.key("server"), null, TlsServerContext.ClientAuth.NONE);
+                    certificates.certificate("server"), certificates.key("server"), null,
+                    TlsServerContext.ClientAuth.NONE);
             client = certificates.client(null);
         }
     }
@@ -267,7 +268,8 @@ class TcpListenerTest {
             connect();
             assertRefused(connect());
             assertThat(log.atLeast(Level.WARN)).singleElement()
-                    .satisfies(event -> assertThat(event.getFormattedMessage()).contains("unauthenticated connections"));
+                    .satisfies(
+                            event -> assertThat(event.getFormattedMessage()).contains("unauthenticated connections"));
 
             sockets.get(2).close();
             await().until(() -> listener.counters().unauthenticated() == 1);

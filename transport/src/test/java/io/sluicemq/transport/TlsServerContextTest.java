@@ -79,7 +79,8 @@ class TlsServerContextTest {
 
     private void listen(TlsServerContext.ClientAuth clientAuth, Duration detectionTimeout) throws Exception {
         Path issuer = clientAuth == TlsServerContext.ClientAuth.NONE ? null : certificates.certificate("ca");
-        TlsServerContext tls = TlsServerContext.read(certificates.certificate("server"), certificates.key("server"), issuer, clientAuth);
+        TlsServerContext tls = TlsServerContext.read(certificates.certificate("server"), certificates.key("server"),
+                issuer, clientAuth);
         var protocol = new StubProtocol("PEER", wire -> {
             peers.add(wire.peer());
             wire.out().writeInt(7);
@@ -238,7 +239,8 @@ class TlsServerContextTest {
 
     @Test
     void shouldCountPeersWithoutHandshakeAsUnauthenticated() throws Exception {
-        TlsServerContext tls = TlsServerContext.read(certificates.certificate("server"), certificates.key("server"), null, TlsServerContext.ClientAuth.NONE);
+        TlsServerContext tls = TlsServerContext.read(certificates.certificate("server"), certificates.key("server"),
+                null, TlsServerContext.ClientAuth.NONE);
         listener = TcpListener.open(
                 loops, List.of(StubProtocol.echo()), OPTIONS.withTls(tls).withLimits(10, 2));
         plain();
@@ -316,7 +318,8 @@ class TlsServerContextTest {
     private static void assertInvalid(
             Path certificate, Path key, Path clientCa, TlsFileException.Part part, String message) {
         assertThatThrownBy(() -> TlsServerContext.read(
-                certificate, key, clientCa, clientCa == null ? TlsServerContext.ClientAuth.NONE : TlsServerContext.ClientAuth.REQUIRED))
+                certificate, key, clientCa,
+                clientCa == null ? TlsServerContext.ClientAuth.NONE : TlsServerContext.ClientAuth.REQUIRED))
                 .isInstanceOfSatisfying(
                         TlsFileException.class, e -> assertThat(e.part()).isEqualTo(part))
                 .hasMessageStartingWith(message);

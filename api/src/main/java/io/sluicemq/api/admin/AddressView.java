@@ -58,7 +58,8 @@ public record AddressView(
      *
      * @param policy {@code flow}, {@code delete}, {@code cycle} or {@code notify}
      */
-    public record SlowConsumerRule(long maxMessages, long maxBytes, long maxAgeMillis, long minPerSecond, String policy) {}
+    public record SlowConsumerRule(long maxMessages, long maxBytes, long maxAgeMillis, long minPerSecond,
+            String policy) {}
 
     /**
      * A consumer that could free capacity.

@@ -131,7 +131,8 @@ public interface BrokerAdmin {
      * Moves up to {@code max} messages from a queue's head, possibly including ones that arrive meanwhile. Each batch
      * is one transaction, so no message is lost or duplicated. The future fails only if no message was moved.
      */
-    CompletableFuture<MessageMoveResult> move(AdminCaller caller, String virtualHost, String queue, long max, MoveTarget to);
+    CompletableFuture<MessageMoveResult> move(AdminCaller caller, String virtualHost, String queue, long max,
+            MoveTarget to);
 
     /** Pauses or resumes dispatch. A paused queue still accepts messages. The state does not survive a restart. */
     CompletableFuture<Void> pause(AdminCaller caller, String virtualHost, String queue, boolean paused);

@@ -43,7 +43,8 @@ public final class ConnectionLogger {
         this(loop, connection, null, logger, output);
     }
 
-    private ConnectionLogger(Loop loop, String connection, LogRateLimiter handshakeLimiter, Logger logger, Output output) {
+    private ConnectionLogger(Loop loop, String connection, LogRateLimiter handshakeLimiter, Logger logger,
+            Output output) {
         this.loop = loop;
         this.connection = connection;
         this.handshakeLimiter = handshakeLimiter;

@@ -11,11 +11,13 @@ import java.util.List;
  * @param suggestion the key that was probably intended, or null
  * @param message the complete one-line message, without the location
  */
-public record ConfigProblem(ConfigLocation location, String key, String value, String expected, String suggestion, String message) {
+public record ConfigProblem(ConfigLocation location, String key, String value, String expected, String suggestion,
+        String message) {
 
     private static final int MAX_VALUE_LENGTH = 60;
 
-    public static ConfigProblem invalidValue(ConfigLocation location, String key, Option<?> option, String value, String expected) {
+    public static ConfigProblem invalidValue(ConfigLocation location, String key, Option<?> option, String value,
+            String expected) {
         String shown = option.isSecret() ? null : truncate(value);
         String subject = shown == null ? key + " is not valid" : key + " is '" + shown + "'";
         return new ConfigProblem(location, key, shown, expected, null, subject + ": expected " + expected);
@@ -33,7 +35,8 @@ public record ConfigProblem(ConfigLocation location, String key, String value, S
         String expected = "one of " + String.join(", ", known);
         String hint = suggestion == null ? "expected " + expected : "did you mean '" + suggestion + "'?";
         String full = prefix.isEmpty() ? shown : prefix + "." + shown;
-        return new ConfigProblem(location, full, null, expected, suggestion, "unknown key '" + shown + "'" + where + ": " + hint);
+        return new ConfigProblem(location, full, null, expected, suggestion,
+                "unknown key '" + shown + "'" + where + ": " + hint);
     }
 
     public static ConfigProblem of(ConfigLocation location, String key, String message) {

@@ -5,4 +5,5 @@ package io.sluicemq.base.option;
  *
  * @param item the schema of each section; its key is a documentation placeholder such as {@code NAME}
  */
-public record ConfigSectionMap(String key, String doc, OptionType<String> name, ConfigSection item) implements ConfigEntry {}
+public record ConfigSectionMap(String key, String doc, OptionType<String> name, ConfigSection item)
+        implements ConfigEntry {}

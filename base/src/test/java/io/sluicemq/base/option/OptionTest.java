@@ -80,6 +80,7 @@ class OptionTest {
 
     @Test
     void shouldRefuseASectionThatDeclaresAKeyTwice() {
-        assertThatThrownBy(() -> new ConfigSection("amqp", "", PORT, PORT)).isInstanceOf(IllegalArgumentException.class);
+        assertThatThrownBy(() -> new ConfigSection("amqp", "", PORT, PORT))
+                .isInstanceOf(IllegalArgumentException.class);
     }
 }

@@ -2,14 +2,14 @@ package io.sluicemq.broker.engine;
 
 import io.sluicemq.api.admin.BackpressureView;
 import io.sluicemq.base.Loop;
-import io.sluicemq.broker.flow.CapacityAccount;
+import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.AddressState;
+import io.sluicemq.broker.flow.AddressState.BlockedProducer;
 import io.sluicemq.broker.flow.AddressState.ConsumerLag;
 import io.sluicemq.broker.flow.AddressState.ConsumerState;
 import io.sluicemq.broker.flow.AddressState.QueueState;
-import io.sluicemq.broker.flow.AddressState.BlockedProducer;
-import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.broker.flow.CapacityAccount;
 import io.sluicemq.broker.flow.CapacityRequest;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.Queue.ConsumerSample;
@@ -64,10 +64,12 @@ final class AddressStateCollector {
         }
     }
 
-    private record AccountSample(CapacityAccount account, List<CapacityRequest> tickets, List<QueueSample> queues, long nowNanos) {}
+    private record AccountSample(CapacityAccount account, List<CapacityRequest> tickets, List<QueueSample> queues,
+            long nowNanos) {}
 
     static <T> CompletableFuture<List<T>> collect(
-            Collection<VirtualHost> hosts, LoopContext[] contexts, AddressFilter filter, Function<AddressState, T> mapper) {
+            Collection<VirtualHost> hosts, LoopContext[] contexts, AddressFilter filter,
+            Function<AddressState, T> mapper) {
         List<CompletableFuture<List<AccountSample>>> parts = new ArrayList<>();
         if (filter.name() != null) {
             parts.add(named(hosts, filter));
@@ -112,7 +114,8 @@ final class AddressStateCollector {
     // ---- addresses under pressure
 
     /** Returns addresses with blocked producers, then full ones; at most {@code max} per virtual host. */
-    static CompletableFuture<BackpressureView> pressure(Collection<VirtualHost> hosts, LoopContext[] contexts, int max) {
+    static CompletableFuture<BackpressureView> pressure(Collection<VirtualHost> hosts, LoopContext[] contexts,
+            int max) {
         List<CompletableFuture<List<PressureCandidates>>> parts = new ArrayList<>();
         for (LoopContext context : contexts) {
             parts.add(queues(context).thenCompose(queues -> {
@@ -233,7 +236,8 @@ final class AddressStateCollector {
     }
 
     /** A sample of an exchange's or virtual host's account. */
-    private record SharedAccountSample(CapacityAccount account, List<CapacityRequest> tickets, long nowNanos, Set<String> bound) {
+    private record SharedAccountSample(CapacityAccount account, List<CapacityRequest> tickets, long nowNanos,
+            Set<String> bound) {
 
         AccountSample with(List<QueueSample> queues) {
             return new AccountSample(account, tickets, queues, nowNanos);
@@ -248,7 +252,8 @@ final class AddressStateCollector {
             long now = host.home().loop.nanoTime();
             for (CapacityAccount account : host.exchangeAccounts().values()) {
                 if (filter.test(account)) {
-                    others.add(new SharedAccountSample(account, account.gate().tickets(), now, host.boundQueues(account.name())));
+                    others.add(new SharedAccountSample(account, account.gate().tickets(), now,
+                            host.boundQueues(account.name())));
                 }
             }
             CapacityAccount own = host.account();
@@ -309,7 +314,8 @@ final class AddressStateCollector {
                 .add(queue)));
         List<CompletableFuture<List<SampleComparison>>> parts = new ArrayList<>();
         byLoop.forEach((loop, queues) -> parts.add(BatchedLoopQuery.query(
-                loop, List.copyOf(queues), BatchedLoopQuery.QUEUES, before -> new SampleComparison(before, compare(before)))));
+                loop, List.copyOf(queues), BatchedLoopQuery.QUEUES,
+                before -> new SampleComparison(before, compare(before)))));
         return BatchedLoopQuery.concat(parts).thenApply(all -> {
             Map<QueueSample, QueueState> states = new IdentityHashMap<>();
             all.forEach(each -> states.put(each.before(), each.state()));
@@ -325,7 +331,8 @@ final class AddressStateCollector {
         CompletableFuture<List<long[]>> credit = account.creditHolders() == 0
                 ? CompletableFuture.completedFuture(List.of())
                 : BatchedLoopQuery.concat(List.of(contexts).stream()
-                        .map(context -> BatchedLoopQuery.query(context.loop, () -> List.of(context.credits.reservedIn(account))))
+                        .map(context -> BatchedLoopQuery.query(context.loop,
+                                () -> List.of(context.credits.reservedIn(account))))
                         .toList());
         return waiting.thenCombine(credit, (producers, reserved) -> new AddressState(
                 account.virtualHost(), account.name(), account.kind().label(), account.baseLimits(),
@@ -363,7 +370,8 @@ final class AddressStateCollector {
                         measure(now)))
                 .collect(Collectors.toList());
         return new QueueState(
-                queue.name(), queue.ready(), queue.delayed(), queue.unsettled(), queue.slowConsumerSettings(), consumers,
+                queue.name(), queue.ready(), queue.delayed(), queue.unsettled(), queue.slowConsumerSettings(),
+                consumers,
                 queue.isPaused());
     }
 

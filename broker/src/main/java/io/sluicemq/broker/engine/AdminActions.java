@@ -3,16 +3,16 @@ package io.sluicemq.broker.engine;
 import io.sluicemq.api.Broker.SessionSpec;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.SessionListener;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.Message;
-import io.sluicemq.api.Callback;
+import io.sluicemq.api.SessionListener;
 import io.sluicemq.api.admin.AdminCaller;
+import io.sluicemq.api.admin.AdminPublishRequest;
+import io.sluicemq.api.admin.BrokerAdmin.GetMode;
+import io.sluicemq.api.admin.MessageMoveResult;
 import io.sluicemq.api.admin.MessageView;
 import io.sluicemq.api.admin.MoveTarget;
-import io.sluicemq.api.admin.MessageMoveResult;
-import io.sluicemq.api.admin.BrokerAdmin.GetMode;
-import io.sluicemq.api.admin.AdminPublishRequest;
 import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.base.Loop;
 import java.util.List;
@@ -122,7 +122,8 @@ final class AdminActions {
         }
     }
 
-    <T> CompletableFuture<T> runAs(AdminCaller actor, String virtualHost, BiConsumer<BrokerSession, Callback<T>> operation) {
+    <T> CompletableFuture<T> runAs(AdminCaller actor, String virtualHost,
+            BiConsumer<BrokerSession, Callback<T>> operation) {
         return begin(actor, virtualHost, action -> operation.accept(action.session(), action.then(action::done)));
     }
 
@@ -181,11 +182,13 @@ final class AdminActions {
             long max = action.session().maxMessageBytes();
             if (message.body().length > max) {
                 action.session().onMessageTooLarge();
-                action.failed(new BrokerError.LimitReached("bytes of a message", actor.user().name(), virtualHost, max));
+                action.failed(
+                        new BrokerError.LimitReached("bytes of a message", actor.user().name(), virtualHost, max));
                 return;
             }
             int[] reached = new int[1];
-            Loop.Timer timeout = action.loop().schedule(BLOCK_TIMEOUT_NANOS, () -> action.session().admission().rejectBlocked(BLOCK_TIMEOUT_NANOS));
+            Loop.Timer timeout = action.loop().schedule(BLOCK_TIMEOUT_NANOS,
+                    () -> action.session().admission().rejectBlocked(BLOCK_TIMEOUT_NANOS));
             Completion stored = new Completion(action.loop()) {
                 @Override
                 protected void complete(BrokerError rejection) {
@@ -224,7 +227,8 @@ final class AdminActions {
         return begin(actor, virtualHost, action -> new BrowseOperation(action, queue, max, maxBodyBytes).start());
     }
 
-    CompletableFuture<MessageMoveResult> move(AdminCaller actor, String virtualHost, String queue, long max, MoveTarget to) {
+    CompletableFuture<MessageMoveResult> move(AdminCaller actor, String virtualHost, String queue, long max,
+            MoveTarget to) {
         return begin(actor, virtualHost, action -> new MoveOperation(action, queue, max, to).start());
     }
 }

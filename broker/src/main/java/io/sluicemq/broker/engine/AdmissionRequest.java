@@ -3,8 +3,8 @@ package io.sluicemq.broker.engine;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Producer;
 import io.sluicemq.base.Loop;
-import io.sluicemq.broker.flow.CapacityAccount;
 import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.broker.flow.CapacityAccount;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.IdentityHashMap;
@@ -238,6 +238,8 @@ abstract class AdmissionRequest {
 
     /** The policy that applies when a reservation fails. A paging address blocks at its page limit. */
     static AddressFullPolicy policy(CapacityAccount account) {
-        return account.limits().policy() == AddressFullPolicy.PAGE ? AddressFullPolicy.BLOCK : account.limits().policy();
+        return account.limits().policy() == AddressFullPolicy.PAGE
+                ? AddressFullPolicy.BLOCK
+                : account.limits().policy();
     }
 }

@@ -1,17 +1,17 @@
 package io.sluicemq.broker.engine;
 
-import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.BrokerSession.BindingSpec;
 import io.sluicemq.api.BrokerSession.ExchangeSpec;
 import io.sluicemq.api.BrokerSession.QueueSpec;
+import io.sluicemq.api.DeadLetterSettings;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.Permission;
-import io.sluicemq.api.VirtualHostPermissions;
+import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.UserPrincipal;
-import io.sluicemq.api.DeadLetterSettings;
+import io.sluicemq.api.VirtualHostPermissions;
 import io.sluicemq.base.LoopOwned;
 import java.util.HashSet;
 import java.util.Map;
@@ -122,7 +122,8 @@ final class Authorizer {
         boolean own = name.isEmpty() ? queue.exclusive() : isOwn(name);
         boolean autoCreated = Boolean.TRUE.equals(queue.arguments().get(QueueSpec.AUTO_CREATED));
         String named = name.isEmpty() ? QueueSpec.GENERATED_NAME_PREFIX : name;
-        if (!own && !(autoCreated && host.isDeadLetterAddress(name)) && !permissions().allows(Permission.CONFIGURE, named)) {
+        if (!own && !(autoCreated && host.isDeadLetterAddress(name))
+                && !permissions().allows(Permission.CONFIGURE, named)) {
             return deny(Permission.CONFIGURE, Kind.QUEUE, named);
         }
         return autoCreated && isConfigured(name, queue.arguments()) ? null : checkDeadLetterTargets(queue, named, own);
@@ -214,7 +215,8 @@ final class Authorizer {
     private boolean mayReadFrom(String exchange, String key) {
         return permissions().allows(Permission.READ, exchange)
                 || exchange.startsWith(BrokerSession.TEMPORARY_TOPIC_PREFIX)
-                || exchange.equals(TOPIC_EXCHANGE) && key != null && permissions().allowsAllMatching(Permission.READ, key);
+                || exchange.equals(TOPIC_EXCHANGE) && key != null
+                        && permissions().allowsAllMatching(Permission.READ, key);
     }
 
     /** Whether the queue is server-named and exclusive to this session. */
@@ -228,7 +230,8 @@ final class Authorizer {
 
     private boolean isReadableSubscription(String queue) {
         QueueProxy proxy = host.table().queue(queue);
-        if (proxy == null || !(proxy.queue().spec().arguments().get(QueueSpec.SUBSCRIPTION_TOPIC) instanceof String topic)) {
+        if (proxy == null
+                || !(proxy.queue().spec().arguments().get(QueueSpec.SUBSCRIPTION_TOPIC) instanceof String topic)) {
             return false;
         }
         Object key = proxy.queue().spec().arguments().get(QueueSpec.SUBSCRIPTION_KEY);

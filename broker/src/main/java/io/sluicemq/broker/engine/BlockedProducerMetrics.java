@@ -1,7 +1,7 @@
 package io.sluicemq.broker.engine;
 
-import io.sluicemq.base.HistogramData;
 import io.sluicemq.base.Histogram;
+import io.sluicemq.base.HistogramData;
 import io.sluicemq.base.LoopOwned;
 
 /** Counts one loop's producers blocked on an account, with messages or for credit. Owned by that loop. */

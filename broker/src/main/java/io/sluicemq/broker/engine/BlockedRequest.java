@@ -2,8 +2,8 @@ package io.sluicemq.broker.engine;
 
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.flow.CapacityAccount;
 import io.sluicemq.broker.flow.AddressLimits;
+import io.sluicemq.broker.flow.CapacityAccount;
 import io.sluicemq.broker.flow.CapacityRequest;
 import java.util.concurrent.TimeUnit;
 
@@ -86,7 +86,6 @@ final class BlockedRequest implements CapacityRequest.Requester {
         return !finished && !admitting && predecessors == 0 && ticket == null;
     }
 
-
     /** Charges the request's memory and notifies its producer. */
     void block(CapacityAccount full) {
         account = full;
@@ -120,7 +119,6 @@ final class BlockedRequest implements CapacityRequest.Requester {
             context.loop.send(left.account().home(), () -> left.account().gate().leave(left));
         }
     }
-
 
     /** Waits at the gate of the full account. */
     void waitAt(CapacityAccount full) {

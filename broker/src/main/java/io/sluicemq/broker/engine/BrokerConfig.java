@@ -56,7 +56,8 @@ public record BrokerConfig(
     }
 
     public BrokerConfig withAddressSettings(AddressSettings settings) {
-        return new BrokerConfig(virtualHosts, memoryBudgetBytes, names, formats, participant, settings, virtualHostLimits,
+        return new BrokerConfig(virtualHosts, memoryBudgetBytes, names, formats, participant, settings,
+                virtualHostLimits,
                 filters);
     }
 

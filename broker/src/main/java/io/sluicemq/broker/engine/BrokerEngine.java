@@ -48,7 +48,8 @@ public final class BrokerEngine implements Broker {
         this.contexts = new LoopContext[loops.size()];
         for (int i = 0; i < contexts.length; i++) {
             if (loops.get(i).index() != i) {
-                throw new IllegalArgumentException("event loop at position " + i + " has index " + loops.get(i).index());
+                throw new IllegalArgumentException(
+                        "event loop at position " + i + " has index " + loops.get(i).index());
             }
             contexts[i] = new LoopContext(loops.get(i), contexts.length, memory, config.participant());
         }
@@ -158,8 +159,9 @@ public final class BrokerEngine implements Broker {
         Quota userQuota = spec.user().usage().connections();
         Quota hostQuota = host.usage().connections();
         if (!hostQuota.tryAcquire()) {
-            callback.onFailure(limitReached(contexts[loop.index()], "connections", host.name(), host.name(), hostQuota.limit(),
-                    spec.name()));
+            callback.onFailure(
+                    limitReached(contexts[loop.index()], "connections", host.name(), host.name(), hostQuota.limit(),
+                            spec.name()));
             return;
         }
         if (!userQuota.tryAcquire()) {
@@ -197,7 +199,8 @@ public final class BrokerEngine implements Broker {
         return new BrokerError.LimitReached(resource, owner, virtualHost, limit);
     }
 
-    private void openSession(SessionSpec spec, VirtualHost host, LoopContext context, Callback<BrokerSession> callback) {
+    private void openSession(SessionSpec spec, VirtualHost host, LoopContext context,
+            Callback<BrokerSession> callback) {
         ServerSession session = new ServerSession(spec, host, context, this);
         context.sessions.add(session);
         session.onOpened();

@@ -1,11 +1,11 @@
 package io.sluicemq.broker.engine;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.ConsumerHandle;
-import io.sluicemq.api.ConsumerTarget;
-import io.sluicemq.api.ConsumerSpec;
-import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.ConsumerHandle;
+import io.sluicemq.api.ConsumerSpec;
+import io.sluicemq.api.ConsumerTarget;
+import io.sluicemq.api.Delivery;
 import io.sluicemq.api.admin.MessageView;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.QueueConsumer;

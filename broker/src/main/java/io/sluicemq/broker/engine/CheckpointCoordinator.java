@@ -82,7 +82,8 @@ final class CheckpointCoordinator {
     private boolean lastFailed;
     private long lastBytes;
 
-    CheckpointCoordinator(LoopContext[] contexts, Collection<VirtualHost> hosts, Journal journal, CompactionHandler compaction) {
+    CheckpointCoordinator(LoopContext[] contexts, Collection<VirtualHost> hosts, Journal journal,
+            CompactionHandler compaction) {
         this.contexts = contexts;
         this.hosts = hosts;
         this.journal = journal;
@@ -241,7 +242,8 @@ final class CheckpointCoordinator {
                 chunk = null;
             }
             if (chunk == null) {
-                chunk = chunk(Math.max(CHUNK_BYTES, 1 + Integer.BYTES + bytes.length)).put(CheckpointChunkType.TOPOLOGY);
+                chunk = chunk(Math.max(CHUNK_BYTES, 1 + Integer.BYTES + bytes.length))
+                        .put(CheckpointChunkType.TOPOLOGY);
             }
             chunk.putInt(bytes.length).put(bytes);
         }

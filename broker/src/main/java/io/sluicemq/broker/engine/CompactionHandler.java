@@ -2,8 +2,8 @@ package io.sluicemq.broker.engine;
 
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.JournalRecordType;
+import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.store.CompactionCandidates;
 import io.sluicemq.store.CompactionListener;
@@ -126,7 +126,6 @@ final class CompactionHandler implements CompactionListener {
             });
         }
     }
-
 
     /** Encodes the moves that recovery may need. Call on the first loop. */
     void encode(Loop here, Consumer<ByteBuffer> chunks) {

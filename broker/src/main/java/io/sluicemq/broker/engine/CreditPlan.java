@@ -1,8 +1,8 @@
 package io.sluicemq.broker.engine;
 
-import io.sluicemq.broker.flow.CapacityAccount;
-import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.broker.flow.AddressLimits;
+import io.sluicemq.broker.flow.CapacityAccount;
 import io.sluicemq.broker.flow.ExchangeUsageCharge;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -43,7 +43,8 @@ final class CreditPlan {
         for (int i = 0; i < targets.length; i++) {
             CapacityAccount account = targets[i].queue().account();
             if (account.isLimited()) {
-                reserved[i] = blocksProducers(account) && (account.parent() == null || blocksProducers(account.parent()));
+                reserved[i] =
+                        blocksProducers(account) && (account.parent() == null || blocksProducers(account.parent()));
                 all &= reserved[i];
                 if (reserved[i]) {
                     chosen.add(targets[i]);
@@ -81,7 +82,8 @@ final class CreditPlan {
     }
 
     static boolean blocksProducers(CapacityAccount account) {
-        return account.limits().policy() != AddressFullPolicy.RING && AdmissionRequest.policy(account) == AddressFullPolicy.BLOCK;
+        return account.limits().policy() != AddressFullPolicy.RING
+                && AdmissionRequest.policy(account) == AddressFullPolicy.BLOCK;
     }
 
     private static AddressLimits[] limits(RoutingResult route, CapacityAccount exchange) {

@@ -1,11 +1,11 @@
 package io.sluicemq.broker.engine;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.ProducerCredits;
 import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFormat;
 import io.sluicemq.api.Producer;
+import io.sluicemq.api.ProducerCredits;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.flow.CapacityAccount;
@@ -315,7 +315,6 @@ final class CreditReservation implements ProducerCredits {
         return plan.messagesIn(account, reserved);
     }
 
-
     void routesChanged() {
         refreshPlan();
     }
@@ -528,7 +527,6 @@ final class CreditReservation implements ProducerCredits {
             }
         }
     }
-
 
     @Override
     public String toString() {

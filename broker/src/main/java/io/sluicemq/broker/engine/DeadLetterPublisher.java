@@ -35,7 +35,8 @@ final class DeadLetterPublisher {
 
     /** @param position the source's journal position or {@link BrokerJournal#NONE}; removed after the copy is appended */
     private record SourceMessage(
-            Queue queue, Message message, DeadLetterEvent.Reason reason, long position, int share, Completion completion) {}
+            Queue queue, Message message, DeadLetterEvent.Reason reason, long position, int share,
+            Completion completion) {}
 
     /** Per source queue, the most blocked messages that may be uncharged to admit others. */
     private static final int MAX_UNCHARGED = 64;
@@ -68,7 +69,8 @@ final class DeadLetterPublisher {
     }
 
     void send(
-            Queue queue, Message message, DeadLetterEvent.Reason reason, long position, int share, Completion completion) {
+            Queue queue, Message message, DeadLetterEvent.Reason reason, long position, int share,
+            Completion completion) {
         pending.addLast(new SourceMessage(queue, message, reason, position, share, completion));
         if (sending) {
             // Re-entrant call: the outer call publishes this message, which avoids recursion.
@@ -180,7 +182,8 @@ final class DeadLetterPublisher {
             return;
         }
         CapacityAccount exchangeAccount = exchange == null ? null : host.exchangeAccount(exchange.name());
-        admission.submit(new DeadLetterRequest(source, deadLetter, targets.toArray(QueueProxy[]::new), exchangeAccount), queue);
+        admission.submit(new DeadLetterRequest(source, deadLetter, targets.toArray(QueueProxy[]::new), exchangeAccount),
+                queue);
     }
 
     private void countDropped(DeadLetterEvent.Reason reason) {
@@ -199,7 +202,8 @@ final class DeadLetterPublisher {
         private boolean replaced;
         private boolean wasBlocked;
 
-        DeadLetterRequest(SourceMessage source, Message message, QueueProxy[] targets, CapacityAccount exchangeAccount) {
+        DeadLetterRequest(SourceMessage source, Message message, QueueProxy[] targets,
+                CapacityAccount exchangeAccount) {
             super(context, message, targets, exchangeAccount);
             this.source = source;
         }

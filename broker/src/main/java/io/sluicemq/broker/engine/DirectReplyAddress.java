@@ -29,7 +29,8 @@ final class DirectReplyAddress implements ReplyAddress {
 
     static DirectReplyAddress open(ServerSession session, String secret, ConsumerTarget consumer) {
         LoopContext context = session.context();
-        DirectReplyAddress target = new DirectReplyAddress(session, context, PREFIX + context.loop.index() + "." + secret, consumer);
+        DirectReplyAddress target =
+                new DirectReplyAddress(session, context, PREFIX + context.loop.index() + "." + secret, consumer);
         context.replyTargets.put(target.name, target);
         context.counters.replyAddresses++;
         return target;

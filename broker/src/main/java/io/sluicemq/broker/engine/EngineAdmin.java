@@ -5,32 +5,32 @@ import io.sluicemq.api.BrokerSession.BindingSpec;
 import io.sluicemq.api.BrokerSession.ExchangeSpec;
 import io.sluicemq.api.BrokerSession.QueueSpec;
 import io.sluicemq.api.BrokerSession.QueueStatus;
-import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.AddressView;
-import io.sluicemq.api.admin.ConnectionView;
-import io.sluicemq.api.admin.ConsumerView;
-import io.sluicemq.api.admin.BrokerEvent;
-import io.sluicemq.api.admin.ExchangeView;
-import io.sluicemq.api.admin.LimitsView;
-import io.sluicemq.api.admin.MetricsSnapshot;
-import io.sluicemq.api.admin.MessageView;
-import io.sluicemq.api.admin.MoveTarget;
-import io.sluicemq.api.admin.MessageMoveResult;
+import io.sluicemq.api.admin.AdminCaller;
+import io.sluicemq.api.admin.AdminPublishRequest;
+import io.sluicemq.api.admin.BackpressureView;
 import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.BrokerOverview;
 import io.sluicemq.api.admin.BrokerOverview.LoopView;
-import io.sluicemq.api.admin.BackpressureView;
-import io.sluicemq.api.admin.AdminPublishRequest;
+import io.sluicemq.api.admin.ConnectionView;
+import io.sluicemq.api.admin.ConsumerView;
+import io.sluicemq.api.admin.ExchangeView;
+import io.sluicemq.api.admin.LimitsView;
+import io.sluicemq.api.admin.MessageMoveResult;
+import io.sluicemq.api.admin.MessageRates;
+import io.sluicemq.api.admin.MessageView;
+import io.sluicemq.api.admin.MetricsSnapshot;
+import io.sluicemq.api.admin.MoveTarget;
+import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
-import io.sluicemq.api.admin.MessageRates;
-import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.admin.VirtualHostView;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
-import io.sluicemq.broker.flow.CapacityAccount;
 import io.sluicemq.broker.flow.AddressLimits;
+import io.sluicemq.broker.flow.CapacityAccount;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.routing.RoutingTable;
 import java.util.ArrayList;
@@ -56,7 +56,8 @@ final class EngineAdmin implements BrokerAdmin {
     private final AdminActions actions;
 
     EngineAdmin(
-            BrokerEngine engine, Map<String, VirtualHost> hosts, LoopContext[] contexts, AdminMessageFactory messageFactory) {
+            BrokerEngine engine, Map<String, VirtualHost> hosts, LoopContext[] contexts,
+            AdminMessageFactory messageFactory) {
         this.engine = engine;
         this.hosts = hosts;
         this.contexts = contexts;
@@ -311,7 +312,8 @@ final class EngineAdmin implements BrokerAdmin {
     public CompletableFuture<Long> deleteQueue(
             AdminCaller actor, String virtualHost, String name, boolean ifUnused, boolean ifEmpty) {
         return audited(actor, virtualHost, name, "deleted the queue",
-                actions.runAs(actor, virtualHost, (session, callback) -> session.deleteQueue(name, ifUnused, ifEmpty, callback)));
+                actions.runAs(actor, virtualHost,
+                        (session, callback) -> session.deleteQueue(name, ifUnused, ifEmpty, callback)));
     }
 
     @Override
@@ -327,9 +329,11 @@ final class EngineAdmin implements BrokerAdmin {
     }
 
     @Override
-    public CompletableFuture<Void> deleteExchange(AdminCaller actor, String virtualHost, String name, boolean ifUnused) {
+    public CompletableFuture<Void> deleteExchange(AdminCaller actor, String virtualHost, String name,
+            boolean ifUnused) {
         return audited(actor, virtualHost, name, "deleted the exchange",
-                actions.runAs(actor, virtualHost, (session, callback) -> session.deleteExchange(name, ifUnused, callback)));
+                actions.runAs(actor, virtualHost,
+                        (session, callback) -> session.deleteExchange(name, ifUnused, callback)));
     }
 
     @Override

@@ -3,8 +3,8 @@ package io.sluicemq.broker.engine;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.Delivery;
-import io.sluicemq.api.admin.MessageView;
 import io.sluicemq.api.admin.BrokerAdmin.GetMode;
+import io.sluicemq.api.admin.MessageView;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayList;
 import java.util.List;
@@ -26,7 +26,8 @@ final class GetOperation {
     private final List<MessageView> views = new ArrayList<>();
     private long bytes;
 
-    GetOperation(AdminActions.AdminAction<List<MessageView>> action, String queue, int max, GetMode mode, int maxBodyBytes) {
+    GetOperation(AdminActions.AdminAction<List<MessageView>> action, String queue, int max, GetMode mode,
+            int maxBodyBytes) {
         this.action = action;
         this.queue = queue;
         this.max = max;

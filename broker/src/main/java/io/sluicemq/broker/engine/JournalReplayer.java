@@ -2,13 +2,13 @@ package io.sluicemq.broker.engine;
 
 import io.sluicemq.api.BrokerSession.QueueSpec;
 import io.sluicemq.base.LogEvent;
-import io.sluicemq.broker.journal.MalformedRecordException;
-import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.journal.BrokerJournal;
-import io.sluicemq.broker.journal.MessageRecord;
+import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.journal.JournalRecordType;
-import io.sluicemq.broker.journal.TopologyRecord;
+import io.sluicemq.broker.journal.MalformedRecordException;
+import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.QueueUpdateRecord;
+import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.queue.QueueOptions;
 import io.sluicemq.broker.queue.RecoveredMessages;
 import io.sluicemq.store.Journal;

@@ -2,16 +2,16 @@ package io.sluicemq.broker.engine;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession.Transaction;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.Producer;
-import io.sluicemq.api.Callback;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.flow.CapacityAccount;
 import io.sluicemq.broker.flow.ExchangeUsageCharge;
-import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.journal.QueueUpdateRecord;
 import io.sluicemq.broker.queue.QueueEntry;
 import java.util.ArrayList;
@@ -45,7 +45,8 @@ final class LocalTransaction implements Transaction {
         }
 
         void removeTarget(QueueProxy target) {
-            route = RoutingResult.of(Arrays.stream(route.targets()).filter(each -> each != target).toArray(QueueProxy[]::new));
+            route = RoutingResult
+                    .of(Arrays.stream(route.targets()).filter(each -> each != target).toArray(QueueProxy[]::new));
         }
 
         boolean isJournaled() {
@@ -146,12 +147,14 @@ final class LocalTransaction implements Transaction {
         private final Map<CapacityAccount, long[]> exchanges;
 
         CommitRequest(
-                List<PendingPublish> all, Map<QueueProxy, QueueBatch> batches, List<PendingSettlement> acks, Callback<Void> callback) {
+                List<PendingPublish> all, Map<QueueProxy, QueueBatch> batches, List<PendingSettlement> acks,
+                Callback<Void> callback) {
             this(all, batches, acks, callback, demandByExchange(all));
         }
 
         private CommitRequest(
-                List<PendingPublish> all, Map<QueueProxy, QueueBatch> batches, List<PendingSettlement> acks, Callback<Void> callback,
+                List<PendingPublish> all, Map<QueueProxy, QueueBatch> batches, List<PendingSettlement> acks,
+                Callback<Void> callback,
                 Map<CapacityAccount, long[]> exchanges) {
             super(batches.keySet().toArray(QueueProxy[]::new), exchanges.keySet().toArray(CapacityAccount[]::new));
             this.all = all;

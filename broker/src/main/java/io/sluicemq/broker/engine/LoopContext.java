@@ -1,7 +1,7 @@
 package io.sluicemq.broker.engine;
 
-import io.sluicemq.api.ConfirmMetrics;
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.ConfirmMetrics;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.BrokerEvent;

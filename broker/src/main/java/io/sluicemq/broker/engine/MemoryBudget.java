@@ -166,7 +166,8 @@ final class MemoryBudget {
 
     private void logCleared() {
         alarmLogged = false;
-        LogEvent.MEMORY_ALARM_CLEARED.log(LOG, "Memory alarm cleared; producers resume. Usage: {} MiB, blocked for {} ms",
+        LogEvent.MEMORY_ALARM_CLEARED.log(LOG,
+                "Memory alarm cleared; producers resume. Usage: {} MiB, blocked for {} ms",
                 usedBytes >> 20,
                 TimeUnit.NANOSECONDS.toMillis(home.nanoTime() - blockingSinceNanos));
     }

@@ -1,9 +1,9 @@
 package io.sluicemq.broker.engine;
 
+import io.sluicemq.api.admin.BrokerOverview.LoopView;
 import io.sluicemq.api.admin.MetricsSnapshot;
 import io.sluicemq.api.admin.MetricsSnapshot.AddressMetrics;
 import io.sluicemq.api.admin.MetricsSnapshot.ProtocolMetrics;
-import io.sluicemq.api.admin.BrokerOverview.LoopView;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.base.HistogramData;
@@ -72,8 +72,10 @@ final class MetricsCollector {
     private record ReservedCredit(CapacityAccount account, long[] amounts) {}
 
     private record LoopSample(
-            LoopCounters counters, LoopView view, Map<String, ProtocolMetrics> protocols, Map<String, Long> slow, long alarmNanos,
-            long outstanding, long confirmed, long rejected, HistogramData confirmNanos, long blockedNow, long blockedTotal,
+            LoopCounters counters, LoopView view, Map<String, ProtocolMetrics> protocols, Map<String, Long> slow,
+            long alarmNanos,
+            long outstanding, long confirmed, long rejected, HistogramData confirmNanos, long blockedNow,
+            long blockedTotal,
             HistogramData blockedNanos, long creditReservations) {
 
         static LoopSample of(LoopContext context, long requestedNanos) {
@@ -93,8 +95,10 @@ final class MetricsCollector {
                     new LoopView(
                             context.loop.index(), context.queues.size(), context.sessions.size(),
                             Math.max(0, context.loop.nanoTime() - requestedNanos)),
-                    protocols, slow, context.shortNanos(), context.confirmMetrics.outstanding(), context.confirmMetrics.completed(),
-                    context.confirmMetrics.rejected(), context.confirmMetrics.latencyNanos(), context.blockedProducers.current(),
+                    protocols, slow, context.shortNanos(), context.confirmMetrics.outstanding(),
+                    context.confirmMetrics.completed(),
+                    context.confirmMetrics.rejected(), context.confirmMetrics.latencyNanos(),
+                    context.blockedProducers.current(),
                     context.blockedProducers.total(), context.blockedProducers.durationNanos(), context.credits.size());
         }
     }
@@ -162,7 +166,8 @@ final class MetricsCollector {
     }
 
     private MetricsSnapshot sum(
-            List<LoopSample> loops, Optional<ResourceAlarm> alarm, List<QueueView> queues, List<AddressMetrics> addresses) {
+            List<LoopSample> loops, Optional<ResourceAlarm> alarm, List<QueueView> queues,
+            List<AddressMetrics> addresses) {
         LoopCounters counters = new LoopCounters();
         Map<String, ProtocolMetrics> protocols = new TreeMap<>();
         Map<String, Long> slow = new LinkedHashMap<>();

@@ -2,12 +2,12 @@ package io.sluicemq.broker.engine;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
-import io.sluicemq.api.Callback;
-import io.sluicemq.api.admin.MoveTarget;
 import io.sluicemq.api.admin.MessageMoveResult;
+import io.sluicemq.api.admin.MoveTarget;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayList;
@@ -57,7 +57,8 @@ final class MoveOperation {
         if (action.failIfAlarm()) {
             return;
         }
-        if (to instanceof MoveTarget.ToExchange(String exchange, String key) && exchange.isEmpty() && key.equals(queue)) {
+        if (to instanceof MoveTarget.ToExchange(String exchange, String key) && exchange.isEmpty()
+                && key.equals(queue)) {
             action.failed(new BrokerError.NotAllowed(
                     BrokerError.Kind.QUEUE, queue, action.session().virtualHost(),
                     "cannot move messages from a queue to itself"));
@@ -149,7 +150,8 @@ final class MoveOperation {
         }
         transaction.settle(batch, Delivery.Outcome.ACCEPTED);
         Loop.Timer timeout =
-                action.loop().schedule(BLOCK_TIMEOUT_NANOS, () -> action.session().admission().rejectBlocked(BLOCK_TIMEOUT_NANOS));
+                action.loop().schedule(BLOCK_TIMEOUT_NANOS,
+                        () -> action.session().admission().rejectBlocked(BLOCK_TIMEOUT_NANOS));
         transaction.commit(new Callback<>() {
             @Override
             public void onSuccess(Void result) {
@@ -176,7 +178,8 @@ final class MoveOperation {
 
     private boolean publish(BrokerSession.Transaction transaction, Message message) {
         return switch (to) {
-            case MoveTarget.ToExchange target -> transaction.publish(readdress(message, target.exchange(), target.routingKey())) > 0;
+            case MoveTarget.ToExchange target ->
+                transaction.publish(readdress(message, target.exchange(), target.routingKey())) > 0;
             case MoveTarget.ToOrigin back -> {
                 DeadLetterEvent latest = message.deaths().getFirst();
                 yield transaction.publish(readdress(message, "", latest.queue())) > 0

@@ -111,7 +111,6 @@ final class ProducerWaitQueue {
         return demand;
     }
 
-
     /** The request waiting at a gate on behalf of {@code blocked}: itself or a predecessor. */
     BlockedRequest first(BlockedRequest blocked) {
         BlockedRequest first = blocked;

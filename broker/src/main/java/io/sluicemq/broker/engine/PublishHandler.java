@@ -30,7 +30,8 @@ final class PublishHandler {
     }
 
     /** @param exchange the exchange's account, or null */
-    void publish(Message message, RoutingResult route, CapacityAccount exchange, Completion completion, Producer producer) {
+    void publish(Message message, RoutingResult route, CapacityAccount exchange, Completion completion,
+            Producer producer) {
         if (producer != null && producer.credit() != null) {
             publishOnCredit(message, route, exchange, completion, producer);
         } else {
@@ -58,7 +59,8 @@ final class PublishHandler {
 
     /** @param credit the producer's credit, which does not cover this message, or null */
     private void publish(
-            Message message, RoutingResult route, CapacityAccount exchange, Completion completion, Producer producer, CreditReservation credit) {
+            Message message, RoutingResult route, CapacityAccount exchange, Completion completion, Producer producer,
+            CreditReservation credit) {
         Object key = producer == null ? this : producer;
         boolean limited = exchange != null || route.isLimited();
         if (!limited && (admission.isIdle() || !admission.mustFollow(key, route.targets()))) {
@@ -98,7 +100,8 @@ final class PublishHandler {
             park(message, route, reserved, completion, producer);
             return;
         }
-        enqueue(message, route, reserved, position, journaled ? context.journal().lastShare() : 0, completion, producer);
+        enqueue(message, route, reserved, position, journaled ? context.journal().lastShare() : 0, completion,
+                producer);
     }
 
     /** Returns the position, or {@link BrokerJournal#NONE} if the journal is full. The confirm waits for the sync. */
@@ -112,7 +115,8 @@ final class PublishHandler {
     }
 
     /** Parks the publish until the journal has capacity. */
-    private void park(Message message, RoutingResult route, boolean[] reserved, Completion completion, Producer producer) {
+    private void park(Message message, RoutingResult route, boolean[] reserved, Completion completion,
+            Producer producer) {
         if (completion != null) {
             completion.addPending();
         }
@@ -125,7 +129,8 @@ final class PublishHandler {
                 return;
             }
             context.messageLeft(message.sizeBytes());
-            enqueue(message, route, reserved, position, journaled ? context.journal().lastShare() : 0, completion, producer);
+            enqueue(message, route, reserved, position, journaled ? context.journal().lastShare() : 0, completion,
+                    producer);
             if (completion != null) {
                 completion.succeed(context.loop);
             }
@@ -160,7 +165,8 @@ final class PublishHandler {
         private final Producer producer;
         private boolean blocked;
 
-        PublishRequest(Message message, RoutingResult route, CapacityAccount exchange, Completion completion, Producer producer) {
+        PublishRequest(Message message, RoutingResult route, CapacityAccount exchange, Completion completion,
+                Producer producer) {
             super(context, message, route.targets(), exchange);
             this.route = route;
             this.completion = completion;

@@ -39,7 +39,8 @@ final class QueueEquivalence {
             Object requested = received.arguments().get(name);
             if (!RoutingArguments.of(entry(name, now)).equals(RoutingArguments.of(entry(name, requested)))) {
                 return new BrokerError.Inequivalent(
-                        Kind.QUEUE, current.name(), virtualHost, name, describe(requested, now), describe(now, requested));
+                        Kind.QUEUE, current.name(), virtualHost, name, describe(requested, now),
+                        describe(now, requested));
             }
         }
         return null;

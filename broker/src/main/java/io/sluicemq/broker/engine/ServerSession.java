@@ -3,19 +3,19 @@ package io.sluicemq.broker.engine;
 import io.sluicemq.api.Broker.SessionSpec;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.ConsumerHandle;
-import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.ConsumerSpec;
-import io.sluicemq.api.ProducerCredits;
+import io.sluicemq.api.ConsumerTarget;
+import io.sluicemq.api.DeadLetterSettings;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
-import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.Producer;
-import io.sluicemq.api.Callback;
-import io.sluicemq.api.DeadLetterSettings;
-import io.sluicemq.api.admin.ConnectionView;
+import io.sluicemq.api.ProducerCredits;
+import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.api.admin.ConnectionView;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;
@@ -454,7 +454,8 @@ final class ServerSession implements BrokerSession {
     }
 
     @Override
-    public ProducerCredits openCredit(String exchange, String routingKey, Producer producer, ProducerCredits.Listener target) {
+    public ProducerCredits openCredit(String exchange, String routingKey, Producer producer,
+            ProducerCredits.Listener target) {
         context.loop.assertCurrent();
         if (producer.credit() != null) {
             throw new IllegalStateException(producer.description() + " already has a credit reservation");

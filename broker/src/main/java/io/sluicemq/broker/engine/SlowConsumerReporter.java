@@ -43,7 +43,8 @@ final class SlowConsumerReporter {
     void slow(SlowConsumerEvent consumer, SlowConsumerEvent.Action action) {
         events.add(
                 BrokerEvent.Kind.SLOW_CONSUMER, consumer.virtualHost(), consumer.queue(),
-                subject(consumer) + " is too slow: " + String.join(", ", consumer.exceeded()) + "; " + describe(action));
+                subject(consumer) + " is too slow: " + String.join(", ", consumer.exceeded()) + "; "
+                        + describe(action));
         long count = found.tryAcquire(loop.nanoTime());
         if (count > 0) {
             LogEvent.CONSUMER_SLOW.log(LOG,

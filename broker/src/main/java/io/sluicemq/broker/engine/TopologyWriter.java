@@ -6,20 +6,20 @@ import io.sluicemq.api.BrokerSession.BindingSpec;
 import io.sluicemq.api.BrokerSession.ExchangeSpec;
 import io.sluicemq.api.BrokerSession.QueueSpec;
 import io.sluicemq.api.BrokerSession.QueueStatus;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.UserPrincipal;
-import io.sluicemq.api.Callback;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.QueueOptions;
-import io.sluicemq.broker.routing.RoutingArguments;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.ExchangeType;
-import io.sluicemq.broker.routing.RoutingChangeResult;
+import io.sluicemq.broker.routing.RoutingArguments;
 import io.sluicemq.broker.routing.RoutingChangeError;
+import io.sluicemq.broker.routing.RoutingChangeResult;
 import io.sluicemq.broker.routing.RoutingTable;
 import java.util.ArrayList;
 import java.util.List;
@@ -100,7 +100,8 @@ final class TopologyWriter {
 
     void deleteExchange(String name, boolean ifUnused, CrossLoopCallback<Void> response) {
         // publish() journals the deletion and everything it cascades to.
-        apply(published.get().deleteExchange(name, ifUnused), null, CompletionParticipant.Command.DELETE, Kind.EXCHANGE, name,
+        apply(published.get().deleteExchange(name, ifUnused), null, CompletionParticipant.Command.DELETE, Kind.EXCHANGE,
+                name,
                 response);
     }
 
@@ -170,21 +171,26 @@ final class TopologyWriter {
 
     /** @param added the journal record for a durable addition, or null */
     private void apply(
-            RoutingChangeResult<QueueProxy> outcome, TopologyRecord added, CompletionParticipant.Command command, Kind kind, String name,
+            RoutingChangeResult<QueueProxy> outcome, TopologyRecord added, CompletionParticipant.Command command,
+            Kind kind, String name,
             CrossLoopCallback<Void> response) {
         switch (outcome) {
-            case RoutingChangeResult.Applied<QueueProxy> applied -> respond(command, publish(applied, added), response, null);
+            case RoutingChangeResult.Applied<QueueProxy> applied ->
+                respond(command, publish(applied, added), response, null);
             case RoutingChangeResult.Unchanged<QueueProxy> unchanged -> {
                 // An identical earlier change may not be durable yet, and this caller relies on it too.
-                boolean removal = command == CompletionParticipant.Command.UNBIND || command == CompletionParticipant.Command.DELETE;
+                boolean removal = command == CompletionParticipant.Command.UNBIND
+                        || command == CompletionParticipant.Command.DELETE;
                 respond(command, removal || added != null, response, null);
             }
-            case RoutingChangeResult.Rejected<QueueProxy> refused -> response.failed(home.loop, error(refused.reason(), kind, name));
+            case RoutingChangeResult.Rejected<QueueProxy> refused ->
+                response.failed(home.loop, error(refused.reason(), kind, name));
         }
     }
 
     /** Responds once all changes so far are durable; a transient change does not wait for the journal. */
-    private <T> void respond(CompletionParticipant.Command command, boolean durable, CrossLoopCallback<T> response, T result) {
+    private <T> void respond(CompletionParticipant.Command command, boolean durable, CrossLoopCallback<T> response,
+            T result) {
         boolean waits = durable && home.journal() != null;
         if (!waits && !host.hasParticipant()) {
             response.done(home.loop, result);
@@ -294,7 +300,8 @@ final class TopologyWriter {
 
     /** @param bound a binding to create in the same change, or null */
     void declareQueue(
-            ServerSession session, QueueSpec spec, QueueOptions options, InitialBinding bound, CrossLoopCallback<QueueStatus> response) {
+            ServerSession session, QueueSpec spec, QueueOptions options, InitialBinding bound,
+            CrossLoopCallback<QueueStatus> response) {
         if (bound != null && published.get().exchange(bound.exchange) == null) {
             response.failed(home.loop, host.noExchange(bound.exchange));
             return;
@@ -356,12 +363,14 @@ final class TopologyWriter {
     }
 
     private void create(
-            ServerSession session, QueueSpec spec, QueueOptions options, InitialBinding bound, CrossLoopCallback<QueueStatus> response) {
+            ServerSession session, QueueSpec spec, QueueOptions options, InitialBinding bound,
+            CrossLoopCallback<QueueStatus> response) {
         if (!host.usage().queues().tryAcquire()) {
             long limit = host.usage().queues().limit();
             home.counters.refusedByUserLimit++;
-            home.limitAudit.logDenied("queue '" + spec.name() + "' in vhost '" + host.name() + "' over the limit of " + limit
-                    + " queues, declared by " + session, home.loop.nanoTime());
+            home.limitAudit
+                    .logDenied("queue '" + spec.name() + "' in vhost '" + host.name() + "' over the limit of " + limit
+                            + " queues, declared by " + session, home.loop.nanoTime());
             response.failed(home.loop, new BrokerError.LimitReached("queues", host.name(), host.name(), limit));
             return;
         }

@@ -2,18 +2,18 @@ package io.sluicemq.broker.engine;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.DeadLetterSettings;
 import io.sluicemq.api.MessageFilter;
 import io.sluicemq.api.MessageFormat;
-import io.sluicemq.api.DeadLetterSettings;
 import io.sluicemq.api.ResourceQuotas;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.PerNameCounter;
 import io.sluicemq.base.SnapshotRef;
-import io.sluicemq.broker.flow.CapacityAccount;
 import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.AddressSettings;
+import io.sluicemq.broker.flow.CapacityAccount;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
@@ -130,7 +130,8 @@ final class VirtualHost {
         return newAccount(CapacityAccount.Kind.QUEUE, queue, account, loop, settings.get().limitsOf(queue));
     }
 
-    private CapacityAccount newAccount(CapacityAccount.Kind kind, String address, CapacityAccount parent, Loop loop, AddressLimits limits) {
+    private CapacityAccount newAccount(CapacityAccount.Kind kind, String address, CapacityAccount parent, Loop loop,
+            AddressLimits limits) {
         CapacityAccount created = new CapacityAccount(kind, address, name, parent, loop, limits);
         created.gate().onRecall(() -> {
             for (LoopContext context : contexts) {

@@ -4,8 +4,8 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.queue.PagedIndex;
@@ -37,7 +37,8 @@ final class VirtualHostQueueEffects implements QueueEffects {
 
     @Override
     public void deadLetter(
-            Queue queue, Message message, DeadLetterEvent.Reason reason, long position, int share, Completion completion) {
+            Queue queue, Message message, DeadLetterEvent.Reason reason, long position, int share,
+            Completion completion) {
         deadLetters.send(queue, message, reason, position, share, completion);
     }
 

@@ -56,7 +56,8 @@ public record AddressState(
      * @param paused whether an operator has paused delivery
      */
     public record QueueState(
-            String name, long readyMessages, long delayedMessages, long unsettledMessages, SlowConsumerSettings consumerRule,
+            String name, long readyMessages, long delayedMessages, long unsettledMessages,
+            SlowConsumerSettings consumerRule,
             List<ConsumerState> consumers, boolean paused) {
 
         public QueueState(

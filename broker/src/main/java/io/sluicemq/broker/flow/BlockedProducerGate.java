@@ -211,7 +211,8 @@ public final class BlockedProducerGate {
             long messages = next.minMessages();
             int waiting = internal.size() + producers.size();
             long moreBytes = fairShare(usage.maxBytes(), usage.usedBytes(), next.bytes() - bytes, waiting);
-            long moreMessages = fairShare(usage.maxMessages(), usage.usedMessages(), next.messages() - messages, waiting);
+            long moreMessages =
+                    fairShare(usage.maxMessages(), usage.usedMessages(), next.messages() - messages, waiting);
             if (moreBytes > 0 && moreMessages > 0 && usage.tryAcquireForWaiter(moreBytes, moreMessages)) {
                 bytes += moreBytes;
                 messages += moreMessages;

@@ -1,7 +1,7 @@
 package io.sluicemq.broker.flow;
 
-import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BlockedReason;
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.base.BoundedUsage;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.Loop;
@@ -98,7 +98,8 @@ public final class CapacityAccount {
     private final ConcurrentCounter rejected = new ConcurrentCounter();
 
     /** @param home the loop that owns the gate; for a queue's account, the queue's loop */
-    public CapacityAccount(Kind kind, String name, String virtualHost, CapacityAccount parent, Loop home, AddressLimits limits) {
+    public CapacityAccount(Kind kind, String name, String virtualHost, CapacityAccount parent, Loop home,
+            AddressLimits limits) {
         this.kind = kind;
         this.name = name;
         this.virtualHost = virtualHost;
@@ -110,7 +111,6 @@ public final class CapacityAccount {
         this.gate = new BlockedProducerGate(this, usage, home);
         apply(limits);
     }
-
 
     /** The enclosing account whose limits also apply, or null. */
     public CapacityAccount parent() {
@@ -268,7 +268,9 @@ public final class CapacityAccount {
             return grant.take(bytes, messages);
         }
         BoundedUsage.AcquireResult attempt =
-                servedBy.contains(this) ? usage.tryAcquireIgnoringWaiters(bytes, messages) : usage.tryAcquire(bytes, messages);
+                servedBy.contains(this)
+                        ? usage.tryAcquireIgnoringWaiters(bytes, messages)
+                        : usage.tryAcquire(bytes, messages);
         if (attempt == BoundedUsage.AcquireResult.REJECTED_NOTIFY) {
             loop.send(home, gate::scheduleGrants);
         }
@@ -333,7 +335,6 @@ public final class CapacityAccount {
                 : Math.max(0, limit - used) / Math.max(1, parts) / each;
     }
 
-
     /** Releases stored or reserved capacity here and in the parent. */
     public void release(Loop loop, long bytes, long messages) {
         releaseOwn(loop, bytes, messages);
@@ -352,7 +353,6 @@ public final class CapacityAccount {
     public void close() {
         limits(AddressLimits.UNLIMITED);
     }
-
 
     /** Whether the ring policy must evict messages to admit this amount. */
     public boolean overflowsWith(long bytes, long messages) {
@@ -398,7 +398,9 @@ public final class CapacityAccount {
 
     private String reason() {
         String slowConsumer = slowConsumer();
-        return slowConsumer != null ? "producers are blocked by " + slowConsumer : describeLimit(limits.get()) + " is reached";
+        return slowConsumer != null
+                ? "producers are blocked by " + slowConsumer
+                : describeLimit(limits.get()) + " is reached";
     }
 
     private String describeLimit(AddressLimits now) {
@@ -453,7 +455,8 @@ public final class CapacityAccount {
     /** The error for a request that can never fit. */
     public BrokerError tooLargeError(long bytes, long messages) {
         return new BrokerError.AddressFull(
-                name, virtualHost, "the limit is " + describeLimit(baseLimits()) + ", but the request needs " + bytes + " bytes"
+                name, virtualHost,
+                "the limit is " + describeLimit(baseLimits()) + ", but the request needs " + bytes + " bytes"
                         + (messages == 1 ? "" : " in " + messages + " messages"));
     }
 

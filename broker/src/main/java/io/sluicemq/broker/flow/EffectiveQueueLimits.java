@@ -85,7 +85,8 @@ public final class EffectiveQueueLimits {
         return new AddressLimits(
                 SlowConsumerSettings.lower(rule.maxBytes(), ownBytes),
                 SlowConsumerSettings.lower(blockAt, SlowConsumerSettings.lower(rule.maxMessages(), ownMessages)),
-                AddressFullPolicy.BLOCK, configured.resumeThresholdPercent(), AddressLimits.NONE, configured.blockTimeoutNanos(),
+                AddressFullPolicy.BLOCK, configured.resumeThresholdPercent(), AddressLimits.NONE,
+                configured.blockTimeoutNanos(),
                 configured.closesChannel());
     }
 }

@@ -1,7 +1,7 @@
 package io.sluicemq.broker.flow;
 
-import io.sluicemq.api.MessageCharge;
 import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageCharge;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.RefCount;
 

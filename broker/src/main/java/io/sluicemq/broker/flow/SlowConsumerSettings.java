@@ -15,7 +15,8 @@ import java.util.concurrent.TimeUnit;
  * @param disconnectScope the scope closed by that policy
  */
 public record SlowConsumerSettings(
-        long maxBytes, long maxMessages, long maxAgeMillis, long minPerSecond, long periodNanos, SlowConsumerPolicy policy,
+        long maxBytes, long maxMessages, long maxAgeMillis, long minPerSecond, long periodNanos,
+        SlowConsumerPolicy policy,
         boolean deletesDurable, DisconnectScope disconnectScope) {
 
     public static final long NONE = -1;
@@ -33,7 +34,8 @@ public record SlowConsumerSettings(
         return new AddressLimits(
                 lower(maxBytes, isRing ? configured.maxBytes() : NONE),
                 lower(maxMessages, isRing ? configured.maxMessages() : NONE),
-                AddressFullPolicy.RING, configured.resumeThresholdPercent(), AddressLimits.NONE, AddressLimits.NONE, configured.closesChannel());
+                AddressFullPolicy.RING, configured.resumeThresholdPercent(), AddressLimits.NONE, AddressLimits.NONE,
+                configured.closesChannel());
     }
 
     static long lower(long one, long other) {

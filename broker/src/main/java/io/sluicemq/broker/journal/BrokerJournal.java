@@ -6,10 +6,10 @@ import io.sluicemq.api.MessageFormat;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.store.Journal;
-import io.sluicemq.store.JournalListener;
 import io.sluicemq.store.JournalClient;
-import io.sluicemq.store.JournalState;
+import io.sluicemq.store.JournalListener;
 import io.sluicemq.store.JournalReadCallback;
+import io.sluicemq.store.JournalState;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -177,7 +177,8 @@ public final class BrokerJournal implements JournalListener {
                 || known.format != message.format()
                 || !known.routingKey.equals(message.routingKey())
                 || !known.exchange.equals(message.exchange())) {
-            known = new EncodedNames(message.format(), message.exchange(), message.routingKey(), MessageRecord.names(message));
+            known = new EncodedNames(message.format(), message.exchange(), message.routingKey(),
+                    MessageRecord.names(message));
             names[slot] = known;
         }
         return known.encoded;

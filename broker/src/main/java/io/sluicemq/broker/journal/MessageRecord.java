@@ -193,8 +193,9 @@ public final class MessageRecord {
         NumberCodec.require(p, QUEUES_AT);
         int bodyBytes = bodyBytes(p);
         if (bodyBytes < 0 || namesAt(p) + bodyBytes > p.remaining()) {
-            throw new MalformedRecordException("message record of " + p.remaining() + " bytes cannot hold " + queueCount(p)
-                    + " queues and a body of " + bodyBytes + " bytes");
+            throw new MalformedRecordException(
+                    "message record of " + p.remaining() + " bytes cannot hold " + queueCount(p)
+                            + " queues and a body of " + bodyBytes + " bytes");
         }
         if (ttlMillis(p) < Message.NO_TTL) {
             throw new MalformedRecordException("invalid TTL in message record: " + ttlMillis(p) + " ms");
@@ -259,7 +260,8 @@ public final class MessageRecord {
             }
             int bytes = NumberCodec.readInt(p);
             if (bytes < 0 || bytes > p.remaining()) {
-                throw new MalformedRecordException("invalid message header size " + bytes + "; " + p.remaining() + " bytes remain");
+                throw new MalformedRecordException(
+                        "invalid message header size " + bytes + "; " + p.remaining() + " bytes remain");
             }
             return bytes;
         } finally {
@@ -273,14 +275,14 @@ public final class MessageRecord {
         }
     }
 
-
     /**
      * Decodes the message, which has no publisher.
      *
      * @param formats looks up a format by name, returning null if unknown
      * @throws MalformedRecordException if the payload is malformed or its format is unknown
      */
-    public static Message decode(ByteBuffer p, Function<String, MessageFormat> formats) throws MalformedRecordException {
+    public static Message decode(ByteBuffer p, Function<String, MessageFormat> formats)
+            throws MalformedRecordException {
         int start = p.position();
         try {
             return read(p, formats);
@@ -312,7 +314,8 @@ public final class MessageRecord {
         List<DeadLetterEvent> deaths = (flags & DEATHS) == 0 ? List.of() : readDeaths(p);
         byte[] header = NumberCodec.readBytes(p, NumberCodec.readInt(p));
         if (p.remaining() != bodyBytes) {
-            throw new MalformedRecordException("invalid message body size " + bodyBytes + "; " + p.remaining() + " bytes remain");
+            throw new MalformedRecordException(
+                    "invalid message body size " + bodyBytes + "; " + p.remaining() + " bytes remain");
         }
         byte[] body = NumberCodec.readBytes(p, bodyBytes);
         Message message = new Message(

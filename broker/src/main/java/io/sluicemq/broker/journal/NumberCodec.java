@@ -86,7 +86,8 @@ public final class NumberCodec {
     static void require(ByteBuffer in, int bytes) throws MalformedRecordException {
         if (bytes < 0 || bytes > in.remaining()) {
             throw new MalformedRecordException(
-                    "truncated record: need " + bytes + " bytes at offset " + in.position() + ", have " + in.remaining());
+                    "truncated record: need " + bytes + " bytes at offset " + in.position() + ", have "
+                            + in.remaining());
         }
     }
 
@@ -174,8 +175,9 @@ public final class NumberCodec {
     public static int readVarint(ByteBuffer in, int max) throws MalformedRecordException {
         long value = readVarint(in);
         if (value < 0 || value > max) {
-            throw new MalformedRecordException("varint " + Long.toUnsignedString(value) + " exceeds " + max + " before offset "
-                    + in.position());
+            throw new MalformedRecordException(
+                    "varint " + Long.toUnsignedString(value) + " exceeds " + max + " before offset "
+                            + in.position());
         }
         return (int) value;
     }

@@ -150,8 +150,9 @@ public final class QueueUpdateRecord {
             long count = tag >>> 2;
             long delta = NumberCodec.unzigzag(NumberCodec.readVarint(in));
             if (count == 0 || count > (kind == QUEUE || kind == FAILED ? 1 : left)) {
-                throw new MalformedRecordException("invalid count " + count + " for queue update kind " + kind + "; " + left
-                        + " operations remain");
+                throw new MalformedRecordException(
+                        "invalid count " + count + " for queue update kind " + kind + "; " + left
+                                + " operations remain");
             }
             if (kind == QUEUE) {
                 queueId += delta;

@@ -92,7 +92,8 @@ public sealed interface TopologyRecord {
             case QueueDeleted queue -> out.octet(2).fixed(queue.id, Long.BYTES);
             case ExchangeDeclared exchange -> {
                 out.octet(3).octet(flags(exchange.durable, exchange.autoDelete, exchange.internal));
-                ArgumentCodec.write(out.text(exchange.host).text(exchange.name).text(exchange.type), exchange.arguments);
+                ArgumentCodec.write(out.text(exchange.host).text(exchange.name).text(exchange.type),
+                        exchange.arguments);
             }
             case ExchangeDeleted exchange -> out.octet(4).text(exchange.host).text(exchange.name);
             case Bound(String host, String source, String destination, boolean toExchange, String key, Map<String,
@@ -148,7 +149,8 @@ public sealed interface TopologyRecord {
         String name = NumberCodec.readText(in);
         String declaredBy = (flags & DECLARED_BY) == 0 ? null : NumberCodec.readText(in);
         return new QueueDeclared(
-                host, id, name, (flags & 1) != 0, (flags & 2) != 0, (flags & 4) != 0, declaredBy, ArgumentCodec.readMap(in));
+                host, id, name, (flags & 1) != 0, (flags & 2) != 0, (flags & 4) != 0, declaredBy,
+                ArgumentCodec.readMap(in));
     }
 
     private static ExchangeDeclared readExchange(ByteBuffer in) throws MalformedRecordException {

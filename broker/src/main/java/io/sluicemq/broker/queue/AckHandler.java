@@ -33,7 +33,8 @@ final class AckHandler {
 
     AckHandler(
             Queue queue, ReadyMessages ready, PendingMessages pending, DequeueHandler dequeue, ExpiryScheduler expiry,
-            QueueConsumers consumers, MessageGroups groups, UndeliverableHereIndex undeliverable, JournaledMessages journaled, RateMeter rates,
+            QueueConsumers consumers, MessageGroups groups, UndeliverableHereIndex undeliverable,
+            JournaledMessages journaled, RateMeter rates,
             QueueEffects effects, Loop loop) {
         this.queue = queue;
         this.options = queue.options();

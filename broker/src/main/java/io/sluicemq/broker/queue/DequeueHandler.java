@@ -1,9 +1,9 @@
 package io.sluicemq.broker.queue;
 
-import io.sluicemq.api.MessageCharge;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageCharge;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.flow.CapacityAccount;
@@ -26,7 +26,8 @@ final class DequeueHandler {
     private final CapacityAccount account;
 
     DequeueHandler(
-            Queue queue, ReadyMessages ready, PendingMessages pending, ExpiryScheduler expiry, JournaledMessages journaled,
+            Queue queue, ReadyMessages ready, PendingMessages pending, ExpiryScheduler expiry,
+            JournaledMessages journaled,
             QueueEffects effects, Loop loop, CapacityAccount account) {
         this.queue = queue;
         this.options = queue.options();
@@ -108,7 +109,6 @@ final class DequeueHandler {
         }
     }
 
-
     /** Dead-letters or drops a resident ready entry. */
     void evict(QueueEntry entry, DeadLetterEvent.Reason reason) {
         pending.remove(entry);
@@ -128,7 +128,8 @@ final class DequeueHandler {
             Message message, DeadLetterEvent.Reason reason, long position, int share, long expiresAtMillis,
             Completion completion) {
         // Producers keep causing overflow, so these dead letters must not accumulate without bound.
-        if (options.deadLetters(reason) && (reason != DeadLetterEvent.Reason.MAX_LENGTH || !isDeadLetterBacklogFull())) {
+        if (options.deadLetters(reason)
+                && (reason != DeadLetterEvent.Reason.MAX_LENGTH || !isDeadLetterBacklogFull())) {
             journaled.addDeadLetter(
                     ready.level(message.priority()), position, share, message.header().length, message.body().length,
                     expiresAtMillis);

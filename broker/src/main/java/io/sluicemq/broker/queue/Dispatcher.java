@@ -40,7 +40,8 @@ final class Dispatcher {
 
     Dispatcher(
             Queue queue, ReadyMessages ready, PendingMessages pending, DequeueHandler dequeue, AckHandler acks,
-            ExpiryScheduler expiry, QueueConsumers consumers, MessageGroups groups, UndeliverableHereIndex undeliverable, RateMeter rates,
+            ExpiryScheduler expiry, QueueConsumers consumers, MessageGroups groups,
+            UndeliverableHereIndex undeliverable, RateMeter rates,
             QueueEffects effects, Loop loop) {
         this.queue = queue;
         this.ready = ready;
@@ -61,7 +62,6 @@ final class Dispatcher {
         pager = messages;
         scanner = new SelectorScanner(queue, this, ready, effects, loop, messages);
     }
-
 
     /** Delivers until there are no ready messages or no consumers with capacity. */
     void dispatch() {
@@ -209,7 +209,6 @@ final class Dispatcher {
         return consumers.hasUnfiltered() || !gets.isEmpty();
     }
 
-
     private void take(QueueEntry entry, QueueConsumer consumer) {
         pending.remove(entry);
         assign(entry, consumer);
@@ -289,7 +288,6 @@ final class Dispatcher {
         dispatchNew();
     }
 
-
     boolean canTake(QueueConsumer consumer) {
         return consumer.canTake() && consumers.isEligible(consumer) && !dequeue.isDeadLetterBacklogFull();
     }
@@ -333,7 +331,6 @@ final class Dispatcher {
         copy.deliver(loop);
     }
 
-
     /** Dispatches to a consumer that may have gained capacity. */
     void reoffer(QueueConsumer consumer) {
         if (!consumer.hasEnded() && !queue.isRemoved()) {
@@ -365,7 +362,6 @@ final class Dispatcher {
         }
         reoffer(consumer);
     }
-
 
     void drain(QueueConsumer consumer, Runnable callback) {
         drains.add(
@@ -399,7 +395,6 @@ final class Dispatcher {
         return consumer.isWindowOpen()
                 && (pager == null || !pager.isLoading() || pager.loaded() >= pageInTarget);
     }
-
 
     /** Delivers the first ready message or runs {@code ifEmpty}; asynchronously if a page-in is needed. */
     void get(QueueConsumer receiver, Runnable ifEmpty) {

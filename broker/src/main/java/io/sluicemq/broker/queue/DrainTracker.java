@@ -10,7 +10,8 @@ import java.util.List;
 final class DrainTracker {
 
     /** See {@link Dispatcher#isDrained}; {@code limitChanges} is the consumer's count when the drain began. */
-    private record DrainRequest(QueueConsumer consumer, int limitChanges, long pageInTarget, long[] ends, Runnable callback) {}
+    private record DrainRequest(QueueConsumer consumer, int limitChanges, long pageInTarget, long[] ends,
+            Runnable callback) {}
 
     private final Dispatcher dispatcher;
     private final List<DrainRequest> requests = new ArrayList<>(0);

@@ -32,8 +32,10 @@ final class EnqueueHandler {
     private QueuePager pager;
 
     EnqueueHandler(
-            Queue queue, ReadyMessages ready, PendingMessages pending, ScheduledDeliveryHandler scheduled, OverflowPolicyHandler overflow, DequeueHandler dequeue,
-            Dispatcher dispatcher, ExpiryScheduler expiry, QueueConsumers consumers, ProducerThrottle throttle, RateMeter rates,
+            Queue queue, ReadyMessages ready, PendingMessages pending, ScheduledDeliveryHandler scheduled,
+            OverflowPolicyHandler overflow, DequeueHandler dequeue,
+            Dispatcher dispatcher, ExpiryScheduler expiry, QueueConsumers consumers, ProducerThrottle throttle,
+            RateMeter rates,
             QueueEffects effects, Loop loop) {
         this.queue = queue;
         this.options = queue.options();
@@ -150,7 +152,6 @@ final class EnqueueHandler {
             }
         }
     }
-
 
     void onDue(ScheduledMessage entry) {
         effects.addScheduled(-1);

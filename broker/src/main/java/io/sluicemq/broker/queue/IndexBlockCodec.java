@@ -24,7 +24,8 @@ final class IndexBlockCodec {
     /** Bounds the number of entries that a corrupt block can claim. */
     static final int MAX_ENTRIES = 1 << 24;
 
-    private static final int MAX_GROUP_BYTES = 5 + NumberCodec.MAX_VARINT_BYTES + 5 + 5 + 5 + NumberCodec.MAX_VARINT_BYTES;
+    private static final int MAX_GROUP_BYTES =
+            5 + NumberCodec.MAX_VARINT_BYTES + 5 + 5 + 5 + NumberCodec.MAX_VARINT_BYTES;
 
     /** The buffer space that guarantees that one entry fits. */
     static final int MIN_BYTES = Integer.BYTES + MAX_GROUP_BYTES;
@@ -73,7 +74,8 @@ final class IndexBlockCodec {
     boolean add(long position, int share, int headerBytes, int bodyBytes, long expiresAtMillis) {
         if (position < 0 || (position & 7) != 0 || (share | headerBytes | bodyBytes) < 0) {
             throw new IllegalArgumentException(
-                    "invalid index entry: position " + position + ", share " + share + ", header " + headerBytes + ", body "
+                    "invalid index entry: position " + position + ", share " + share + ", header " + headerBytes
+                            + ", body "
                             + bodyBytes);
         }
         long delta = position - this.position >> 3;
@@ -162,7 +164,8 @@ final class IndexBlockCodec {
             long count = tag >>> 2;
             boolean expires = (tag & EXPIRES) != 0;
             if (count == 0 || count > (expires ? 1 : remaining)) {
-                throw new MalformedRecordException("invalid index block group: " + count + " entries, " + remaining + " remaining");
+                throw new MalformedRecordException(
+                        "invalid index block group: " + count + " entries, " + remaining + " remaining");
             }
             long delta = NumberCodec.unzigzag(NumberCodec.readVarint(in)) << 3;
             if ((tag & SAME_SIZES) == 0) {
@@ -178,7 +181,8 @@ final class IndexBlockCodec {
             for (long i = 0; i < count; i++) {
                 position += delta;
                 if (position < 0) {
-                    throw new MalformedRecordException("negative journal position in checkpoint index block: " + position);
+                    throw new MalformedRecordException(
+                            "negative journal position in checkpoint index block: " + position);
                 }
                 out.entry(position, share, headerBytes, bodyBytes, expiry, null);
             }

@@ -73,7 +73,6 @@ final class JournaledMessages {
         failed = recovered.failedDeliveries();
     }
 
-
     /** Advances the delivered position; returns whether a journal update must be scheduled. */
     boolean onDelivered(QueueEntry entry) {
         if (entry.position <= deliveredUpTo) {
@@ -154,7 +153,6 @@ final class JournaledMessages {
         acquiredUpTo = NONE_ACQUIRED;
     }
 
-
     /** Keeps a message recoverable from this queue until {@link #completeDeadLetter} is called. */
     void addDeadLetter(
             int level, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis) {
@@ -176,7 +174,6 @@ final class JournaledMessages {
         PendingDeadLetter found = deadLetters.remove(position);
         return found == null ? position : found.position;
     }
-
 
     ReadyMessages ready() {
         return ready;

@@ -61,7 +61,8 @@ final class OfflineSubscriptionCheck {
         if (settings.maxAgeMillis() != SlowConsumerSettings.NONE) {
             QueueEntry first = unsettled.oldest(); // delivered to a consumer that has ended
             oldest = Math.min(
-                    ages.oldestReadyMillis(), first == null ? Long.MAX_VALUE : OldestMessageAge.readySinceMillis(first.message));
+                    ages.oldestReadyMillis(),
+                    first == null ? Long.MAX_VALUE : OldestMessageAge.readySinceMillis(first.message));
         }
         return new LagMeasurement(
                 ready.size() + (long) acks.unsettled(), ready.sizeBytes() + acks.unsettledBytes(),

@@ -38,7 +38,8 @@ final class OverflowPolicyHandler {
     private SlowConsumerDetector slowConsumers;
 
     OverflowPolicyHandler(
-            QueueOptions options, QueueLengthLimit limit, ReadyMessages ready, PendingMessages pending, ScheduledDeliveryHandler scheduled,
+            QueueOptions options, QueueLengthLimit limit, ReadyMessages ready, PendingMessages pending,
+            ScheduledDeliveryHandler scheduled,
             DequeueHandler dequeue, ExpiryScheduler expiry, Dispatcher dispatcher, QueueEffects effects,
             CapacityAccount account, Loop loop) {
         this.loop = loop;
@@ -61,7 +62,6 @@ final class OverflowPolicyHandler {
     void tell(SlowConsumerDetector told) {
         slowConsumers = told;
     }
-
 
     /** Counts an unreserved message in the account. Returns false if the ring cannot fit it, so it is dropped. */
     boolean tryCount(Message message, boolean reserved) {
@@ -115,7 +115,6 @@ final class OverflowPolicyHandler {
             limit.withdraw(messages);
         }
     }
-
 
     /** Drops excess messages after a limit change or recovery. */
     void enforceLimits() {
@@ -175,7 +174,8 @@ final class OverflowPolicyHandler {
         if (limit.rejects()) {
             return;
         }
-        for (int remaining = MAX_DROPS_PER_ITERATION; ready.size() > 0 && limit.isExceededBy(ready.size(), pending.bodyBytes()); remaining--) {
+        for (int remaining = MAX_DROPS_PER_ITERATION;
+                ready.size() > 0 && limit.isExceededBy(ready.size(), pending.bodyBytes()); remaining--) {
             if (remaining == 0) {
                 scheduleDrop();
                 return;

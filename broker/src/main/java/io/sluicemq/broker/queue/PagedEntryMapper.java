@@ -19,7 +19,8 @@ final class PagedEntryMapper {
     private final ExpiryScheduler expiry;
 
     PagedEntryMapper(
-            Queue queue, ReadyMessages ready, PendingMessages pending, JournaledMessages journaled, UndeliverableHereIndex undeliverable, MessageGroups groups,
+            Queue queue, ReadyMessages ready, PendingMessages pending, JournaledMessages journaled,
+            UndeliverableHereIndex undeliverable, MessageGroups groups,
             ExpiryScheduler expiry) {
         this.queue = queue;
         this.ready = ready;
@@ -29,7 +30,6 @@ final class PagedEntryMapper {
         this.groups = groups;
         this.expiry = expiry;
     }
-
 
     /** Makes a paged-in message resident. */
     void onPagedIn(Message message, long sequence, long location, int share, long expiresAtMillis) {
@@ -62,7 +62,6 @@ final class PagedEntryMapper {
         entry.refusedBy = undeliverable.of(location);
         return entry;
     }
-
 
     void onPagedOut(QueueEntry entry, long location) {
         groups.onRemoved(entry);

@@ -167,7 +167,6 @@ public final class PagedIndex {
         onAdded(chunk, before, headerBytes, bodyBytes, expiresAtMillis, message);
     }
 
-
     long firstSequence() {
         PagedIndexChunk chunk = nonEmpty();
         return chunk.sequence(chunk.from());
@@ -249,7 +248,9 @@ public final class PagedIndex {
             throw new IllegalArgumentException("negative size in paged index entry: share " + share + ", header "
                     + headerBytes + ", body " + bodyBytes);
         }
-        if (location < 0 ? location != IN_MEMORY || message == null : (position(location) & 7) != 0 || message != null) {
+        if (location < 0
+                ? location != IN_MEMORY || message == null
+                : (position(location) & 7) != 0 || message != null) {
             throw new IllegalArgumentException("invalid location " + location + " for a paged index entry "
                     + (message == null ? "without" : "with") + " a pinned message");
         }

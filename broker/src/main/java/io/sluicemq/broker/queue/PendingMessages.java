@@ -18,7 +18,8 @@ final class PendingMessages {
     private long bodyBytes;
     private long expiring;
 
-    PendingMessages(ReadyMessages ready, MessageGroups groups, ProducerThrottle throttle, QueueEffects effects, CapacityAccount account) {
+    PendingMessages(ReadyMessages ready, MessageGroups groups, ProducerThrottle throttle, QueueEffects effects,
+            CapacityAccount account) {
         this.ready = ready;
         this.groups = groups;
         this.throttle = throttle;

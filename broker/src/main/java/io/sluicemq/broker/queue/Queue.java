@@ -13,10 +13,10 @@ import io.sluicemq.api.Message;
 import io.sluicemq.api.Producer;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.flow.CapacityAccount;
-import io.sluicemq.broker.flow.AddressLimits;
-import io.sluicemq.broker.flow.SlowConsumerSettings;
 import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.broker.flow.AddressLimits;
+import io.sluicemq.broker.flow.CapacityAccount;
+import io.sluicemq.broker.flow.SlowConsumerSettings;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongConsumer;
@@ -164,7 +164,6 @@ public final class Queue {
     public boolean isJournaled() {
         return durable;
     }
-
 
     /** Makes the queue durable and enables paging. Call before {@link #start}. */
     public void enableJournaling(long queueId) {
@@ -342,7 +341,6 @@ public final class Queue {
     public void onDeadLettered(Message message) {
         dequeue.releaseAccounts(message);
     }
-
 
     void onReadCompleted() {
         if (removed) {
@@ -670,7 +668,6 @@ public final class Queue {
         }
     }
 
-
     EnqueueHandler arrivals() {
         return enqueue;
     }
@@ -695,7 +692,6 @@ public final class Queue {
     public long completeDeadLetter(long position) {
         return journaled.completeDeadLetter(position);
     }
-
 
     void expired(QueueEntry entry) {
         dequeue.evict(entry, DeadLetterEvent.Reason.EXPIRED);

@@ -1,8 +1,8 @@
 package io.sluicemq.broker.queue;
 
 import io.sluicemq.api.ConsumerHandle;
-import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.ConsumerSpec;
+import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Message;
 import io.sluicemq.base.Loop;
 

@@ -15,7 +15,8 @@ public interface QueueEffects {
      * @param completion has one obligation met when the move is durable; may be null
      */
     void deadLetter(
-            Queue queue, Message message, DeadLetterEvent.Reason reason, long position, int share, Completion completion);
+            Queue queue, Message message, DeadLetterEvent.Reason reason, long position, int share,
+            Completion completion);
 
     /** Returns whether dead letters are waiting for capacity, so that deferrable ones should not be created. */
     boolean hasBlockedDeadLetters(Queue queue);
@@ -31,7 +32,6 @@ public interface QueueEffects {
 
     /** Called on the completion's loop when a client awaits the result of a settlement. */
     void onSettling(Completion completion);
-
 
     /** Records a removal. {@code completion}, if not null, has one obligation met when the removal is durable. */
     void recordRemoval(Queue queue, long position, int share, Completion completion);
@@ -92,7 +92,6 @@ public interface QueueEffects {
     /** Counts a change in the heap size of the queue's indexes. */
     void addIndexBytes(long delta);
 
-
     /** Removes a deleted queue from the topology. */
     void onRemoved(Queue queue);
 
@@ -132,7 +131,8 @@ public interface QueueEffects {
     void onSlowEnded(SlowConsumerEvent consumer, SlowConsumerEvent.EndReason end);
 
     /** Reports drops in the last {@code sinceMillis}; the shortfall is the extra capacity needed to avoid them. */
-    void onRingDrops(Queue queue, long messages, long bytes, long sinceMillis, long shortfallMessages, long shortfallBytes);
+    void onRingDrops(Queue queue, long messages, long bytes, long sinceMillis, long shortfallMessages,
+            long shortfallBytes);
 
     void addScheduled(int delta);
 }

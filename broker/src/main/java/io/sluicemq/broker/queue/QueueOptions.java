@@ -236,7 +236,8 @@ public record QueueOptions(
         }
 
         InvalidQueueArgumentException invalid(String name, String reason) {
-            return new InvalidQueueArgumentException(new BrokerError.InvalidArgument(Kind.QUEUE, queue, virtualHost, name, reason));
+            return new InvalidQueueArgumentException(
+                    new BrokerError.InvalidArgument(Kind.QUEUE, queue, virtualHost, name, reason));
         }
 
         String text(String name, String fallback) throws InvalidQueueArgumentException {
@@ -260,7 +261,8 @@ public record QueueOptions(
             throw invalid(name, "expected one of " + String.join(", ", allowed) + ", got '" + text + "'");
         }
 
-        MessageFilter filter(String name, Function<String, MessageFilter> filters) throws InvalidQueueArgumentException {
+        MessageFilter filter(String name, Function<String, MessageFilter> filters)
+                throws InvalidQueueArgumentException {
             String text = text(name, null);
             if (text == null) {
                 return null;

@@ -1,8 +1,8 @@
 package io.sluicemq.broker.queue;
 
-import io.sluicemq.api.MessageCharge;
 import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageCharge;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
@@ -78,7 +78,6 @@ final class QueuePager {
         this.loop = loop;
         this.charges = new PagedMessageCharges(loop);
     }
-
 
     int resident() {
         return ready.resident() + pinned;
@@ -227,7 +226,8 @@ final class QueuePager {
             long location = entry.position;
             int share = entry.share;
             if (!entry.isJournaled()) {
-                long position = queue.pagesTransient() ? effects.writeTransient(queue, entry.message) : QueueEffects.TOO_LARGE;
+                long position =
+                        queue.pagesTransient() ? effects.writeTransient(queue, entry.message) : QueueEffects.TOO_LARGE;
                 if (position == QueueEffects.JOURNAL_FULL) {
                     budget.onJournalFull();
                 }
@@ -242,7 +242,8 @@ final class QueuePager {
             effects.onPagedOut(message.sizeBytes());
             ready.remove(entry);
             ready.openPaged(level).prepend(
-                    entry.sequence, location, share, message.header().length, message.body().length, entry.expiresAtMillis,
+                    entry.sequence, location, share, message.header().length, message.body().length,
+                    entry.expiresAtMillis,
                     null);
             ready.addPagedCount(1);
             queue.mapper().onPagedOut(entry, location);
@@ -400,7 +401,8 @@ final class QueuePager {
         private final long[] positions;
         private final List<Message> messages = new ArrayList<>();
 
-        PageInCallback(int level, long[] sequences, long[] locations, int count, int startGeneration, long[] positions) {
+        PageInCallback(int level, long[] sequences, long[] locations, int count, int startGeneration,
+                long[] positions) {
             this.level = level;
             this.sequences = sequences;
             this.locations = locations;
@@ -749,7 +751,8 @@ final class QueuePager {
                 deadLetter.charge(charge);
                 queue.dequeue().correctSize(deadLetter, sizeBytes);
                 effects.deadLetter(
-                        queue, deadLetter, DeadLetterEvent.Reason.EXPIRED, journaled ? position : QueueEntry.NOT_JOURNALED, share, null);
+                        queue, deadLetter, DeadLetterEvent.Reason.EXPIRED,
+                        journaled ? position : QueueEntry.NOT_JOURNALED, share, null);
                 return;
             }
             queue.dequeue().releaseAccounts(sizeBytes, charge);
@@ -801,7 +804,6 @@ final class QueuePager {
             }
         }
     }
-
 
     private static int sizeBytes(int headerBytes, int bodyBytes) {
         return headerBytes + bodyBytes + Message.OVERHEAD_BYTES;

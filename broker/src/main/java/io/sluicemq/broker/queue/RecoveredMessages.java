@@ -124,7 +124,8 @@ public final class RecoveredMessages {
 
     private int checked(int level) throws MalformedRecordException {
         if (level < 0 || level >= levels.length) {
-            throw new MalformedRecordException("invalid priority " + level + " in checkpoint of a queue with " + levels.length + " levels");
+            throw new MalformedRecordException(
+                    "invalid priority " + level + " in checkpoint of a queue with " + levels.length + " levels");
         }
         return level;
     }

@@ -164,7 +164,6 @@ final class ScheduledDeliveryHandler {
         return all.size();
     }
 
-
     /** Returns the messages that a checkpoint must include. */
     List<ScheduledMessage> journaled() {
         if (heap == null) {

@@ -1,7 +1,7 @@
 package io.sluicemq.broker.queue;
 
-import io.sluicemq.api.MessageCharge;
 import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageCharge;
 import java.nio.ByteBuffer;
 
 /** A message with a future delivery time; only an index entry if it is in the journal. */

@@ -165,7 +165,6 @@ final class SelectorScanner {
         waiting.clear();
     }
 
-
     /** Offers a new message to caught-up consumers, saving them a read; returns the one that takes it, or null. */
     QueueConsumer findReceiver(QueueEntry entry, int level, QueueConsumers consumers) {
         QueueConsumer receiver = null;
@@ -201,7 +200,6 @@ final class SelectorScanner {
     private static boolean isOutranked(QueueConsumer consumer, QueueConsumer receiver) {
         return receiver != null && !consumer.browses() && consumer.spec().priority() <= receiver.spec().priority();
     }
-
 
     /** Starts a read for the longest-waiting consumer; returns true if a consumer should rescan at once instead. */
     boolean read() {
@@ -405,7 +403,8 @@ final class SelectorScanner {
             return offered < count
                     && ready.hasPaged(level)
                     && ready.paged(level).contains(sequences[offered])
-                    && PagedIndex.position(ready.paged(level).location(sequences[offered])) == positions[messages.size()];
+                    && PagedIndex.position(ready.paged(level).location(sequences[offered]))
+                            == positions[messages.size()];
         }
     }
 }

@@ -4,9 +4,9 @@ import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.flow.CapacityAccount;
+import io.sluicemq.broker.flow.EffectiveQueueLimits;
 import io.sluicemq.broker.flow.SlowConsumerPolicy;
 import io.sluicemq.broker.flow.SlowConsumerSettings;
-import io.sluicemq.broker.flow.EffectiveQueueLimits;
 import io.sluicemq.broker.queue.SlowConsumerEvent.Action;
 import io.sluicemq.broker.queue.SlowConsumerEvent.EndReason;
 import io.sluicemq.broker.queue.SlowConsumerEvent.LagMeasurement;
@@ -78,7 +78,6 @@ final class SlowConsumerDetector {
         return settings;
     }
 
-
     /** Replaces the settings (null disables detection); a change discards all observations. */
     void settings(SlowConsumerSettings next, SubscriptionKind subscription) {
         kind = subscription;
@@ -136,7 +135,8 @@ final class SlowConsumerDetector {
 
     /** Called after a consumer was removed; returns whether the queue must be deleted. */
     boolean onConsumerRemoved(QueueConsumer consumer) {
-        boolean lastDisconnected = consumer.progress != null && consumer.progress.disconnecting && !consumers.hasNonBrowsing();
+        boolean lastDisconnected =
+                consumer.progress != null && consumer.progress.disconnecting && !consumers.hasNonBrowsing();
         boolean delete = lastDisconnected && deletesQueue();
         if (lastDisconnected && !delete && kind == SubscriptionKind.DURABLE && consumer.progress.slow) {
             // The remaining backlog continues the same episode and is not reported again.
@@ -163,7 +163,8 @@ final class SlowConsumerDetector {
 
     private boolean deletesQueue() {
         return settings.policy() == SlowConsumerPolicy.DELETE
-                && (kind == SubscriptionKind.TRANSIENT || kind == SubscriptionKind.DURABLE && settings.deletesDurable());
+                && (kind == SubscriptionKind.TRANSIENT
+                        || kind == SubscriptionKind.DURABLE && settings.deletesDurable());
     }
 
     /** Notes whether a consumer is idle after the dispatch that follows a settlement or socket write. */
@@ -178,7 +179,6 @@ final class SlowConsumerDetector {
         return consumer.unsettled() == 0 && consumer.isWindowOpen()
                 && (ready.size() == 0 || consumer.canTake() || consumer.isAtLimit());
     }
-
 
     /** Checks all consumers; called once per period. */
     void check() {
@@ -247,7 +247,8 @@ final class SlowConsumerDetector {
         for (int scanned = 0; entry != null && scanned < MAX_SCANNED; scanned++) {
             ConsumerProgress progress = entry.consumer.progress;
             if (progress != null) {
-                progress.oldestUnsettledMillis = Math.min(progress.oldestUnsettledMillis, OldestMessageAge.readySinceMillis(entry.message));
+                progress.oldestUnsettledMillis =
+                        Math.min(progress.oldestUnsettledMillis, OldestMessageAge.readySinceMillis(entry.message));
             }
             entry = entry.next;
         }
@@ -258,8 +259,9 @@ final class SlowConsumerDetector {
         progress.countsReady = !consumer.filters() && !groups.anyReady();
         LagMeasurement lag = measure(consumer, true);
         boolean idle = isIdle(consumer) || consumer.isStopped();
-        boolean eligible = progress.started && !progress.idle && !idle && progress.wasBusy(consumer) && !consumer.browses()
-                && consumers.isEligible(consumer) && !dequeue.isDeadLetterBacklogFull();
+        boolean eligible =
+                progress.started && !progress.idle && !idle && progress.wasBusy(consumer) && !consumer.browses()
+                        && consumers.isEligible(consumer) && !dequeue.isDeadLetterBacklogFull();
         List<String> exceeded = eligible ? exceeded(consumer, lag) : List.of();
         boolean wasIdle = progress.idle || idle;
         progress.startPeriod(consumer, ready, idle);
@@ -337,7 +339,6 @@ final class SlowConsumerDetector {
         return sharing;
     }
 
-
     private void applyPolicy(QueueConsumer consumer, LagMeasurement lag, List<String> exceeded, boolean wasIdle) {
         ConsumerProgress progress = consumer.progress;
         if (exceeded.isEmpty()) {
@@ -364,7 +365,9 @@ final class SlowConsumerDetector {
     private Action actionOn(QueueConsumer consumer) {
         return switch (settings.policy()) {
             case DELETE ->
-                kind == SubscriptionKind.DURABLE && !settings.deletesDurable() ? Action.DISCONNECT_AND_KEEP : Action.DISCONNECT;
+                kind == SubscriptionKind.DURABLE && !settings.deletesDurable()
+                        ? Action.DISCONNECT_AND_KEEP
+                        : Action.DISCONNECT;
             case FLOW -> Action.BLOCK;
             case CYCLE, NOTIFY -> Action.NONE;
         };
@@ -381,7 +384,8 @@ final class SlowConsumerDetector {
     /** Caps the queue at its current length, and halves the cap while the oldest message is too old. */
     private void blockProducers(boolean newlySlow, LagMeasurement lag, QueueConsumer consumer) {
         long used = Math.max(1, account.usedMessages());
-        boolean tooOld = settings.maxAgeMillis() != SlowConsumerSettings.NONE && lag.oldestMillis() > settings.maxAgeMillis();
+        boolean tooOld =
+                settings.maxAgeMillis() != SlowConsumerSettings.NONE && lag.oldestMillis() > settings.maxAgeMillis();
         if (newlySlow && !limits.isBlocking()) {
             limits.block(used, blockedReason(consumer));
         } else if (tooOld) {
@@ -409,7 +413,8 @@ final class SlowConsumerDetector {
     /** Returns a noun phrase for the cause of blocking. */
     private String blockedReason(QueueConsumer consumer) {
         return "consumer '" + consumer.spec().tag() + "' of " + consumer.client() + ", slow since "
-                + OldestMessageAge.toInstant(consumer.progress.slowSinceNanos, loop) + " with " + consumer.progress.exceededThresholds
+                + OldestMessageAge.toInstant(consumer.progress.slowSinceNanos, loop) + " with "
+                + consumer.progress.exceededThresholds
                 + " (policy flow)";
     }
 
@@ -423,7 +428,8 @@ final class SlowConsumerDetector {
 
     private void applyOfflinePolicy() {
         Action action = switch (settings.policy()) {
-            case DELETE -> !deletesQueue() ? Action.KEEP : queue.owner() != null ? Action.KEEP_FOR_OWNER : Action.DELETE;
+            case DELETE ->
+                !deletesQueue() ? Action.KEEP : queue.owner() != null ? Action.KEEP_FOR_OWNER : Action.DELETE;
             case FLOW -> Action.BLOCK;
             case CYCLE, NOTIFY -> Action.NONE;
         };
@@ -434,7 +440,6 @@ final class SlowConsumerDetector {
             case DISCONNECT, DISCONNECT_AND_KEEP, KEEP, KEEP_FOR_OWNER, NONE -> {}
         }
     }
-
 
     /** Must precede a series of {@link #currentLag} calls. */
     void prepareSampling() {

@@ -3,7 +3,8 @@ package io.sluicemq.broker.routing;
 /** The distinct destination queues and exchanges of bindings that share a match condition. Immutable. */
 final class BindingTargets<Q> {
 
-    private static final BindingTargets<?> NONE = new BindingTargets<>(ImmutableMultiset.empty(), ImmutableMultiset.empty());
+    private static final BindingTargets<?> NONE =
+            new BindingTargets<>(ImmutableMultiset.empty(), ImmutableMultiset.empty());
 
     final ImmutableMultiset<Q> queues;
     final ImmutableMultiset<String> exchanges;

@@ -9,7 +9,8 @@ import java.util.Map;
  */
 final class HeadersBindingIndex<Q> implements BindingIndex<Q> {
 
-    private static final HeadersBindingIndex<?> EMPTY = new HeadersBindingIndex<>(BindingTargets.none(), HashMap.empty());
+    private static final HeadersBindingIndex<?> EMPTY =
+            new HeadersBindingIndex<>(BindingTargets.none(), HashMap.empty());
 
     /** Targets of the bindings that match every message. */
     private final BindingTargets<Q> always;

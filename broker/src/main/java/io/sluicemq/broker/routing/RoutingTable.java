@@ -197,7 +197,9 @@ public final class RoutingTable<Q> {
                     exchanges.put(spec.name(), Exchange.of(spec)), queues, toQueues, toExchanges));
         }
         RoutingChangeError difference = existing.spec().differenceTo(spec);
-        return difference == null ? new RoutingChangeResult.Unchanged<>(this) : new RoutingChangeResult.Rejected<>(difference);
+        return difference == null
+                ? new RoutingChangeResult.Unchanged<>(this)
+                : new RoutingChangeResult.Rejected<>(difference);
     }
 
     /**
@@ -260,12 +262,14 @@ public final class RoutingTable<Q> {
             case QUEUE -> {
                 queue = queue(binding.destination());
                 if (queue == null) {
-                    return new RoutingChangeResult.Rejected<>(new RoutingChangeError.NoSuchQueue(binding.destination()));
+                    return new RoutingChangeResult.Rejected<>(
+                            new RoutingChangeError.NoSuchQueue(binding.destination()));
                 }
             }
             case EXCHANGE -> {
                 if (exchange(binding.destination()) == null) {
-                    return new RoutingChangeResult.Rejected<>(new RoutingChangeError.NoSuchExchange(binding.destination()));
+                    return new RoutingChangeResult.Rejected<>(
+                            new RoutingChangeError.NoSuchExchange(binding.destination()));
                 }
             }
         }

@@ -56,7 +56,8 @@ final class TopicBindingIndex<Q> implements BindingIndex<Q> {
     }
 
     /** Copies the path with its last node replaced by {@code end}, and returns the new root. */
-    private static <Q> TopicTrieNode<Q> rebuilt(List<String> pattern, List<TopicTrieNode<Q>> path, TopicTrieNode<Q> end) {
+    private static <Q> TopicTrieNode<Q> rebuilt(List<String> pattern, List<TopicTrieNode<Q>> path,
+            TopicTrieNode<Q> end) {
         TopicTrieNode<Q> child = end;
         for (int i = pattern.size() - 1; i >= 0; i--) {
             child = path.get(i).withStep(pattern.get(i), child);

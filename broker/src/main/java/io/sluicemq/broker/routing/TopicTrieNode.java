@@ -11,7 +11,8 @@ final class TopicTrieNode<Q> {
 
     private static final TopicWord[] NO_WORDS = {};
 
-    private static final TopicTrieNode<?> EMPTY = new TopicTrieNode<>(BindingTargets.none(), NO_WORDS, null, null, null, null);
+    private static final TopicTrieNode<?> EMPTY =
+            new TopicTrieNode<>(BindingTargets.none(), NO_WORDS, null, null, null, null);
 
     /** Destinations of the patterns that end here. */
     final BindingTargets<Q> targets;

@@ -2,7 +2,6 @@ package io.sluicemq.broker.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.Broker.SessionSpec;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
@@ -13,8 +12,9 @@ import io.sluicemq.api.BrokerSession.QueueStatus;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.Permission;
-import io.sluicemq.api.VirtualHostPermissions;
+import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.VirtualHostPermissions;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
@@ -239,7 +239,8 @@ class AuthorizationTest {
         assertRefused(client.<Long>asks(reply -> client.client.purgeQueue("q", reply)), Permission.READ, "q");
         var consumer = new TestConsumer(client);
         var spec = new io.sluicemq.api.ConsumerSpec("q", "tag", true, false, false, 0, false, 0, Map.of());
-        assertRefused(client.<io.sluicemq.api.ConsumerHandle>asks(reply -> client.client.subscribe(spec, consumer, reply)),
+        assertRefused(
+                client.<io.sluicemq.api.ConsumerHandle>asks(reply -> client.client.subscribe(spec, consumer, reply)),
                 Permission.READ, "q");
         may(Set.of(), Set.of(), Set.of("q"));
         assertThat(client.gets("q")).isNull();
@@ -361,7 +362,8 @@ class AuthorizationTest {
         var late = new TestClient(broker, broker.loops.get(1));
         late.mayBeClosed = true;
         RecordingCallback<BrokerSession> answer = late.asksLater(reply -> broker.engine.connect(
-                new SessionSpec("/", new UserPrincipal("ann", false, access), "test", "test", "test", "me", false, late),
+                new SessionSpec("/", new UserPrincipal("ann", false, access), "test", "test", "test", "me", false,
+                        late),
                 late.loop, reply));
         broker.loops.get(1).runIteration();
         access.publish(UserAccess.NONE);

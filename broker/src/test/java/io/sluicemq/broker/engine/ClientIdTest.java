@@ -2,10 +2,10 @@ package io.sluicemq.broker.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.Broker.SessionSpec;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
@@ -30,7 +30,8 @@ class ClientIdTest {
         TestClient client = new TestClient(broker, broker.loops.get(loop));
         return client.asksLater(reply -> broker.engine.connect(
                 new SessionSpec(
-                        virtualHost, UserPrincipal.named("guest", UserAccess.ALL), "test", "test", "test", identity, sole,
+                        virtualHost, UserPrincipal.named("guest", UserAccess.ALL), "test", "test", "test", identity,
+                        sole,
                         client),
                 client.loop,
                 reply));
@@ -95,7 +96,8 @@ class ClientIdTest {
                 super.onSuccess(value);
                 broker.engine.connect(
                         new SessionSpec(
-                                "/", UserPrincipal.named("guest", UserAccess.ALL), "test", "test", "test", "app", true, next),
+                                "/", UserPrincipal.named("guest", UserAccess.ALL), "test", "test", "test", "app", true,
+                                next),
                         next.loop,
                         second);
             }

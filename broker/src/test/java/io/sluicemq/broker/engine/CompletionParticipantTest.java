@@ -4,10 +4,10 @@ import static io.sluicemq.broker.engine.JournaledTestBroker.persistent;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
-import io.sluicemq.api.Callback;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import java.util.ArrayList;
@@ -33,7 +33,8 @@ class CompletionParticipantTest {
         }
     };
 
-    private static RecordingCallback<?> asks(TestClient client, Delivery delivery, CompletionParticipant.Command command, boolean durable) {
+    private static RecordingCallback<?> asks(TestClient client, Delivery delivery,
+            CompletionParticipant.Command command, boolean durable) {
         BrokerSession.BindingSpec bound = new BrokerSession.BindingSpec("amq.direct", "q", false, "bound", Map.of());
         return switch (command) {
             case PUBLISH -> client.publishesConfirmed(
@@ -53,7 +54,8 @@ class CompletionParticipantTest {
         };
     }
 
-    private static void declare(TestClient client, String name, boolean durable, Callback<BrokerSession.QueueStatus> reply) {
+    private static void declare(TestClient client, String name, boolean durable,
+            Callback<BrokerSession.QueueStatus> reply) {
         client.client.declareQueue(new BrokerSession.QueueSpec(name, durable, false, false, Map.of()), reply);
     }
 
@@ -139,7 +141,8 @@ class CompletionParticipantTest {
                 new BrokerSession.ExchangeSpec("e", "direct", true, false, false, Map.of()), reply)));
         answers.add(client.<Void>asks(reply -> client.client.deleteExchange("e", false, reply)));
         assertThat(seen).containsExactly(
-                CompletionParticipant.Command.DECLARE, CompletionParticipant.Command.DECLARE, CompletionParticipant.Command.DELETE);
+                CompletionParticipant.Command.DECLARE, CompletionParticipant.Command.DECLARE,
+                CompletionParticipant.Command.DELETE);
         assertThat(answers).noneMatch(answer -> answer.done);
         letGoFromOutside();
         broker.settle();

@@ -261,7 +261,8 @@ class CompletionTest {
         producer.publishes(persistent("q", "m"));
         broker.pauseDisk();
         List<RecordingCallback<?>> answers = new ArrayList<>();
-        answers.add(producer.<BrokerSession.QueueStatus>asks(reply -> producer.declareDurable("new", NO_ARGUMENTS, reply)));
+        answers.add(
+                producer.<BrokerSession.QueueStatus>asks(reply -> producer.declareDurable("new", NO_ARGUMENTS, reply)));
         answers.add(producer.<Void>asks(reply -> producer.client.declareExchange(
                 new BrokerSession.ExchangeSpec("e", "topic", true, false, false, NO_ARGUMENTS), reply)));
         BrokerSession.BindingSpec binding = new BrokerSession.BindingSpec("e", "bound", false, "k", NO_ARGUMENTS);

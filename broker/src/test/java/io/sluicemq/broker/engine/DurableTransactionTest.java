@@ -38,11 +38,13 @@ class DurableTransactionTest {
     }
 
     /** Commits {@code count} messages to each of queues "a" and "b", and two acknowledgements on "in". */
-    private static RecordingCallback<Void> commits(TestClient client, TestConsumer consumer, int count, String padding) {
+    private static RecordingCallback<Void> commits(TestClient client, TestConsumer consumer, int count,
+            String padding) {
         return commits(client, List.copyOf(consumer.deliveries.subList(0, 2)), count, padding);
     }
 
-    private static RecordingCallback<Void> commits(TestClient client, List<Delivery> accepted, int count, String padding) {
+    private static RecordingCallback<Void> commits(TestClient client, List<Delivery> accepted, int count,
+            String padding) {
         return client.asks(reply -> {
             BrokerSession.Transaction transaction = client.client.beginTransaction();
             for (int i = 0; i < count; i++) {

@@ -3,26 +3,26 @@ package io.sluicemq.broker.engine;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession.QueueSpec;
 import io.sluicemq.api.Message;
+import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.UserPrincipal;
-import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.AddressView;
-import io.sluicemq.api.admin.MessageView;
-import io.sluicemq.api.admin.MoveTarget;
-import io.sluicemq.api.admin.MessageMoveResult;
+import io.sluicemq.api.admin.AdminCaller;
+import io.sluicemq.api.admin.AdminPublishRequest;
+import io.sluicemq.api.admin.BackpressureView;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerAdmin.GetMode;
-import io.sluicemq.api.admin.BackpressureView;
-import io.sluicemq.api.admin.AdminPublishRequest;
+import io.sluicemq.api.admin.MessageMoveResult;
+import io.sluicemq.api.admin.MessageView;
+import io.sluicemq.api.admin.MoveTarget;
+import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
-import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
-import io.sluicemq.broker.flow.AddressSettings;
 import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.broker.flow.AddressSettings;
 import java.nio.charset.StandardCharsets;
 import java.util.Collections;
 import java.util.List;
@@ -231,7 +231,8 @@ class EngineAdminTest {
         settled(operations.publish(ANN, "/", to("held", "first")));
         settled(operations.publish(ANN, "/", to("from", "a")));
 
-        CompletableFuture<MessageMoveResult> moved = operations.move(ANN, "/", "from", 10, new MoveTarget.ToExchange("", "held"));
+        CompletableFuture<MessageMoveResult> moved =
+                operations.move(ANN, "/", "from", 10, new MoveTarget.ToExchange("", "held"));
         CompletableFuture<Integer> published = operations.publish(ANN, "/", to("held", "b"));
         broker.settle();
         assertThat(moved).isNotDone();
@@ -265,7 +266,8 @@ class EngineAdminTest {
                 new AddressSettings.Rule("held", null, 1L, AddressFullPolicy.BLOCK, null, null, null, null))));
         settled(operations.publish(ANN, "/", to("held", "first")));
         settled(operations.publish(ANN, "/", to("from", "a")));
-        CompletableFuture<MessageMoveResult> moved = operations.move(ANN, "/", "from", 10, new MoveTarget.ToExchange("", "held"));
+        CompletableFuture<MessageMoveResult> moved =
+                operations.move(ANN, "/", "from", 10, new MoveTarget.ToExchange("", "held"));
         broker.settle();
 
         moved.cancel(false);

@@ -6,21 +6,21 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.BrokerSession.QueueSpec;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.ConsumerHandle;
 import io.sluicemq.api.ConsumerSpec;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.Message;
-import io.sluicemq.api.Callback;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
-import io.sluicemq.broker.flow.CapacityAccount;
+import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.AddressSettings;
 import io.sluicemq.broker.flow.AddressSettings.Rule;
-import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.broker.flow.CapacityAccount;
 import io.sluicemq.broker.flow.CapacityRequest;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.testkit.ManualLoopGroup;
@@ -482,7 +482,8 @@ class FlowScheduleTest {
                 AddressLimits limits = account.limits();
                 boolean binding = limits.policy() != AddressFullPolicy.PAGE
                         && (limits.policy() != AddressFullPolicy.RING || account.parent() == null)
-                        && (account.kind() != CapacityAccount.Kind.EXCHANGE || limits.policy() != AddressFullPolicy.RING);
+                        && (account.kind() != CapacityAccount.Kind.EXCHANGE
+                                || limits.policy() != AddressFullPolicy.RING);
                 if (!changing && binding) {
                     if (limits.maxBytes() != AddressLimits.NONE) {
                         assertThat(account.usedBytes()).as("%s", account).isLessThanOrEqualTo(limits.maxBytes());
@@ -518,11 +519,13 @@ class FlowScheduleTest {
                 CapacityRequest first = tickets.getFirst();
                 AddressLimits limits = account.limits();
                 long maxBytes = limits.policy() == AddressFullPolicy.PAGE ? limits.pageLimitBytes() : limits.maxBytes();
-                long maxMessages = limits.policy() == AddressFullPolicy.PAGE ? AddressLimits.NONE : limits.maxMessages();
+                long maxMessages =
+                        limits.policy() == AddressFullPolicy.PAGE ? AddressLimits.NONE : limits.maxMessages();
                 boolean fits = fits(account.usedBytes() + first.minBytes(), maxBytes)
                         && fits(account.usedMessages() + first.minMessages(), maxMessages);
                 boolean mayWait = !fits
-                        || account.kind() == CapacityAccount.Kind.QUEUE && ready(account) > 0 && isAboveLowWater(account);
+                        || account.kind() == CapacityAccount.Kind.QUEUE && ready(account) > 0
+                                && isAboveLowWater(account);
                 assertThat(mayWait).as("a reason to wait for %s, %s of %s messages, %s of %s bytes used, %s ready",
                         account, account.usedMessages(), maxMessages, account.usedBytes(), maxBytes,
                         account.kind() == CapacityAccount.Kind.QUEUE ? ready(account) : 0).isTrue();

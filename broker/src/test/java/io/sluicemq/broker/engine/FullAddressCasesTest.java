@@ -12,12 +12,12 @@ import io.sluicemq.api.Message;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
-import io.sluicemq.broker.flow.CapacityAccount;
+import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.AddressSettings;
 import io.sluicemq.broker.flow.AddressSettings.Rule;
 import io.sluicemq.broker.flow.AddressState;
-import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.broker.flow.CapacityAccount;
 import io.sluicemq.testkit.ManualLoopGroup;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -40,7 +40,8 @@ class FullAddressCasesTest {
 
     private void withVirtualHostLimit(long messages) {
         AddressLimits limits = new AddressLimits(
-                AddressLimits.NONE, messages, AddressFullPolicy.BLOCK, 80, AddressLimits.NONE, AddressLimits.NONE, false);
+                AddressLimits.NONE, messages, AddressFullPolicy.BLOCK, 80, AddressLimits.NONE, AddressLimits.NONE,
+                false);
         broker = new TestBroker(new ManualLoopGroup(2), new BrokerConfig(List.of("/"), 1L << 40, () -> "n")
                 .withVirtualHostLimits(Map.of("/", limits)), null, state -> {});
         first = broker.connect(0);
@@ -391,7 +392,8 @@ class FullAddressCasesTest {
         accept(first.gets("a"));
         assertThat(commit.done && commit.error == null).isTrue();
         assertThat(first.depth("a")).isEqualTo(2);
-        RecordingCallback<Void> never = commit(second, message("", "a", "1"), message("", "a", "2"), message("", "a", "3"));
+        RecordingCallback<Void> never =
+                commit(second, message("", "a", "1"), message("", "a", "2"), message("", "a", "3"));
         assertThat(never.error()).isInstanceOf(BrokerError.AddressFull.class);
     }
 

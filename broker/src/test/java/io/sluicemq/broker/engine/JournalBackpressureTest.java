@@ -149,7 +149,8 @@ class JournalBackpressureTest {
         TestConsumer consumer = taker.consumes("q", 0);
         broker.pauseDisk();
         producer.does(() -> numbered("n", 50).forEach(text -> producer.client.publish(persistent("q", text), null)));
-        RecordingCallback<Void> accepted = taker.settlesAll(List.copyOf(consumer.deliveries.subList(0, 5)), Outcome.ACCEPTED);
+        RecordingCallback<Void> accepted =
+                taker.settlesAll(List.copyOf(consumer.deliveries.subList(0, 5)), Outcome.ACCEPTED);
         List<RecordingCallback<BrokerSession.QueueStatus>> declared = new ArrayList<>();
         for (int i = 0; i < 20; i++) {
             String name = "new-" + i + PADDING;

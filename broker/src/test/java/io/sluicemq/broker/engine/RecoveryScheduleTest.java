@@ -36,7 +36,8 @@ class RecoveryScheduleTest {
     private static final int STEPS = 250;
     private static final int MOST_DELAY_MILLIS = 1_000;
 
-    private static final JournalOptions PLAIN = JournaledTestBroker.SMALL.withBuffers(4, 4096).withSegmentBytes(32 << 10);
+    private static final JournalOptions PLAIN =
+            JournaledTestBroker.SMALL.withBuffers(4, 4096).withSegmentBytes(32 << 10);
     private static final JournalOptions MOVING =
             JournaledTestBroker.SMALL.withBuffers(4, 4096).withSegmentBytes(8 << 10).withCompaction(0.9, 1 << 30);
 

@@ -13,11 +13,11 @@ import io.sluicemq.api.ConsumerSpec;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.AddressSettings;
 import io.sluicemq.broker.flow.AddressState;
 import io.sluicemq.broker.flow.SlowConsumerPolicy;
-import io.sluicemq.broker.flow.AddressFullPolicy;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -121,7 +121,8 @@ class SlowConsumerFlowTest {
     @Test
     void shouldNameTheCauseInABlockTimeout() {
         at.rules(new AddressSettings(List.of(new AddressSettings.Rule(
-                "q", null, 1_000L, AddressFullPolicy.BLOCK, null, null, TimeUnit.SECONDS.toNanos(2), null, null, null, null,
+                "q", null, 1_000L, AddressFullPolicy.BLOCK, null, null, TimeUnit.SECONDS.toNanos(2), null, null, null,
+                null,
                 count(SlowConsumerPolicy.FLOW, 10)))));
         at.client.declares("q", Map.of());
         at.closingConsumer(at.client, "q", 5);
@@ -131,8 +132,9 @@ class SlowConsumerFlowTest {
         at.period();
         assertThat(held.error()).isInstanceOfSatisfying(BrokerError.AddressFull.class, full -> assertThat(full.reason())
                 .startsWith("producers are blocked by consumer 'tag' of ")
-                .endsWith(" with message-count 20 > 10 (policy flow), and no capacity was freed within the hold-limit of"
-                        + " 2000 ms"));
+                .endsWith(
+                        " with message-count 20 > 10 (policy flow), and no capacity was freed within the hold-limit of"
+                                + " 2000 ms"));
     }
 
     @Test

@@ -41,7 +41,8 @@ class SlowConsumerSettingsResolverProperties {
 
     private static SlowConsumerSettings rule(int messages) {
         return new SlowConsumerSettings(
-                SlowConsumerSettings.NONE, messages, SlowConsumerSettings.NONE, SlowConsumerSettings.NONE, SlowConsumerSettings.DEFAULT_PERIOD_NANOS,
+                SlowConsumerSettings.NONE, messages, SlowConsumerSettings.NONE, SlowConsumerSettings.NONE,
+                SlowConsumerSettings.DEFAULT_PERIOD_NANOS,
                 SlowConsumerPolicy.NOTIFY, false, DisconnectScope.CHANNEL);
     }
 

@@ -2,8 +2,8 @@ package io.sluicemq.broker.engine;
 
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.BrokerSession.QueueSpec;
-import io.sluicemq.api.ConsumerTarget.DisconnectScope;
 import io.sluicemq.api.ConsumerSpec;
+import io.sluicemq.api.ConsumerTarget.DisconnectScope;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
@@ -32,7 +32,8 @@ final class SlowConsumerTestBroker {
     // ---- settings
 
     static SlowConsumerSettings rule(SlowConsumerPolicy policy, long bytes, long messages, long ageMillis, long rate) {
-        return new SlowConsumerSettings(bytes, messages, ageMillis, rate, PERIOD, policy, false, DisconnectScope.CHANNEL);
+        return new SlowConsumerSettings(bytes, messages, ageMillis, rate, PERIOD, policy, false,
+                DisconnectScope.CHANNEL);
     }
 
     static SlowConsumerSettings count(SlowConsumerPolicy policy, long messages) {
@@ -93,7 +94,8 @@ final class SlowConsumerTestBroker {
     }
 
     boolean exists(String queue) {
-        RecordingCallback<BrokerSession.QueueStatus> answer = client.asks(reply -> client.client.findQueue(queue, reply));
+        RecordingCallback<BrokerSession.QueueStatus> answer =
+                client.asks(reply -> client.client.findQueue(queue, reply));
         return answer.error == null;
     }
 

@@ -24,7 +24,8 @@ class SlowPagedConsumerTest {
     private static final long NONE = SlowConsumerSettings.NONE;
     private static final long PERIOD = TimeUnit.SECONDS.toNanos(5);
 
-    private JournaledTestBroker broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(2).withMemory(128 << 10));
+    private JournaledTestBroker broker =
+            JournaledTestBroker.open(new JournaledTestBroker.Setup(2).withMemory(128 << 10));
     private TestClient client = broker.connect(0);
 
     private void rules(AddressSettings settings) {
@@ -52,7 +53,8 @@ class SlowPagedConsumerTest {
     /** ARTEMIS-913: detected within two periods although most of the queue is paged. */
     @Test
     void shouldFlagASlowConsumerOfAPagedQueue() {
-        rules(new AddressSettings(List.of(new AddressSettings.Rule("q", rule(SlowConsumerPolicy.NOTIFY, NONE, NONE, 10)))));
+        rules(new AddressSettings(
+                List.of(new AddressSettings.Rule("q", rule(SlowConsumerPolicy.NOTIFY, NONE, NONE, 10)))));
         client.declaresDurable("q", Map.of());
         publish("", "q", 3_000);
         assertThat(broker.queue("q").residentMessages()).isLessThan(1_000);
@@ -69,7 +71,8 @@ class SlowPagedConsumerTest {
     @Test
     void shouldKnowTheAgeOfARecoveredMessage() {
         SlowConsumerTopicRules topics =
-                new SlowConsumerTopicRules(List.of(new TopicRule("t", rule(SlowConsumerPolicy.DELETE, NONE, 60_000, NONE))));
+                new SlowConsumerTopicRules(
+                        List.of(new TopicRule("t", rule(SlowConsumerPolicy.DELETE, NONE, 60_000, NONE))));
         client.declaresDurable("s", Map.of());
         client.<Void>asks(reply -> client.client.bind(
                 new BrokerSession.BindingSpec("amq.topic", "s", false, "t", Map.of()), reply)).result();
@@ -94,7 +97,8 @@ class SlowPagedConsumerTest {
     @Test
     void shouldKnowTheOldestAgeAcrossPagedPriorities() {
         SlowConsumerTopicRules topics =
-                new SlowConsumerTopicRules(List.of(new TopicRule("t", rule(SlowConsumerPolicy.DELETE, NONE, 60_000, NONE))));
+                new SlowConsumerTopicRules(
+                        List.of(new TopicRule("t", rule(SlowConsumerPolicy.DELETE, NONE, 60_000, NONE))));
         client.declaresDurable("s", Map.of("x-max-priority", 5));
         client.<Void>asks(reply -> client.client.bind(
                 new BrokerSession.BindingSpec("amq.topic", "s", false, "t", Map.of()), reply)).result();

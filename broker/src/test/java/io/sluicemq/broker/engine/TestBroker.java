@@ -1,19 +1,19 @@
 package io.sluicemq.broker.engine;
 
-import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.Broker.SessionSpec;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.BrokerSession.QueueSpec;
-import io.sluicemq.api.SessionListener;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.ConsumerSpec;
+import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFormat;
+import io.sluicemq.api.SessionListener;
+import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.UserPrincipal;
-import io.sluicemq.api.Callback;
 import io.sluicemq.store.JournalState;
 import io.sluicemq.testkit.ManualLoop;
 import io.sluicemq.testkit.ManualLoopGroup;
@@ -95,7 +95,8 @@ class TestBroker {
         return client;
     }
 
-    RecordingCallback<BrokerSession> connecting(TestClient client, String virtualHost, String identity, UserPrincipal user) {
+    RecordingCallback<BrokerSession> connecting(TestClient client, String virtualHost, String identity,
+            UserPrincipal user) {
         return client.asks(reply -> engine.connect(
                 new SessionSpec(virtualHost, user, "test", "test", "test", identity, false, client), client.loop,
                 reply));
@@ -329,7 +330,8 @@ class TestBroker {
         }
 
         long depth(String queue) {
-            return this.<BrokerSession.QueueStatus>asks(reply -> client.findQueue(queue, reply)).result().readyMessages();
+            return this.<BrokerSession.QueueStatus>asks(reply -> client.findQueue(queue, reply)).result()
+                    .readyMessages();
         }
 
         Delivery gets(String queue) {

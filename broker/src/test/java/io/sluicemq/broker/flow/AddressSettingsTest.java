@@ -83,7 +83,8 @@ class AddressSettingsTest {
         AddressSettings settings = new AddressSettings(List.of(
                 new AddressSettings.Rule("#", 100L, 10L, AddressFullPolicy.BLOCK, 50, 1000L, 7L, true),
                 new AddressSettings.Rule("a.#", null, 20L, null, null, null, null, null),
-                new AddressSettings.Rule("a.b", AddressLimits.NONE, null, AddressFullPolicy.RING, null, null, null, false)));
+                new AddressSettings.Rule("a.b", AddressLimits.NONE, null, AddressFullPolicy.RING, null, null, null,
+                        false)));
 
         assertThat(settings.limitsOf("x")).isEqualTo(
                 new AddressLimits(100, 10, AddressFullPolicy.BLOCK, 50, 1000, 7, true));

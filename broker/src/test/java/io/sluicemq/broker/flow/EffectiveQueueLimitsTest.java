@@ -20,7 +20,8 @@ class EffectiveQueueLimitsTest {
 
     private static SlowConsumerSettings rule(SlowConsumerPolicy policy, long bytes, long messages) {
         return new SlowConsumerSettings(
-                bytes, messages, NONE, NONE, SlowConsumerSettings.DEFAULT_PERIOD_NANOS, policy, false, DisconnectScope.CHANNEL);
+                bytes, messages, NONE, NONE, SlowConsumerSettings.DEFAULT_PERIOD_NANOS, policy, false,
+                DisconnectScope.CHANNEL);
     }
 
     private AddressLimits after(Runnable change) {
@@ -32,9 +33,12 @@ class EffectiveQueueLimitsTest {
     void shouldBeARingAtTheThresholdsWithCycle() {
         assertThat(after(() -> limits.rule(rule(SlowConsumerPolicy.CYCLE, 1000, NONE))))
                 .isEqualTo(new AddressLimits(1000, NONE, AddressFullPolicy.RING, 80, NONE, NONE, false));
-        assertThat(after(() -> limits.configured(new AddressLimits(700, 5, AddressFullPolicy.RING, 80, NONE, NONE, false))))
-                .as("the lower of both").isEqualTo(new AddressLimits(700, 5, AddressFullPolicy.RING, 80, NONE, NONE, false));
-        assertThat(after(() -> limits.configured(new AddressLimits(700, 5, AddressFullPolicy.PAGE, 80, NONE, NONE, false))))
+        assertThat(after(
+                () -> limits.configured(new AddressLimits(700, 5, AddressFullPolicy.RING, 80, NONE, NONE, false))))
+                .as("the lower of both")
+                .isEqualTo(new AddressLimits(700, 5, AddressFullPolicy.RING, 80, NONE, NONE, false));
+        assertThat(after(
+                () -> limits.configured(new AddressLimits(700, 5, AddressFullPolicy.PAGE, 80, NONE, NONE, false))))
                 .as("limits of memory are another thing")
                 .isEqualTo(new AddressLimits(1000, NONE, AddressFullPolicy.RING, 80, NONE, NONE, false));
         assertThat(after(() -> limits.rule(null)).policy()).isEqualTo(AddressFullPolicy.PAGE);
@@ -56,7 +60,8 @@ class EffectiveQueueLimitsTest {
     void shouldUnblockWhenTheSettingsChange() {
         after(() -> limits.rule(rule(SlowConsumerPolicy.FLOW, NONE, 20)));
         after(() -> limits.block(1, "a consumer"));
-        assertThat(after(() -> limits.rule(rule(SlowConsumerPolicy.NOTIFY, NONE, 20)))).isEqualTo(AddressLimits.UNLIMITED);
+        assertThat(after(() -> limits.rule(rule(SlowConsumerPolicy.NOTIFY, NONE, 20))))
+                .isEqualTo(AddressLimits.UNLIMITED);
         assertThat(limits.isBlocking()).isFalse();
     }
 }

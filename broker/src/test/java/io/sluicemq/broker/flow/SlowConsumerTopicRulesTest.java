@@ -19,7 +19,8 @@ class SlowConsumerTopicRulesTest {
 
     private static SlowConsumerSettings rule(long messages) {
         return new SlowConsumerSettings(
-                -1, messages, -1, -1, SlowConsumerSettings.DEFAULT_PERIOD_NANOS, SlowConsumerPolicy.NOTIFY, false, DisconnectScope.CHANNEL);
+                -1, messages, -1, -1, SlowConsumerSettings.DEFAULT_PERIOD_NANOS, SlowConsumerPolicy.NOTIFY, false,
+                DisconnectScope.CHANNEL);
     }
 
     @ParameterizedTest

@@ -17,7 +17,8 @@ class MessageRecordTest {
 
     private static Message message(long ttlMillis, List<String> extraKeys) {
         return new Message(
-                StubMessageFormat.AMQP, "ex", "kéy", extraKeys, bytes("HEAD"), bytes("body"), true, 200, ttlMillis, null);
+                StubMessageFormat.AMQP, "ex", "kéy", extraKeys, bytes("HEAD"), bytes("body"), true, 200, ttlMillis,
+                null);
     }
 
     private static byte[] bytes(String text) {
@@ -48,7 +49,8 @@ class MessageRecordTest {
     @Test
     void shouldFlagTransientMessages() throws MalformedRecordException {
         ByteBuffer payload = encoded(new Message(
-                StubMessageFormat.AMQP, "ex", "key", List.of(), bytes("HEAD"), bytes("body"), false, 0, Message.NO_TTL, null),
+                StubMessageFormat.AMQP, "ex", "key", List.of(), bytes("HEAD"), bytes("body"), false, 0, Message.NO_TTL,
+                null),
                 7);
         assertThat(hex(payload)).startsWith("04" + "00" + "0100" + "04000000");
         assertThat(MessageRecord.decode(payload, StubMessageFormat::find).durable()).isFalse();
@@ -64,8 +66,10 @@ class MessageRecordTest {
                         "k",
                         List.of("a", ""),
                         List.of(
-                                new DeadLetterEvent("q", DeadLetterEvent.Reason.EXPIRED, 300, 1, "ex", List.of("k", "l"), "5", false),
-                                new DeadLetterEvent("p", DeadLetterEvent.Reason.REJECTED, 1, 2, "", List.of(), null, true)));
+                                new DeadLetterEvent("q", DeadLetterEvent.Reason.EXPIRED, 300, 1, "ex",
+                                        List.of("k", "l"), "5", false),
+                                new DeadLetterEvent("p", DeadLetterEvent.Reason.REJECTED, 1, 2, "", List.of(), null,
+                                        true)));
         assertThat(hex(encoded(dead)))
                 .isEqualTo("03" + "c8" + "0000" + "04000000" + "0068e5cf8b010000" + "ffffffffffffffff"
                         + "0a616d71702d302d392d31" + "03646c78" + "016b"
@@ -103,7 +107,8 @@ class MessageRecordTest {
         assertThat(hex(payload)).startsWith("08" + "c8" + "0100" + "04000000");
         assertThat(MessageRecord.headerBytes(payload)).isEqualTo(4);
         assertThat(MessageRecord.decode(payload, StubMessageFormat::find).group()).isEqualTo("HEAD");
-        assertThat(MessageRecord.decode(encoded(message(60_000, List.of()), 7), StubMessageFormat::find).group()).isNull();
+        assertThat(MessageRecord.decode(encoded(message(60_000, List.of()), 7), StubMessageFormat::find).group())
+                .isNull();
     }
 
     @Test

@@ -168,10 +168,11 @@ class QueueUpdateRecordTest {
 
         @Override
         public void published(CommitRecord.Publish publish) {
-            decoded.add("published " + publish.position() + " " + publish.payloadBytes() + " " + publish.priority() + " "
-                    + publish.bodyBytes() + " " + publish.publishedMillis() + " " + publish.ttlMillis()
-                    + (publish.notBeforeMillis() == 0 ? " " : " not before " + publish.notBeforeMillis() + " ")
-                    + Arrays.toString(publish.queueIds()));
+            decoded.add(
+                    "published " + publish.position() + " " + publish.payloadBytes() + " " + publish.priority() + " "
+                            + publish.bodyBytes() + " " + publish.publishedMillis() + " " + publish.ttlMillis()
+                            + (publish.notBeforeMillis() == 0 ? " " : " not before " + publish.notBeforeMillis() + " ")
+                            + Arrays.toString(publish.queueIds()));
         }
     }
 }

@@ -190,7 +190,8 @@ class RecordCodecProperties {
     }
 
     @Property(tries = 300)
-    void shouldRoundTripQueueUpdates(@ForAll @IntRange(max = 500) int count, @ForAll Random random) throws MalformedRecordException {
+    void shouldRoundTripQueueUpdates(@ForAll @IntRange(max = 500) int count, @ForAll Random random)
+            throws MalformedRecordException {
         QueueUpdateRecord turn = new QueueUpdateRecord();
         List<String> added = addOperations(turn, count, random);
         QueueUpdateRecordTest.Operations operations = new QueueUpdateRecordTest.Operations();

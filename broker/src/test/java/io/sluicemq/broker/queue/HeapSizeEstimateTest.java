@@ -67,6 +67,7 @@ class HeapSizeEstimateTest {
     @ParameterizedTest
     @ValueSource(ints = {8, 12})
     void shouldEstimateTheScheduledMessageSize(int headBytes) {
-        assertThat((double) ScheduledMessage.HEAP_BYTES).isCloseTo(objectBytes(ScheduledMessage.class, headBytes) + SLOT_BYTES, A_TENTH);
+        assertThat((double) ScheduledMessage.HEAP_BYTES)
+                .isCloseTo(objectBytes(ScheduledMessage.class, headBytes) + SLOT_BYTES, A_TENTH);
     }
 }

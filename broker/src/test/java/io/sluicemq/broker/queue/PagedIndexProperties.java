@@ -231,7 +231,8 @@ class PagedIndexProperties {
             if (n % 4 != 3) {
                 Entry entry = model.get(held.get(n));
                 model.set(held.get(n), new Entry(
-                        nextPosition + PagedIndex.TRANSIENT, 1000 + n, entry.headerBytes, entry.bodyBytes, entry.expiresAt,
+                        nextPosition + PagedIndex.TRANSIENT, 1000 + n, entry.headerBytes, entry.bodyBytes,
+                        entry.expiresAt,
                         null));
             }
         }
@@ -309,7 +310,8 @@ class PagedIndexProperties {
                 .add(new Entry(position, share, headerBytes, bodyBytes, expiresAt, message));
     }
 
-    private static List<Entry> decoded(PagedIndex.IndexSnapshot snapshot, int blockBytes) throws MalformedRecordException {
+    private static List<Entry> decoded(PagedIndex.IndexSnapshot snapshot, int blockBytes)
+            throws MalformedRecordException {
         List<Entry> entries = new ArrayList<>();
         boolean remain = true;
         while (remain) {

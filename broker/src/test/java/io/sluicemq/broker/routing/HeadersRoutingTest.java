@@ -25,7 +25,8 @@ class HeadersRoutingTest {
     @Test
     void shouldMatchAllOrAnyWithoutRegardForTheArgumentsOfTheExchange() {
         to.exchange(new ExchangeSpec(
-                "e", ExchangeType.HEADERS, false, false, false, null, RoutingArguments.of(Map.of("a", 9, "x-match", "any"))));
+                "e", ExchangeType.HEADERS, false, false, false, null,
+                RoutingArguments.of(Map.of("a", 9, "x-match", "any"))));
         to.queues("q", "r", "s");
         to.bind("e", "q", Map.of("x-match", "all", "a", 1, "b", 2));
         to.bind("e", "r", Map.of("x-match", "any", "a", 1, "b", 2));

@@ -128,7 +128,8 @@ class RoutingProperties {
         };
     }
 
-    private static void assertReported(RoutingChangeResult.Applied<TestQueue> applied, NaiveRouter before, NaiveRouter after) {
+    private static void assertReported(RoutingChangeResult.Applied<TestQueue> applied, NaiveRouter before,
+            NaiveRouter after) {
         Set<String> gone = new HashSet<>(before.exchanges.keySet());
         gone.removeAll(after.exchanges.keySet());
         assertThat(applied.deletedExchanges())

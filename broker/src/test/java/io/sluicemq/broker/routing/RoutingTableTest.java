@@ -53,7 +53,8 @@ class RoutingTableTest {
                 table.unbind(Binding.toQueue("", "q", "q")),
                 table.bind(Binding.toExchange("amq.direct", "", "k")),
                 table.unbind(Binding.toExchange("amq.direct", "", "k"))))
-                .allSatisfy(outcome -> assertThat(refusal(outcome)).isEqualTo(new RoutingChangeError.DefaultExchange()));
+                .allSatisfy(
+                        outcome -> assertThat(refusal(outcome)).isEqualTo(new RoutingChangeError.DefaultExchange()));
     }
 
     @Test
@@ -79,15 +80,20 @@ class RoutingTableTest {
     @Test
     void shouldNameTheDifferenceInARedeclaration() {
         to.exchange(new ExchangeSpec("e", ExchangeType.TOPIC, true, false, false, null, RoutingArguments.NONE));
-        assertThat(differenceTo(new ExchangeSpec("e", ExchangeType.FANOUT, false, true, true, "a", RoutingArguments.NONE)))
+        assertThat(
+                differenceTo(new ExchangeSpec("e", ExchangeType.FANOUT, false, true, true, "a", RoutingArguments.NONE)))
                 .isEqualTo(new RoutingChangeError.Inequivalent("e", "type", "topic", "fanout"));
-        assertThat(differenceTo(new ExchangeSpec("e", ExchangeType.TOPIC, false, true, true, "a", RoutingArguments.NONE)))
+        assertThat(
+                differenceTo(new ExchangeSpec("e", ExchangeType.TOPIC, false, true, true, "a", RoutingArguments.NONE)))
                 .isEqualTo(new RoutingChangeError.Inequivalent("e", "durable", true, false));
-        assertThat(differenceTo(new ExchangeSpec("e", ExchangeType.TOPIC, true, true, true, "a", RoutingArguments.NONE)))
+        assertThat(
+                differenceTo(new ExchangeSpec("e", ExchangeType.TOPIC, true, true, true, "a", RoutingArguments.NONE)))
                 .isEqualTo(new RoutingChangeError.Inequivalent("e", "auto_delete", false, true));
-        assertThat(differenceTo(new ExchangeSpec("e", ExchangeType.TOPIC, true, false, true, "a", RoutingArguments.NONE)))
+        assertThat(
+                differenceTo(new ExchangeSpec("e", ExchangeType.TOPIC, true, false, true, "a", RoutingArguments.NONE)))
                 .isEqualTo(new RoutingChangeError.Inequivalent("e", "internal", false, true));
-        assertThat(differenceTo(new ExchangeSpec("e", ExchangeType.TOPIC, true, false, false, "a", RoutingArguments.NONE)))
+        assertThat(
+                differenceTo(new ExchangeSpec("e", ExchangeType.TOPIC, true, false, false, "a", RoutingArguments.NONE)))
                 .isEqualTo(new RoutingChangeError.Inequivalent("e", "alternate-exchange", null, "a"));
     }
 
@@ -141,7 +147,8 @@ class RoutingTableTest {
         to.queues("q");
         TestQueue queue = to.table().queue("q");
         assertUnchanged(to.table().addQueue("q", queue));
-        assertThat(refusal(to.table().addQueue("q", new TestQueue("q")))).isEqualTo(new RoutingChangeError.QueueNameTaken("q"));
+        assertThat(refusal(to.table().addQueue("q", new TestQueue("q"))))
+                .isEqualTo(new RoutingChangeError.QueueNameTaken("q"));
     }
 
     // Binding
@@ -201,7 +208,8 @@ class RoutingTableTest {
         assertThat(removed.table().queue("q")).isNull();
         assertThat(removed.table().bindingsToQueue("q")).isEmpty();
         assertThat(removed.table().exchange("amq.topic").bindingCount()).isZero();
-        assertThat(RoutingTableBuilder.route(removed.table(), "amq.direct", "k", HeaderSource.NONE)).containsExactly("r");
+        assertThat(RoutingTableBuilder.route(removed.table(), "amq.direct", "k", HeaderSource.NONE))
+                .containsExactly("r");
     }
 
     // Auto-delete

@@ -1,6 +1,7 @@
 package io.sluicemq.cli.admin;
 
 import io.sluicemq.broker.engine.ResourceAlarm;
+import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.AddressState;
 import io.sluicemq.broker.flow.AddressState.ConsumerLag;
@@ -8,7 +9,6 @@ import io.sluicemq.broker.flow.AddressState.ConsumerState;
 import io.sluicemq.broker.flow.AddressState.QueueState;
 import io.sluicemq.broker.flow.SlowConsumerPolicy;
 import io.sluicemq.broker.flow.SlowConsumerSettings;
-import io.sluicemq.broker.flow.AddressFullPolicy;
 import java.util.List;
 import java.util.Locale;
 import tools.jackson.databind.JsonNode;
@@ -49,7 +49,8 @@ public record AddressAnswer(List<AddressState> addresses, int leftOff, ResourceA
                 json.path("vhost").asString(), json.path("address").asString(), json.path("kind").asString(),
                 new AddressLimits(
                         limit(limits, "max_size_bytes"), limit(limits, "max_messages"),
-                        AddressFullPolicy.valueOf(upper(limits.path("policy"))), UNTOLD, limit(limits, "page_limit_bytes"),
+                        AddressFullPolicy.valueOf(upper(limits.path("policy"))), UNTOLD,
+                        limit(limits, "page_limit_bytes"),
                         AddressLimits.NONE, false),
                 json.path("used_bytes").asLong(), json.path("used_messages").asLong(),
                 json.path("highest_bytes").asLong(), json.path("credit_bytes").asLong(),

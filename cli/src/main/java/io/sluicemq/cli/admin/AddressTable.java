@@ -1,8 +1,8 @@
 package io.sluicemq.cli.admin;
 
+import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.AddressState;
-import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.cli.text.TextTable;
 import io.sluicemq.cli.text.TextTable.Column;
 import io.sluicemq.cli.text.UnitFormat;

@@ -1,9 +1,9 @@
 package io.sluicemq.cli.admin;
 
 import io.sluicemq.cli.text.JsonYamlCodec;
-import io.sluicemq.management.AdminSocketClient;
 import io.sluicemq.management.AdminRequestFailedException;
 import io.sluicemq.management.AdminSocket;
+import io.sluicemq.management.AdminSocketClient;
 import io.sluicemq.management.AdminSocketUnreachableException;
 import java.io.PrintWriter;
 import java.nio.file.Files;

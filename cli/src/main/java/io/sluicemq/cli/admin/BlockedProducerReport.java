@@ -1,10 +1,10 @@
 package io.sluicemq.cli.admin;
 
 import io.sluicemq.broker.engine.ResourceAlarm;
+import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.AddressState;
 import io.sluicemq.broker.flow.SlowConsumerSettings;
-import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.cli.text.UnitFormat;
 import java.util.ArrayList;
@@ -32,7 +32,7 @@ public final class BlockedProducerReport {
         if (response.addresses().isEmpty()) {
             text.lines.add(subject == null
                     ? alarm == null ? "No producer is blocked and no address is full." : "No address is full."
-                            : "No address or blocked connection matches '" + subject + "'.");
+                    : "No address or blocked connection matches '" + subject + "'.");
         }
         for (AddressState state : response.addresses()) {
             if (!text.lines.isEmpty()) {
@@ -86,7 +86,8 @@ public final class BlockedProducerReport {
         lines.add(state.kind() + " " + state.address() + where + ": " + summary);
         lines.add("  usage: " + used(state) + "; policy " + policy(state.limits()));
         if (state.creditMessages() > 0) {
-            lines.add("  " + UnitFormat.count(state.creditMessages(), "message") + " and " + UnitFormat.bytes(state.creditBytes())
+            lines.add("  " + UnitFormat.count(state.creditMessages(), "message") + " and "
+                    + UnitFormat.bytes(state.creditBytes())
                     + " of that are reserved as producer credit");
         }
         lost(state);
@@ -109,7 +110,8 @@ public final class BlockedProducerReport {
         AddressLimits limits = state.limits();
         boolean pages = limits.policy() == AddressFullPolicy.PAGE;
         long max = pages ? limits.pageLimitBytes() : limits.maxBytes();
-        String bytes = UnitFormat.bytes(state.usedBytes()) + (max == AddressLimits.NONE ? "" : " of " + UnitFormat.bytes(max));
+        String bytes =
+                UnitFormat.bytes(state.usedBytes()) + (max == AddressLimits.NONE ? "" : " of " + UnitFormat.bytes(max));
         String messages = pages || limits.maxMessages() == AddressLimits.NONE
                 ? UnitFormat.count(state.usedMessages(), "message")
                 : state.usedMessages() + " of " + UnitFormat.count(limits.maxMessages(), "message");
@@ -160,7 +162,7 @@ public final class BlockedProducerReport {
                 + (queue.delayedMessages() == 0 ? "" : queue.delayedMessages() + " delayed, ")
                 + queue.unsettledMessages() + " unacknowledged"
                 + (queue.consumers().isEmpty() ? ", no consumers" : "")
-                        + (queue.paused() ? "; delivery paused by an operator" : ""));
+                + (queue.paused() ? "; delivery paused by an operator" : ""));
         for (AddressState.ConsumerState consumer : queue.consumers().stream().limit(MAX_LISTED).toList()) {
             lines.add("      consumer " + consumer.tag() + " of " + consumer.connection() + ": "
                     + consumer.unsettledMessages() + " unacknowledged, acknowledges "
@@ -192,7 +194,7 @@ public final class BlockedProducerReport {
         }
         return String.join(", ", parts) + (measure.slowMillis() < 0
                 ? ": not slow"
-                        : ": slow for " + UnitFormat.millis(measure.slowMillis()) + " (policy "
+                : ": slow for " + UnitFormat.millis(measure.slowMillis()) + " (policy "
                         + rule.policy().name().toLowerCase(Locale.ROOT) + ")");
     }
 

@@ -1,7 +1,7 @@
 package io.sluicemq.cli.admin;
 
-import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.BrokerConnectionOptions;
+import io.sluicemq.cli.http.HttpApiClient;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -52,7 +52,9 @@ public final class WhyCommand implements Callable<Integer> {
         if (socket.isSpecified() && broker.isSpecified()) {
             throw new ParameterException(spec.commandLine(), "--data and --url cannot be combined");
         }
-        return socket.isSpecified() || !broker.isSpecified() && socket.socketExists() ? bySocket() : broker.run(this::overHttp);
+        return socket.isSpecified() || !broker.isSpecified() && socket.socketExists()
+                ? bySocket()
+                : broker.run(this::overHttp);
     }
 
     private int bySocket() {

@@ -80,7 +80,8 @@ public final class Amqp091LoadClient implements LoadClient {
             }
             return (target, body) -> channel.basicPublish(exchange, routingKeys[target], mandatory, properties, body);
         } catch (IOException | ShutdownSignalException e) {
-            throw new BenchmarkException("cannot set up producer " + producer + ": " + FirstFailureRecorder.reason(e), e);
+            throw new BenchmarkException("cannot set up producer " + producer + ": " + FirstFailureRecorder.reason(e),
+                    e);
         }
     }
 
@@ -101,7 +102,8 @@ public final class Amqp091LoadClient implements LoadClient {
                         new DeliveryHandler(channel, consumer, i, subscriber));
             }
         } catch (IOException | ShutdownSignalException e) {
-            throw new BenchmarkException("cannot set up consumer " + consumer + ": " + FirstFailureRecorder.reason(e), e);
+            throw new BenchmarkException("cannot set up consumer " + consumer + ": " + FirstFailureRecorder.reason(e),
+                    e);
         }
     }
 

@@ -64,12 +64,14 @@ final class BenchmarkConnectionFactory implements AutoCloseable {
         try {
             connection = factory.newConnection("sluicemq-bench " + name);
         } catch (IOException | TimeoutException e) {
-            throw new BenchmarkException("cannot connect to " + plan.displayUri() + ": " + FirstFailureRecorder.reason(e), e);
+            throw new BenchmarkException(
+                    "cannot connect to " + plan.displayUri() + ": " + FirstFailureRecorder.reason(e), e);
         }
         open.add(connection);
         connection.addShutdownListener(signal -> {
             if (!closing && !signal.isInitiatedByApplication()) {
-                failure.report("the connection of " + name + " was lost: " + FirstFailureRecorder.reason(signal), signal);
+                failure.report("the connection of " + name + " was lost: " + FirstFailureRecorder.reason(signal),
+                        signal);
             }
         });
         connection.addBlockedListener(new BlockedListener() {

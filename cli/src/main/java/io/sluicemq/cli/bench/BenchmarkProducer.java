@@ -27,7 +27,8 @@ final class BenchmarkProducer implements Runnable {
     private long startNanos;
     private volatile boolean stopping;
 
-    BenchmarkProducer(BenchmarkConfig plan, int index, LoadClient client, FirstFailureRecorder failure) throws BenchmarkException {
+    BenchmarkProducer(BenchmarkConfig plan, int index, LoadClient client, FirstFailureRecorder failure)
+            throws BenchmarkException {
         this.plan = plan;
         this.index = index;
         this.failure = failure;

@@ -104,7 +104,8 @@ public final class BenchmarkRunner {
         }
     }
 
-    private BenchmarkResult load(LoadClient client, Consumer<BenchmarkSample> live) throws BenchmarkException, InterruptedException {
+    private BenchmarkResult load(LoadClient client, Consumer<BenchmarkSample> live)
+            throws BenchmarkException, InterruptedException {
         CounterSnapshot start = read();
         for (BenchmarkProducer producer : producers) {
             producer.start(start.nanos());
@@ -216,7 +217,8 @@ public final class BenchmarkRunner {
         return true;
     }
 
-    private BenchmarkResult result(CounterSnapshot begin, CounterSnapshot end, boolean progressed, LoadClient client) throws BenchmarkException {
+    private BenchmarkResult result(CounterSnapshot begin, CounterSnapshot end, boolean progressed, LoadClient client)
+            throws BenchmarkException {
         CounterSnapshot drained = read();
         double seconds = end.secondsSince(begin);
         long consumed = end.consumed() - begin.consumed();

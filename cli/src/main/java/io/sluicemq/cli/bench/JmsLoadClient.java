@@ -41,7 +41,8 @@ public final class JmsLoadClient implements LoadClient {
     private volatile boolean stopping;
 
     public JmsLoadClient(BenchmarkConfig plan, FirstFailureRecorder failure) throws BenchmarkException {
-        if (plan.exchangeKind() == BenchmarkExchangeType.FANOUT || plan.mandatory() || plan.io() != ClientIoMode.SOCKET) {
+        if (plan.exchangeKind() == BenchmarkExchangeType.FANOUT || plan.mandatory()
+                || plan.io() != ClientIoMode.SOCKET) {
             throw new BenchmarkException("--exchange-type fanout, --mandatory and --io require AMQP 0-9-1");
         }
         this.plan = plan;
@@ -136,7 +137,8 @@ public final class JmsLoadClient implements LoadClient {
                 }
             };
         } catch (JMSException e) {
-            throw new BenchmarkException("cannot set up producer " + producer + ": " + FirstFailureRecorder.reason(e), e);
+            throw new BenchmarkException("cannot set up producer " + producer + ": " + FirstFailureRecorder.reason(e),
+                    e);
         }
     }
 
@@ -154,7 +156,8 @@ public final class JmsLoadClient implements LoadClient {
                 from.setMessageListener(new DeliveryHandler(i, subscriber));
             }
         } catch (JMSException e) {
-            throw new BenchmarkException("cannot set up consumer " + consumer + ": " + FirstFailureRecorder.reason(e), e);
+            throw new BenchmarkException("cannot set up consumer " + consumer + ": " + FirstFailureRecorder.reason(e),
+                    e);
         }
     }
 

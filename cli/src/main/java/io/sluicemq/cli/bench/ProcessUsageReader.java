@@ -41,7 +41,8 @@ public final class ProcessUsageReader {
                 cpuMicros += cpuMicros(Files.readString(directory.resolve("stat")));
                 rssBytes += rssBytes(Files.readString(directory.resolve("status")));
             } catch (IOException e) {
-                throw new BenchmarkException("--pid " + pid + ": no such process (" + directory + " cannot be read)", e);
+                throw new BenchmarkException("--pid " + pid + ": no such process (" + directory + " cannot be read)",
+                        e);
             }
         }
         return new Usage(cpuMicros, rssBytes);

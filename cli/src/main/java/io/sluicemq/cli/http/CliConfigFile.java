@@ -31,7 +31,8 @@ final class CliConfigFile {
             read = new Load(LoadSettings.builder().setLabel(file.toString()).build())
                     .loadFromString(Files.readString(file));
         } catch (YamlEngineException e) {
-            throw new InvalidClientConfigException(file + " is not valid YAML: " + e.getMessage().lines().findFirst().orElse(""));
+            throw new InvalidClientConfigException(
+                    file + " is not valid YAML: " + e.getMessage().lines().findFirst().orElse(""));
         } catch (IOException e) {
             throw new InvalidClientConfigException("cannot read " + file + ": " + FileErrorFormatter.describe(e));
         }
@@ -40,12 +41,14 @@ final class CliConfigFile {
             return values;
         }
         if (!(read instanceof Map<?, ?> map)) {
-            throw new InvalidClientConfigException(file + ": expected a mapping with the keys " + String.join(", ", KEYS));
+            throw new InvalidClientConfigException(
+                    file + ": expected a mapping with the keys " + String.join(", ", KEYS));
         }
         for (Map.Entry<?, ?> each : map.entrySet()) {
             String key = String.valueOf(each.getKey());
             if (!KEYS.contains(key)) {
-                throw new InvalidClientConfigException(file + ": unknown key '" + key + "': expected one of " + String.join(", ", KEYS));
+                throw new InvalidClientConfigException(
+                        file + ": unknown key '" + key + "': expected one of " + String.join(", ", KEYS));
             }
             if (each.getValue() == null || each.getValue() instanceof Map || each.getValue() instanceof List) {
                 throw new InvalidClientConfigException(file + ": " + key + " must be a single value");

@@ -201,11 +201,13 @@ public final class HttpApiClient implements AutoCloseable {
         }
         for (Throwable each = failure; each != null; each = each.getCause()) {
             if (each instanceof UnresolvedAddressException) {
-                return new BrokerUnreachableException(prefix + ": unknown host " + config.url().getHost(), List.of(urlHint));
+                return new BrokerUnreachableException(prefix + ": unknown host " + config.url().getHost(),
+                        List.of(urlHint));
             }
             if (each instanceof CertPathBuilderException
                     || each instanceof CertPathValidatorException && each.getCause() == null) {
-                return new BrokerUnreachableException(prefix + ": certificate is not trusted", config.untrustedCertificateHints());
+                return new BrokerUnreachableException(prefix + ": certificate is not trusted",
+                        config.untrustedCertificateHints());
             }
             if (each instanceof CertificateException && each.getCause() == null) {
                 return new BrokerUnreachableException(
@@ -246,8 +248,9 @@ public final class HttpApiClient implements AutoCloseable {
         try {
             json = JsonYamlCodec.read(response.body());
         } catch (JacksonException e) {
-            throw new RequestFailedException(status, "the server at " + config.url() + " is not SluiceMQ: HTTP " + status
-                    + " response is not JSON");
+            throw new RequestFailedException(status,
+                    "the server at " + config.url() + " is not SluiceMQ: HTTP " + status
+                            + " response is not JSON");
         }
         if (status < 300) {
             return json;

@@ -30,7 +30,8 @@ record HttpClientConfigResolver(Function<String, String> environment, Function<S
         URI url = url(first(args.url(), environment.apply("SLUICEMQ_URL"), context.get("url"), DEFAULT_URL));
         String user = first(args.user(), environment.apply("SLUICEMQ_USER"), context.get("user"), GUEST);
         if (user.indexOf(':') >= 0) {
-            throw new InvalidClientConfigException("user name '" + user + "' contains a colon, which HTTP Basic does not allow");
+            throw new InvalidClientConfigException(
+                    "user name '" + user + "' contains a colon, which HTTP Basic does not allow");
         }
         String host = first(args.virtualHost(), environment.apply("SLUICEMQ_VHOST"), context.get("vhost"), "/");
         SSLContext trust = trust(args, context);
@@ -93,7 +94,8 @@ record HttpClientConfigResolver(Function<String, String> environment, Function<S
         }
     }
 
-    private String password(Arguments args, Map<String, String> context, String user, URI url) throws InvalidClientConfigException {
+    private String password(Arguments args, Map<String, String> context, String user, URI url)
+            throws InvalidClientConfigException {
         if (args.passwordFile() != null) {
             return read(args.passwordFile());
         }
@@ -118,8 +120,9 @@ record HttpClientConfigResolver(Function<String, String> environment, Function<S
         if (typed != null) {
             return typed;
         }
-        throw new InvalidClientConfigException("no password for user '" + user + "': set SLUICEMQ_PASSWORD, use --password-file,"
-                + " or run in a terminal to be prompted");
+        throw new InvalidClientConfigException(
+                "no password for user '" + user + "': set SLUICEMQ_PASSWORD, use --password-file,"
+                        + " or run in a terminal to be prompted");
     }
 
     private static boolean isLoopback(String host) {

@@ -7,10 +7,10 @@ import com.rabbitmq.client.PossibleAuthenticationFailureException;
 import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.base.option.HostPort;
 import io.sluicemq.base.option.InvalidOptionValueException;
-import io.sluicemq.cli.http.HttpClientConfig;
-import io.sluicemq.cli.http.HttpApiClient;
-import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.http.BrokerUnreachableException;
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.http.HttpClientConfig;
+import io.sluicemq.cli.http.RequestFailedException;
 import java.io.EOFException;
 import java.io.IOException;
 import java.net.ConnectException;
@@ -182,8 +182,8 @@ record AmqpEndpoint(String host, int port, boolean tls) {
     private List<String> portHints() {
         return tls
                 ? List.of("use the AMQP TLS port (usually 5671)", ENDPOINT_HINT)
-                        : List.of("use the AMQP port (default 5672), not the HTTP port (default 15672)",
-                "if the port uses TLS, try --amqp amqps://" + this, ENDPOINT_HINT);
+                : List.of("use the AMQP port (default 5672), not the HTTP port (default 15672)",
+                        "if the port uses TLS, try --amqp amqps://" + this, ENDPOINT_HINT);
     }
 
     /** Returns null unless the broker closed the channel or connection. */

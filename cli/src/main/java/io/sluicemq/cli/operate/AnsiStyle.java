@@ -5,7 +5,8 @@ record AnsiStyle(boolean enabled) {
 
     static AnsiStyle ofTerminal() {
         String noColor = System.getenv("NO_COLOR");
-        return new AnsiStyle(InteractiveTerminal.isAttached() && (noColor == null || noColor.isEmpty()) && !"dumb".equals(System.getenv("TERM")));
+        return new AnsiStyle(InteractiveTerminal.isAttached() && (noColor == null || noColor.isEmpty())
+                && !"dumb".equals(System.getenv("TERM")));
     }
 
     String bold(String text) {

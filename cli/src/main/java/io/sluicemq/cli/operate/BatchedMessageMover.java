@@ -1,9 +1,9 @@
 package io.sluicemq.cli.operate;
 
-import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.BrokerConnectionOptions;
-import io.sluicemq.cli.text.TerminalEscaper;
+import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.text.JsonYamlCodec;
+import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.cli.text.UnitFormat;
 import java.util.List;
 import picocli.CommandLine.Model.CommandSpec;
@@ -42,7 +42,8 @@ final class BatchedMessageMover {
     }
 
     /** Posts {@code body} to {@code path} once per batch, adding the batch's {@code count}. */
-    static Result run(HttpApiClient api, String queue, String path, ObjectNode body, long max, ProgressReporter progress) {
+    static Result run(HttpApiClient api, String queue, String path, ObjectNode body, long max,
+            ProgressReporter progress) {
         long ready = api.get(HttpApiClient.path("queues", api.virtualHost(), queue)).path("messages_ready").asLong();
         long wanted = Math.min(ready, max);
         long moved = 0;

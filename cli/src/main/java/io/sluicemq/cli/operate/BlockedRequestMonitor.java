@@ -2,10 +2,10 @@ package io.sluicemq.cli.operate;
 
 import io.sluicemq.cli.admin.AddressAnswer;
 import io.sluicemq.cli.admin.BlockedProducerReport;
-import io.sluicemq.cli.http.HttpClientConfig;
-import io.sluicemq.cli.http.HttpApiClient;
-import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.http.BrokerUnreachableException;
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.http.HttpClientConfig;
+import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.text.TerminalEscaper;
 import java.io.PrintWriter;
 import java.time.Duration;
@@ -69,7 +69,7 @@ final class BlockedRequestMonitor implements AutoCloseable {
         reportedReason = reason;
         err.println((InteractiveTerminal.isAttached() ? "\r\u001b[K" : "") + TerminalEscaper.escape(reason.isEmpty()
                 ? "waiting: " + fallback
-                        : "blocked: " + reason + "; see 'sluicemq why'"));
+                : "blocked: " + reason + "; see 'sluicemq why'"));
     }
 
     /** Returns why the request was blocked; empty if unknown. */

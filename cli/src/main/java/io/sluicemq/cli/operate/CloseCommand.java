@@ -1,7 +1,7 @@
 package io.sluicemq.cli.operate;
 
-import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.BrokerConnectionOptions;
+import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.text.TerminalEscaper;
 import java.util.Map;
 import picocli.CommandLine.Command;
@@ -47,7 +47,8 @@ public final class CloseCommand implements Runnable {
         }
         return broker.run(api -> {
             String full = ConnectionLookup.find(api, name).path("name").asString();
-            api.delete(HttpApiClient.path("connections", full), Map.of(), reason == null ? Map.of() : Map.of("X-Reason", reason));
+            api.delete(HttpApiClient.path("connections", full), Map.of(),
+                    reason == null ? Map.of() : Map.of("X-Reason", reason));
             spec.commandLine().getErr().println(TerminalEscaper.escape("connection " + full + " closed"));
             return 0;
         });

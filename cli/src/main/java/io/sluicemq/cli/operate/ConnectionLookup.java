@@ -23,7 +23,8 @@ final class ConnectionLookup {
                 throw e;
             }
         }
-        HttpApiClient.ListResult found = api.list(HttpApiClient.path("connections"), Map.of("name", name, "columns", "name"), MAX_LISTED + 1);
+        HttpApiClient.ListResult found =
+                api.list(HttpApiClient.path("connections"), Map.of("name", name, "columns", "name"), MAX_LISTED + 1);
         List<String> names = found.items().stream().map(each -> each.path("name").asString()).toList();
         if (names.isEmpty()) {
             throw new RequestFailedException(404, "no connection matches '" + name + "'");

@@ -1,11 +1,11 @@
 package io.sluicemq.cli.operate;
 
 import io.sluicemq.base.option.SpellingSuggester;
+import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.RequestFailedException;
-import io.sluicemq.cli.http.BrokerConnectionOptions;
-import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.cli.text.JsonYamlCodec;
+import io.sluicemq.cli.text.TerminalEscaper;
 import java.util.List;
 import java.util.Map;
 import picocli.CommandLine.Command;
@@ -73,7 +73,8 @@ public final class DeclareCommand implements Runnable {
             @Parameters(paramLabel = "NAME", description = "Exchange name.") String name,
             @Option(names = "--type", defaultValue = "direct", paramLabel = "TYPE",
                     description = "direct, fanout, topic or headers (default: ${DEFAULT-VALUE}).") String type,
-            @Option(names = "--transient", description = "Do not keep the exchange across restarts.") boolean nonDurable,
+            @Option(names = "--transient",
+                    description = "Do not keep the exchange across restarts.") boolean nonDurable,
             @Option(names = "--auto-delete", description = "Delete with the last binding.") boolean autoDelete,
             @Option(names = "--internal", description = "Accept messages only from other exchanges.") boolean internal,
             @Option(names = {"-a", "--argument"}, paramLabel = "NAME=VALUE", description = ARGUMENT) Map<String,
@@ -91,8 +92,10 @@ public final class DeclareCommand implements Runnable {
                 created = api.create(HttpApiClient.path("exchanges", api.virtualHost(), name), body);
             } catch (RequestFailedException e) {
                 throw e.getMessage().startsWith("unknown exchange type")
-                        ? new RequestFailedException(e.status(), e.getMessage() + ": expected one of " + String.join(", ", TYPES)
-                                + SpellingSuggester.suggest(type, TYPES).map(nearest -> ", did you mean " + nearest + "?").orElse(""))
+                        ? new RequestFailedException(e.status(),
+                                e.getMessage() + ": expected one of " + String.join(", ", TYPES)
+                                        + SpellingSuggester.suggest(type, TYPES)
+                                                .map(nearest -> ", did you mean " + nearest + "?").orElse(""))
                         : e;
             }
             return report("exchange " + name + (created ? " created" : " already exists"));
@@ -111,7 +114,7 @@ public final class DeclareCommand implements Runnable {
             @Parameters(index = "1", paramLabel = "QUEUE", description = "Destination.") String destination,
             @Option(names = "--key", defaultValue = "", paramLabel = "KEY",
                     description = "Routing key or topic pattern (default: empty).") String key,
-                    @Option(names = "--to-exchange", description = "The destination is an exchange.") boolean toExchange,
+            @Option(names = "--to-exchange", description = "The destination is an exchange.") boolean toExchange,
             @Option(names = {"-a", "--argument"}, paramLabel = "NAME=VALUE", description = ARGUMENT) Map<String,
                     String> arguments,
             @Mixin BrokerConnectionOptions broker) {

@@ -1,8 +1,8 @@
 package io.sluicemq.cli.operate;
 
+import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.RequestFailedException;
-import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.text.TerminalEscaper;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -84,16 +84,17 @@ public final class DeleteCommand implements Runnable {
             @Parameters(index = "1", paramLabel = "QUEUE", description = "Destination.") String destination,
             @Option(names = "--key", defaultValue = "", paramLabel = "KEY",
                     description = "Routing key (default: empty).") String key,
-                    @Option(names = "--to-exchange", description = "The destination is an exchange.") boolean toExchange,
+            @Option(names = "--to-exchange", description = "The destination is an exchange.") boolean toExchange,
             @Option(names = {"-a", "--argument"}, paramLabel = "NAME=VALUE",
                     description = "Selects among bindings with the same key. Repeatable.") Map<String,
-                    String> arguments,
+                            String> arguments,
             @Mixin BrokerConnectionOptions broker) {
         return broker.run(api -> {
             String path = BindingApiPath.path(api, source, destination, toExchange);
             List<JsonNode> found = api.get(path).valueStream()
                     .filter(each -> each.path("routing_key").asString().equals(key))
-                    .filter(each -> arguments == null || each.path("arguments").equals(ArgumentValueParser.object(arguments)))
+                    .filter(each -> arguments == null
+                            || each.path("arguments").equals(ArgumentValueParser.object(arguments)))
                     .toList();
             if (found.isEmpty()) {
                 throw new RequestFailedException(404, "no such binding from '" + source + "' to '" + destination + "'");

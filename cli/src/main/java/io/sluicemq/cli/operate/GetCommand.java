@@ -1,9 +1,9 @@
 package io.sluicemq.cli.operate;
 
 import io.sluicemq.base.option.SpellingSuggester;
+import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.RequestFailedException;
-import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.cli.text.TextTable;
 import java.util.ArrayList;
@@ -66,7 +66,8 @@ public final class GetCommand implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
 
-    @Parameters(index = "0", paramLabel = "KIND", converter = ResourceKindConverter.class, completionCandidates = ResourceKindConverter.class,
+    @Parameters(index = "0", paramLabel = "KIND", converter = ResourceKindConverter.class,
+            completionCandidates = ResourceKindConverter.class,
             description = "${COMPLETION-CANDIDATES}.")
     private ResourceKind kind;
 
@@ -117,8 +118,9 @@ public final class GetCommand implements Callable<Integer> {
         if (name != null) {
             List<JsonNode> found = named(api);
             // Structured output is an object if the name identifies one resource, otherwise an array.
-            boolean single = kind != ResourceKind.BINDINGS && kind != ResourceKind.CONSUMERS && kind != ResourceKind.EVENTS
-                    && kind != ResourceKind.ADDRESSES;
+            boolean single =
+                    kind != ResourceKind.BINDINGS && kind != ResourceKind.CONSUMERS && kind != ResourceKind.EVENTS
+                            && kind != ResourceKind.ADDRESSES;
             output.print(single ? found.getFirst() : array(found), table(found));
             return 0;
         }
@@ -129,8 +131,9 @@ public final class GetCommand implements Callable<Integer> {
             spec.commandLine().getErr().println(
                     "Showing " + found.items().size() + " of " + found.total() + " " + kind.plural() + ".");
         } else if (found.items().isEmpty() && !output.isStructured()) {
-            spec.commandLine().getErr().println("No " + kind.plural() + (filter == null ? " found" : " match the filter")
-                    + (allHosts || !kind.isPaged() ? "." : " in virtual host " + api.virtualHost() + "."));
+            spec.commandLine().getErr()
+                    .println("No " + kind.plural() + (filter == null ? " found" : " match the filter")
+                            + (allHosts || !kind.isPaged() ? "." : " in virtual host " + api.virtualHost() + "."));
         }
         return 0;
     }
@@ -157,7 +160,8 @@ public final class GetCommand implements Callable<Integer> {
     /** Adds the sort aliases and a suggestion to the broker's error. */
     private RequestFailedException noSuchColumn(RequestFailedException failure) {
         List<String> known =
-                new ArrayList<>(kind == ResourceKind.QUEUES ? SORT_ALIASES.keySet().stream().sorted().toList() : List.of());
+                new ArrayList<>(
+                        kind == ResourceKind.QUEUES ? SORT_ALIASES.keySet().stream().sorted().toList() : List.of());
         String message = failure.getMessage();
         int list = message.indexOf(EXPECTED);
         if (list >= 0) {
@@ -177,8 +181,10 @@ public final class GetCommand implements Callable<Integer> {
             if (kind != ResourceKind.EVENTS || e.status() != 400) {
                 throw e;
             }
-            throw new RequestFailedException(e.status(), e.getMessage() + ": expected one of " + String.join(", ", EVENTS)
-                    + SpellingSuggester.suggest(name, EVENTS).map(nearest -> ", did you mean " + nearest + "?").orElse(""));
+            throw new RequestFailedException(e.status(),
+                    e.getMessage() + ": expected one of " + String.join(", ", EVENTS)
+                            + SpellingSuggester.suggest(name, EVENTS).map(nearest -> ", did you mean " + nearest + "?")
+                                    .orElse(""));
         }
     }
 

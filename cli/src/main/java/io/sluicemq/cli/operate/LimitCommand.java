@@ -1,9 +1,9 @@
 package io.sluicemq.cli.operate;
 
-import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.BrokerConnectionOptions;
-import io.sluicemq.cli.text.TerminalEscaper;
+import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.text.JsonYamlCodec;
+import io.sluicemq.cli.text.TerminalEscaper;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
@@ -47,9 +47,10 @@ public final class LimitCommand implements Callable<Integer> {
             ObjectNode body = JsonYamlCodec.object();
             limits.forEach(body::put);
             api.put(HttpApiClient.path("address-settings", match), body);
-            spec.commandLine().getErr().println(TerminalEscaper.escape("limits set for " + match + ": " + limits.entrySet().stream()
-                    .map(each -> each.getKey() + "=" + each.getValue())
-                    .collect(Collectors.joining(" "))));
+            spec.commandLine().getErr()
+                    .println(TerminalEscaper.escape("limits set for " + match + ": " + limits.entrySet().stream()
+                            .map(each -> each.getKey() + "=" + each.getValue())
+                            .collect(Collectors.joining(" "))));
             return 0;
         });
     }

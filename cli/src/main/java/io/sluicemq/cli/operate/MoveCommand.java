@@ -1,8 +1,8 @@
 package io.sluicemq.cli.operate;
 
+import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.RequestFailedException;
-import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import java.io.PrintWriter;
 import java.util.concurrent.Callable;
@@ -78,7 +78,8 @@ public final class MoveCommand implements Callable<Integer> {
                 body.put("exchange", exchange).put("routing_key", key == null ? "" : key);
             }
             PrintWriter err = spec.commandLine().getErr();
-            try (BlockedRequestMonitor monitor = new BlockedRequestMonitor(api.config(), to, "", err, BlockedRequestMonitor.NOTICE_DELAY)) {
+            try (BlockedRequestMonitor monitor =
+                    new BlockedRequestMonitor(api.config(), to, "", err, BlockedRequestMonitor.NOTICE_DELAY)) {
                 monitor.begin();
                 BatchedMessageMover.Result moved = BatchedMessageMover.run(
                         api, queue, HttpApiClient.path("queues", api.virtualHost(), queue, "move"), body,

@@ -7,12 +7,12 @@ import com.rabbitmq.client.Envelope;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.base.option.InvalidOptionValueException;
+import io.sluicemq.cli.http.BrokerConnectionOptions;
+import io.sluicemq.cli.http.BrokerUnreachableException;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.RequestFailedException;
-import io.sluicemq.cli.http.BrokerUnreachableException;
-import io.sluicemq.cli.http.BrokerConnectionOptions;
-import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.cli.text.JsonYamlCodec;
+import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.cli.text.UnitFormat;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -82,7 +82,8 @@ public final class ReceiveCommand implements Callable<Integer> {
                 return AmqpEndpoint.parse(text);
             } catch (InvalidOptionValueException e) {
                 throw new TypeConversionException(
-                        "'" + TerminalEscaper.escape(text) + "': expected HOST:PORT, amqp://HOST:PORT or amqps://HOST:PORT");
+                        "'" + TerminalEscaper.escape(text)
+                                + "': expected HOST:PORT, amqp://HOST:PORT or amqps://HOST:PORT");
             }
         }
     }
@@ -101,7 +102,7 @@ public final class ReceiveCommand implements Callable<Integer> {
     private boolean follow;
 
     @Option(names = "--outcome", paramLabel = "OUTCOME", defaultValue = "accept",
-    description = "How to settle messages: ${COMPLETION-CANDIDATES} (default: ${DEFAULT-VALUE}).")
+            description = "How to settle messages: ${COMPLETION-CANDIDATES} (default: ${DEFAULT-VALUE}).")
     private Outcome outcome;
 
     @Option(names = {"-o", "--output"}, paramLabel = "FORMAT", defaultValue = "body",
@@ -162,7 +163,7 @@ public final class ReceiveCommand implements Callable<Integer> {
     private void reportEmpty(HttpApiClient api) {
         spec.commandLine().getErr().println(TerminalEscaper.escape(isPaused(api)
                 ? queue + " is paused; run 'sluicemq resume " + queue + "' to resume delivery"
-                        : "No messages available in " + queue + "."));
+                : "No messages available in " + queue + "."));
     }
 
     private boolean isPaused(HttpApiClient api) {

@@ -4,8 +4,8 @@ import io.sluicemq.cli.admin.AddressAnswer;
 import io.sluicemq.cli.admin.BlockedProducerReport;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.RequestFailedException;
-import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.cli.text.JsonYamlCodec;
+import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.cli.text.TextTable;
 import java.util.ArrayList;
 import java.util.List;
@@ -37,7 +37,8 @@ final class ResourceDescription {
     static ResourceDescription queue(HttpApiClient api, String name) {
         ResourceDescription out = new ResourceDescription();
         JsonNode queue = out.fetch(api, "queue", HttpApiClient.path("queues", api.virtualHost(), name));
-        JsonNode bindings = out.fetch(api, "bindings", HttpApiClient.path("queues", api.virtualHost(), name, "bindings"));
+        JsonNode bindings =
+                out.fetch(api, "bindings", HttpApiClient.path("queues", api.virtualHost(), name, "bindings"));
         out.field("Queue", CellFormat.text("name"), queue);
         out.field("Virtual host", CellFormat.text("vhost"), queue);
         out.field("State", CellFormat.text("state"), queue);
@@ -110,9 +111,10 @@ final class ResourceDescription {
         out.links(connection.path("channel_details"));
         String full = connection.path("name").asString();
         String host = connection.path("vhost").asString();
-        List<JsonNode> consumers = api.list(HttpApiClient.path("consumers", host), Map.of(), Long.MAX_VALUE).items().stream()
-                .filter(each -> each.path("channel_details").path("connection_name").asString().equals(full))
-                .toList();
+        List<JsonNode> consumers =
+                api.list(HttpApiClient.path("consumers", host), Map.of(), Long.MAX_VALUE).items().stream()
+                        .filter(each -> each.path("channel_details").path("connection_name").asString().equals(full))
+                        .toList();
         consumers.forEach(out.json.putArray("consumers")::add);
         out.section("Consumers");
         out.table(ResourceKind.CONSUMERS, consumers);
@@ -199,7 +201,8 @@ final class ResourceDescription {
                 TextTable.Column.text("NAME"), TextTable.Column.text("ROLE"), TextTable.Column.text("ADDRESS"),
                 TextTable.Column.number("CREDIT")));
         links.forEach(each -> table.add(List.of(
-                CellFormat.text(each.path("name")), CellFormat.text(each.path("role")), CellFormat.text(each.path("address")),
+                CellFormat.text(each.path("name")), CellFormat.text(each.path("role")),
+                CellFormat.text(each.path("address")),
                 CellFormat.text(each.path("credit")))));
         table.lines().forEach(line -> lines.add("  " + line));
     }

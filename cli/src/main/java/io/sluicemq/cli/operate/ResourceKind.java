@@ -43,7 +43,10 @@ enum ResourceKind {
     EXCHANGES("exchange", "x") {
         @Override
         void defineColumns() {
-            text("NAME", json -> json.path("name").asString().isEmpty() ? "amq.default" : CellFormat.text(json.path("name")));
+            text("NAME",
+                    json -> json.path("name").asString().isEmpty()
+                            ? "amq.default"
+                            : CellFormat.text(json.path("name")));
             text("TYPE", CellFormat.text("type"));
             number("BINDINGS", CellFormat.text("bindings"));
             text("DURABLE", CellFormat.flag("durable"));
@@ -57,7 +60,9 @@ enum ResourceKind {
         @Override
         void defineColumns() {
             text("SOURCE",
-                    json -> json.path("source").asString().isEmpty() ? "amq.default" : CellFormat.text(json.path("source")));
+                    json -> json.path("source").asString().isEmpty()
+                            ? "amq.default"
+                            : CellFormat.text(json.path("source")));
             text("KIND", CellFormat.text("destination_type"));
             text("DESTINATION", CellFormat.text("destination"));
             text("KEY", CellFormat.text("routing_key"));
@@ -166,7 +171,8 @@ enum ResourceKind {
             number("REJECTED", CellFormat.text("refused_messages"));
             wideNumber("PEAK", CellFormat.bytes("highest_bytes"));
             wideNumber("CREDIT", CellFormat.bytes("credit_bytes"));
-            wideNumber("MEMORY LIMIT", json -> isPaging(json) ? CellFormat.bytes("limits.max_size_bytes").apply(json) : "-");
+            wideNumber("MEMORY LIMIT",
+                    json -> isPaging(json) ? CellFormat.bytes("limits.max_size_bytes").apply(json) : "-");
         }
 
         /** With policy page, the size limits apply to memory only. */
@@ -265,7 +271,8 @@ enum ResourceKind {
     static Optional<ResourceKind> parse(String word) {
         String lower = word.toLowerCase(Locale.ROOT);
         return Arrays.stream(values())
-                .filter(kind -> kind.plural().equals(lower) || kind.singular.equals(lower) || kind.abbreviation.equals(lower))
+                .filter(kind -> kind.plural().equals(lower) || kind.singular.equals(lower)
+                        || kind.abbreviation.equals(lower))
                 .findFirst();
     }
 

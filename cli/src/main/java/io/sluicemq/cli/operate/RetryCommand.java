@@ -1,7 +1,7 @@
 package io.sluicemq.cli.operate;
 
-import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.BrokerConnectionOptions;
+import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;

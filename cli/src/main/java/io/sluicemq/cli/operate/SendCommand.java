@@ -1,12 +1,12 @@
 package io.sluicemq.cli.operate;
 
 import io.sluicemq.base.option.SpellingSuggester;
+import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.RequestFailedException;
-import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.text.FileErrorFormatter;
-import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.cli.text.JsonYamlCodec;
+import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.cli.text.UnitFormat;
 import java.io.IOException;
 import java.io.InputStream;
@@ -75,7 +75,8 @@ public final class SendCommand implements Callable<Integer> {
     @Option(names = "--lines", description = "Send each input line as a separate message.")
     private boolean lines;
 
-    @Option(names = "--persistent", description = "Send persistent messages, which survive a restart if durably queued.")
+    @Option(names = "--persistent",
+            description = "Send persistent messages, which survive a restart if durably queued.")
     private boolean persistent;
 
     @Option(names = {"-p", "--property"}, paramLabel = "NAME=VALUE", description = "Message property. Repeatable.")
@@ -137,7 +138,7 @@ public final class SendCommand implements Callable<Integer> {
         if (interactive && text == null && file == null) {
             spec.commandLine().getErr().println(lines
                     ? "Enter one message per line; press Ctrl-D to finish."
-                            : "Enter the message body; press Ctrl-D to finish.");
+                    : "Enter the message body; press Ctrl-D to finish.");
         }
         byte[] all = text != null
                 ? text.getBytes(StandardCharsets.UTF_8)
@@ -159,7 +160,8 @@ public final class SendCommand implements Callable<Integer> {
 
     private int send(HttpApiClient api, List<byte[]> bodies) {
         String path =
-                HttpApiClient.path("exchanges", api.virtualHost(), exchange.isEmpty() ? "amq.default" : exchange, "publish");
+                HttpApiClient.path("exchanges", api.virtualHost(), exchange.isEmpty() ? "amq.default" : exchange,
+                        "publish");
         ObjectNode message = JsonYamlCodec.object().put("routing_key", key);
         ObjectNode props = message.putObject("properties").put("delivery_mode", persistent ? 2 : 1);
         properties.forEach(props::put);
@@ -169,7 +171,8 @@ public final class SendCommand implements Callable<Integer> {
         PrintWriter err = spec.commandLine().getErr();
         ProgressReporter progress = new ProgressReporter(err);
         BlockedRequestMonitor monitor = new BlockedRequestMonitor(
-                api.config(), usesDefaultExchange() ? key : null, "the broker has not accepted the message yet", err, noticeDelay);
+                api.config(), usesDefaultExchange() ? key : null, "the broker has not accepted the message yet", err,
+                noticeDelay);
         long total = count * bodies.size();
         long sent = 0;
         long unrouted = 0;
@@ -196,10 +199,11 @@ public final class SendCommand implements Callable<Integer> {
         }
         err.println(TerminalEscaper.escape(unrouted == 0
                 ? UnitFormat.count(sent, "message") + " stored"
-                : unrouted + " of " + UnitFormat.count(sent, "message") + " unroutable" + (usesDefaultExchange() && isMissing(api)
-                        ? ": no queue '" + key + "' in virtual host '" + api.virtualHost()
-                        + "'; create it with 'sluicemq declare queue " + key + "'"
-                        : "")));
+                : unrouted + " of " + UnitFormat.count(sent, "message") + " unroutable"
+                        + (usesDefaultExchange() && isMissing(api)
+                                ? ": no queue '" + key + "' in virtual host '" + api.virtualHost()
+                                        + "'; create it with 'sluicemq declare queue " + key + "'"
+                                : "")));
         return unrouted == 0 ? 0 : BrokerConnectionOptions.EXIT_FAILED;
     }
 

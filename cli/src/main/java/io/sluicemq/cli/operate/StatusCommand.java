@@ -1,9 +1,9 @@
 package io.sluicemq.cli.operate;
 
-import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.BrokerConnectionOptions;
-import io.sluicemq.cli.text.TerminalEscaper;
+import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.text.JsonYamlCodec;
+import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.cli.text.UnitFormat;
 import java.util.ArrayList;
 import java.util.List;
@@ -111,7 +111,8 @@ public final class StatusCommand implements Callable<Integer> {
                 + UnitFormat.count(total(overview, "channels"), "channel") + ", "
                 + UnitFormat.count(total(overview, "consumers"), "consumer"));
         lines.add("  " + UnitFormat.count(total(overview, "queues"), "queue") + " with "
-                + UnitFormat.count(overview.path("queue_totals").path("messages_ready").asLong(), "ready message") + ", "
+                + UnitFormat.count(overview.path("queue_totals").path("messages_ready").asLong(), "ready message")
+                + ", "
                 + overview.path("queue_totals").path("messages_unacknowledged").asLong() + " unacknowledged");
         lines.add("  in " + CellFormat.rate("message_stats.publish_details.rate").apply(overview) + "/s, out "
                 + CellFormat.rate("message_stats.deliver_get_details.rate").apply(overview) + "/s");

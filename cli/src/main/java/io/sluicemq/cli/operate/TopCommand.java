@@ -1,8 +1,8 @@
 package io.sluicemq.cli.operate;
 
-import io.sluicemq.cli.http.HttpApiClient;
-import io.sluicemq.cli.http.BrokerUnreachableException;
 import io.sluicemq.cli.http.BrokerConnectionOptions;
+import io.sluicemq.cli.http.BrokerUnreachableException;
+import io.sluicemq.cli.http.HttpApiClient;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintWriter;
@@ -48,7 +48,7 @@ public final class TopCommand implements Callable<Integer> {
     private String kind;
 
     @Option(names = "--by", paramLabel = "KEY",
-    description = "Sort key: in (default) or out; for queues also depth, bytes, age or waiting.")
+            description = "Sort key: in (default) or out; for queues also depth, bytes, age or waiting.")
     private String by = "in";
 
     @Option(names = "--limit", paramLabel = "N", description = "Number of rows (default: screen height, or 20).")
@@ -172,8 +172,11 @@ public final class TopCommand implements Callable<Integer> {
         for (int i = 0; i < Math.min(lines.size(), size.rows() - 1); i++) {
             String line = lines.get(i);
             int points = line.codePointCount(0, line.length());
-            String clipped = points > size.columns() ? line.substring(0, line.offsetByCodePoints(0, size.columns())) : line;
-            screen.append(i == 0 ? style.bold(clipped) : i == TopCommandView.HEADING_LINES - 1 ? style.reversed(clipped) : clipped)
+            String clipped =
+                    points > size.columns() ? line.substring(0, line.offsetByCodePoints(0, size.columns())) : line;
+            screen.append(i == 0
+                    ? style.bold(clipped)
+                    : i == TopCommandView.HEADING_LINES - 1 ? style.reversed(clipped) : clipped)
                     .append(REST_OF_LINE)
                     .append("\n");
         }

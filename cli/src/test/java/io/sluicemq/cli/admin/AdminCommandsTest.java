@@ -3,9 +3,9 @@ package io.sluicemq.cli.admin;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.broker.engine.ResourceAlarm;
+import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.AddressState;
-import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.cli.UsageErrorHandler;
 import io.sluicemq.cli.text.UnitFormat;
 import io.sluicemq.management.AdminSocket;
@@ -140,7 +140,8 @@ class AdminCommandsTest {
     @Test
     void shouldNotListMemoryLimitAsAddressLimit() {
         respond(
-                new AddressState("/", "a", "queue", new AddressLimits(1 << 20, 5, AddressFullPolicy.PAGE, 80, -1, -1, false),
+                new AddressState("/", "a", "queue",
+                        new AddressLimits(1 << 20, 5, AddressFullPolicy.PAGE, 80, -1, -1, false),
                         2 << 20, 10, 2 << 20, 0, 0, 0, 0, List.of(), List.of()),
                 new AddressState("/", "b", "queue",
                         new AddressLimits(1 << 20, 5, AddressFullPolicy.PAGE, 80, 1 << 30, -1, false),
@@ -180,7 +181,8 @@ class AdminCommandsTest {
                 .map(i -> new AddressState.BlockedProducer("c" + i, "channel 1", "max-messages 1", 5, i, 1, 10))
                 .toList();
         respond(new AddressState(
-                "orders", "orders", "virtual host", new AddressLimits(-1, 1, AddressFullPolicy.BLOCK, 80, -1, -1, false),
+                "orders", "orders", "virtual host",
+                new AddressLimits(-1, 1, AddressFullPolicy.BLOCK, 80, -1, -1, false),
                 10, 1, 10, 0, 0, 0, 0, many, List.of()));
 
         assertThat(run(new WhyCommand())).isZero();
@@ -262,7 +264,8 @@ class AdminCommandsTest {
 
     @Test
     void shouldExitWith1WhenRequestFailsOrBrokerIsDown() {
-        response.completeExceptionally(new IllegalStateException("this broker was started without a configuration file"));
+        response.completeExceptionally(
+                new IllegalStateException("this broker was started without a configuration file"));
         assertThat(run(new ReloadCommand())).isEqualTo(1);
         socket.close();
         assertThat(run(new WhyCommand())).isEqualTo(1);

@@ -27,7 +27,8 @@ class BlockedProducerReportTest {
     @Test
     void shouldShowEachSlowConsumerThreshold() {
         SlowConsumerSettings rule = new SlowConsumerSettings(
-                10_240, 50, 600_000, 10, SlowConsumerSettings.DEFAULT_PERIOD_NANOS, SlowConsumerPolicy.DELETE, false, DisconnectScope.CHANNEL);
+                10_240, 50, 600_000, 10, SlowConsumerSettings.DEFAULT_PERIOD_NANOS, SlowConsumerPolicy.DELETE, false,
+                DisconnectScope.CHANNEL);
         assertThat(lines(rule, new ConsumerLag(22, 5_120, 4_200, 12.25, -1)))
                 .contains("    queue orders: 12 ready, 10 unacknowledged")
                 .endsWith("        message-count 22 of 50, depth 5.0 KiB of 10.0 KiB, message-age 4.2 s of 10 min 0 s,"
@@ -37,7 +38,8 @@ class BlockedProducerReportTest {
     @Test
     void shouldShowHowLongConsumerHasBeenSlow() {
         SlowConsumerSettings rule = new SlowConsumerSettings(
-                -1, 5, -1, -1, SlowConsumerSettings.DEFAULT_PERIOD_NANOS, SlowConsumerPolicy.NOTIFY, false, DisconnectScope.CHANNEL);
+                -1, 5, -1, -1, SlowConsumerSettings.DEFAULT_PERIOD_NANOS, SlowConsumerPolicy.NOTIFY, false,
+                DisconnectScope.CHANNEL);
         assertThat(lines(rule, new ConsumerLag(22, 5_120, 0, -1, 7_000)))
                 .endsWith("        message-count 22 of 5: slow for 7.0 s (policy notify)");
     }

@@ -10,7 +10,8 @@ class BenchmarkFormatterTest {
     @Test
     void shouldAlignSampleWithHeading() {
         LatencyPercentiles latency = new LatencyPercentiles(1000, 1.234, 5.678, 9.1, 12);
-        String line = BenchmarkFormatter.line(new BenchmarkSample(4, false, 60_000.4, 0, 59_000, 1234, latency, 87.6, 1L << 20, 0));
+        String line = BenchmarkFormatter
+                .line(new BenchmarkSample(4, false, 60_000.4, 0, 59_000, 1234, latency, 87.6, 1L << 20, 0));
 
         assertThat(line).hasSameSizeAs(BenchmarkFormatter.heading());
         assertThat(line.strip().split(" +"))

@@ -22,7 +22,8 @@ class ProcessUsageReaderTest {
         Path directory = Files.createDirectory(proc.resolve(Long.toString(pid)));
         Files.writeString(directory.resolve("stat"), STAT.formatted(pid));
         Files.writeString(
-                directory.resolve("status"), "Name:\tbeam\nVmHWM:\t  999999 kB\nVmRSS:\t  " + residentKilobytes + " kB\n");
+                directory.resolve("status"),
+                "Name:\tbeam\nVmHWM:\t  999999 kB\nVmRSS:\t  " + residentKilobytes + " kB\n");
     }
 
     @Test

@@ -74,7 +74,8 @@ class HttpClientConfigResolverTest {
                 .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining("no password for user 'carl'");
         assertThatThrownBy(() -> source.resolve(new Arguments(null, "eve", null, null, file, null)))
                 .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining("no password for user 'eve'");
-        assertThat(source.resolve(new Arguments("http://c:1", "carl", null, null, file, null)).password()).isEqualTo("sugar");
+        assertThat(source.resolve(new Arguments("http://c:1", "carl", null, null, file, null)).password())
+                .isEqualTo("sugar");
     }
 
     @Test
@@ -126,7 +127,8 @@ class HttpClientConfigResolverTest {
         Path text = privateFile("text", "no certificate");
 
         assertThatThrownBy(() -> source.resolve(new Arguments(null, null, null, null, null, text)))
-                .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining(text + " is not a valid").hasMessageContaining("PEM");
+                .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining(text + " is not a valid")
+                .hasMessageContaining("PEM");
         Path file = privateFile("c.yaml", "ca: /nowhere\n");
         assertThatThrownBy(() -> source.resolve(new Arguments(null, null, null, null, file, null)))
                 .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining("file not found: /nowhere");

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import io.sluicemq.base.option.InvalidOptionValueException;
-import io.sluicemq.cli.http.HttpClientConfig;
 import io.sluicemq.cli.http.BrokerUnreachableException;
+import io.sluicemq.cli.http.HttpClientConfig;
 import io.sluicemq.cli.http.TrustStoreLoader;
 import io.sluicemq.testkit.TestCertificates;
 import java.io.IOException;
@@ -31,7 +31,8 @@ class AmqpEndpointTest {
         "AMQPS://broker.example, broker.example, 5671, true", "amqps://broker.example:1/, broker.example, 1, true",
         "amqps://[::1], ::1, 5671, true", "[::1]:7, ::1, 7, false"
     })
-    void shouldParsePlainAndTlsEndpoints(String text, String host, int port, boolean tls) throws InvalidOptionValueException {
+    void shouldParsePlainAndTlsEndpoints(String text, String host, int port, boolean tls)
+            throws InvalidOptionValueException {
         assertThat(AmqpEndpoint.parse(text)).isEqualTo(new AmqpEndpoint(host, port, tls));
     }
 
@@ -103,6 +104,7 @@ class AmqpEndpointTest {
     private static BrokerUnreachableException unreachable(int port, boolean tls, SSLContext trust) {
         HttpClientConfig access = new HttpClientConfig(URI.create("http://127.0.0.1:1"), "guest", "guest", "/", trust);
         return catchThrowableOfType(
-                BrokerUnreachableException.class, () -> new AmqpEndpoint("127.0.0.1", port, tls).connect(access, "test"));
+                BrokerUnreachableException.class,
+                () -> new AmqpEndpoint("127.0.0.1", port, tls).connect(access, "test"));
     }
 }

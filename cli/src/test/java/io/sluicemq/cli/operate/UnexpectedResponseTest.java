@@ -48,7 +48,8 @@ class UnexpectedResponseTest {
         server = created;
         server.createContext("/", exchange -> {
             requests.add(exchange.getRequestMethod() + " " + exchange.getRequestURI().getRawPath());
-            byte[] body = responses.get(Math.min(requests.size(), responses.size()) - 1).getBytes(StandardCharsets.UTF_8);
+            byte[] body =
+                    responses.get(Math.min(requests.size(), responses.size()) - 1).getBytes(StandardCharsets.UTF_8);
             exchange.sendResponseHeaders(status, body.length == 0 ? -1 : body.length);
             exchange.getResponseBody().write(body);
             exchange.close();
@@ -211,7 +212,8 @@ class UnexpectedResponseTest {
     @Test
     void shouldClipOutputToScreenSize() {
         String screen = TopCommand.screen(
-                List.of("a😀bcd", "two", "heading", "row", "no more"), new InteractiveTerminal.Size(5, 4), new AnsiStyle(true));
+                List.of("a😀bcd", "two", "heading", "row", "no more"), new InteractiveTerminal.Size(5, 4),
+                new AnsiStyle(true));
 
         assertThat(screen).isEqualTo("\u001b[1ma😀bc\u001b[0m\u001b[K\ntwo\u001b[K\n\u001b[7mhead\u001b[0m\u001b[K\n"
                 + "row\u001b[K\n\u001b[J");

@@ -21,7 +21,8 @@ class TextFormattingTest {
     @Test
     void shouldEscapeControlCharacters() {
         assertThat(TerminalEscaper.escape("plain ünd 😀 \\")).isEqualTo("plain ünd 😀 \\");
-        assertThat(TerminalEscaper.escape("a\u001b[31m\n\t\u007f\u009b")).isEqualTo("a\\u001b[31m\\u000a\\u0009\\u007f\\u009b");
+        assertThat(TerminalEscaper.escape("a\u001b[31m\n\t\u007f\u009b"))
+                .isEqualTo("a\\u001b[31m\\u000a\\u0009\\u007f\\u009b");
         assertThat(TerminalEscaper.escape("\u202e\u200b\u2028\ufeff")).isEqualTo("\\u202e\\u200b\\u2028\\ufeff");
         assertThat(TerminalEscaper.escape("x\ud800y")).isEqualTo("x\\ud800y");
     }

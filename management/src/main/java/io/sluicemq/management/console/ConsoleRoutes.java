@@ -1,7 +1,7 @@
 package io.sluicemq.management.console;
 
-import io.sluicemq.management.http.ApiResponse;
 import io.sluicemq.management.http.ApiRequest;
+import io.sluicemq.management.http.ApiResponse;
 import io.sluicemq.management.http.HttpRoute;
 import java.util.List;
 import java.util.Map;
@@ -39,9 +39,10 @@ public final class ConsoleRoutes {
     static final String INDEX = "index.html";
 
     /** Allows only same-origin resources; forbids inline scripts, inline styles and string-to-markup conversion. */
-    private static final String CONTENT_SECURITY_POLICY = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self';"
-            + " connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none';"
-            + " require-trusted-types-for 'script'; trusted-types 'none'";
+    private static final String CONTENT_SECURITY_POLICY =
+            "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self';"
+                    + " connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none';"
+                    + " require-trusted-types-for 'script'; trusted-types 'none'";
 
     private ConsoleRoutes() {}
 

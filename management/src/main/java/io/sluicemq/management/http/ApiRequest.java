@@ -35,7 +35,8 @@ public final class ApiRequest {
      * @param headers keyed by lower-case name
      */
     ApiRequest(
-            HttpRoute route, Map<String, String> path, Map<String, String> query, Map<String, String> headers, byte[] body,
+            HttpRoute route, Map<String, String> path, Map<String, String> query, Map<String, String> headers,
+            byte[] body,
             AdminLogin login, String peer, Supplier<List<String>> virtualHosts, Duration timeout) {
         this.route = route;
         this.path = path;
@@ -78,7 +79,8 @@ public final class ApiRequest {
                 throw ApiException.notFound("no vhost '" + name + "'");
             }
             String user = login.user().name();
-            throw ApiException.forbidden("user '" + user + "' has no access to vhost '" + name + "'; an administrator can"
+            throw ApiException.forbidden("user '" + user + "' has no access to vhost '" + name
+                    + "'; an administrator can"
                     + " run 'sluicemq user grant " + user + " --vhost " + name + "', adding --configure, --write or"
                     + " --read for more than monitoring");
         }

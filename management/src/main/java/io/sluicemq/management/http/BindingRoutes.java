@@ -48,19 +48,23 @@ final class BindingRoutes {
     List<HttpRoute> routes() {
         return List.of(
                 HttpRoute.get("/api/bindings", AdminRole.MONITOR, "All bindings", this::all).paged(),
-                HttpRoute.get("/api/bindings/{vhost}", AdminRole.MONITOR, "The bindings of a virtual host", this::ofHost)
+                HttpRoute
+                        .get("/api/bindings/{vhost}", AdminRole.MONITOR, "The bindings of a virtual host", this::ofHost)
                         .paged(),
                 HttpRoute.get(TO_QUEUE, AdminRole.MONITOR, "The bindings from an exchange to a queue",
                         call -> between(call, false)),
-                HttpRoute.post(TO_QUEUE, AdminRole.OPERATOR, "Binds a queue to an exchange", BODY, call -> bind(call, false)),
-                HttpRoute.get(TO_QUEUE + "/{properties_key}", AdminRole.MONITOR, "A queue binding", call -> one(call, false)),
+                HttpRoute.post(TO_QUEUE, AdminRole.OPERATOR, "Binds a queue to an exchange", BODY,
+                        call -> bind(call, false)),
+                HttpRoute.get(TO_QUEUE + "/{properties_key}", AdminRole.MONITOR, "A queue binding",
+                        call -> one(call, false)),
                 HttpRoute.delete(TO_QUEUE + "/{properties_key}", AdminRole.OPERATOR, "Deletes a queue binding",
                         call -> unbind(call, false)),
                 HttpRoute.get(TO_EXCHANGE, AdminRole.MONITOR, "The bindings from an exchange to another",
                         call -> between(call, true)),
                 HttpRoute.post(TO_EXCHANGE, AdminRole.OPERATOR, "Binds an exchange to another", BODY,
                         call -> bind(call, true)),
-                HttpRoute.get(TO_EXCHANGE + "/{properties_key}", AdminRole.MONITOR, "An exchange binding", call -> one(call, true)),
+                HttpRoute.get(TO_EXCHANGE + "/{properties_key}", AdminRole.MONITOR, "An exchange binding",
+                        call -> one(call, true)),
                 HttpRoute.delete(TO_EXCHANGE + "/{properties_key}", AdminRole.OPERATOR, "Deletes an exchange binding",
                         call -> unbind(call, true)));
     }

@@ -1,9 +1,9 @@
 package io.sluicemq.management.http;
 
 import io.sluicemq.api.BrokerSession.BindingSpec;
-import io.sluicemq.api.admin.ExchangeView;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerOverview;
+import io.sluicemq.api.admin.ExchangeView;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.admin.VirtualHostView;
@@ -34,11 +34,13 @@ final class BrokerRoutes {
                 HttpRoute.get("/api/nodes", AdminRole.MONITOR, "All nodes (only this broker)", this::nodes),
                 HttpRoute.get("/api/nodes/{name}", AdminRole.MONITOR, "This broker", this::node),
                 HttpRoute.get("/api/whoami", AdminRole.MONITOR, "The authenticated user", this::whoami),
-                HttpRoute.get("/api/vhosts", AdminRole.MONITOR, "All virtual hosts that the user may use", this::virtualHosts),
+                HttpRoute.get("/api/vhosts", AdminRole.MONITOR, "All virtual hosts that the user may use",
+                        this::virtualHosts),
                 HttpRoute.get("/api/vhosts/{vhost}", AdminRole.MONITOR, "A virtual host", this::virtualHost),
                 HttpRoute.get("/api/definitions", AdminRole.ADMINISTRATOR,
                         "Exports virtual hosts and durable exchanges, queues and bindings", this::definitions),
-                HttpRoute.get("/api/definitions/{vhost}", AdminRole.ADMINISTRATOR, "Exports the definitions of a virtual host",
+                HttpRoute.get("/api/definitions/{vhost}", AdminRole.ADMINISTRATOR,
+                        "Exports the definitions of a virtual host",
                         this::definitionsOfOne));
     }
 
@@ -203,7 +205,8 @@ final class BrokerRoutes {
                 }
             }
             for (BindingSpec binding : broker.bindings(host)) {
-                boolean destinationDurable = (binding.toExchange() ? durableExchanges : durableQueues).contains(binding.destination());
+                boolean destinationDurable =
+                        (binding.toExchange() ? durableExchanges : durableQueues).contains(binding.destination());
                 if (destinationDurable && durableExchanges.contains(binding.source())) {
                     withVhost(bindings.addObject(), host, includeVhost)
                             .put("source", binding.source())

@@ -1,13 +1,13 @@
 package io.sluicemq.management.http;
 
 import io.sluicemq.api.admin.AddressView;
+import io.sluicemq.api.admin.BackpressureView;
+import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ConnectionView;
 import io.sluicemq.api.admin.LimitsView;
-import io.sluicemq.api.admin.BrokerAdmin;
-import io.sluicemq.api.admin.BackpressureView;
+import io.sluicemq.api.admin.MessageRates;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
-import io.sluicemq.api.admin.MessageRates;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -88,8 +88,10 @@ final class BrokerSnapshotCache {
     }
 
     /** Returns each queue with its sort key; cached per {@code column}. */
-    List<SortEntry> sortEntries(ApiRequest call, List<String> hosts, String column, Function<QueueView, Comparable<?>> key) {
-        SingleFlightCache<List<SortEntry>> cache = sortEntries.computeIfAbsent(column, name -> new SingleFlightCache<>(System::nanoTime));
+    List<SortEntry> sortEntries(ApiRequest call, List<String> hosts, String column,
+            Function<QueueView, Comparable<?>> key) {
+        SingleFlightCache<List<SortEntry>> cache =
+                sortEntries.computeIfAbsent(column, name -> new SingleFlightCache<>(System::nanoTime));
         List<SortEntry> all = get(call, hasManyQueues(), cache, () -> {
             List<SortEntry> found = new ArrayList<>();
             scan(call, all(call), view -> found.add(new SortEntry(view.descriptor(), key.apply(view))));
@@ -100,7 +102,8 @@ final class BrokerSnapshotCache {
 
     private void scan(ApiRequest call, List<QueueDescriptor> queues, Consumer<QueueView> visitor) {
         for (int from = 0; from < queues.size(); from += BATCH_SIZE) {
-            call.await(broker.describeQueues(queues.subList(from, Math.min(queues.size(), from + BATCH_SIZE)))).forEach(visitor);
+            call.await(broker.describeQueues(queues.subList(from, Math.min(queues.size(), from + BATCH_SIZE))))
+                    .forEach(visitor);
         }
     }
 

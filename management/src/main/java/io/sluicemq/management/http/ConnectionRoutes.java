@@ -1,9 +1,9 @@
 package io.sluicemq.management.http;
 
 import io.sluicemq.api.ConnectionDetails;
+import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ConnectionView;
 import io.sluicemq.api.admin.ConsumerView;
-import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.users.AdminRole;
 import java.util.Comparator;
 import java.util.List;
@@ -78,10 +78,12 @@ final class ConnectionRoutes {
     List<HttpRoute> routes() {
         return List.of(
                 HttpRoute.get("/api/connections", AdminRole.MONITOR, "All open connections", this::all).paged(),
-                HttpRoute.get("/api/connections/{name}", AdminRole.MONITOR, "A connection, with its channels", this::one),
+                HttpRoute.get("/api/connections/{name}", AdminRole.MONITOR, "A connection, with its channels",
+                        this::one),
                 HttpRoute.delete("/api/connections/{name}", AdminRole.OPERATOR,
                         "Closes a connection; the X-Reason header is sent to the client", this::close),
-                HttpRoute.get("/api/connections/{name}/channels", AdminRole.MONITOR, "The channels or sessions of a connection",
+                HttpRoute.get("/api/connections/{name}/channels", AdminRole.MONITOR,
+                        "The channels or sessions of a connection",
                         this::channelsOf),
                 HttpRoute.get("/api/vhosts/{vhost}/connections", AdminRole.MONITOR, "The connections in a virtual host",
                         this::ofHost).paged(),

@@ -2,8 +2,8 @@ package io.sluicemq.management.http;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession.ExchangeSpec;
-import io.sluicemq.api.admin.ExchangeView;
 import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.ExchangeView;
 import io.sluicemq.api.users.AdminRole;
 import java.util.Comparator;
 import java.util.List;
@@ -36,7 +36,9 @@ final class ExchangeRoutes {
     List<HttpRoute> routes() {
         return List.of(
                 HttpRoute.get("/api/exchanges", AdminRole.MONITOR, "All exchanges", this::all).paged(),
-                HttpRoute.get("/api/exchanges/{vhost}", AdminRole.MONITOR, "The exchanges of a virtual host", this::ofHost)
+                HttpRoute
+                        .get("/api/exchanges/{vhost}", AdminRole.MONITOR, "The exchanges of a virtual host",
+                                this::ofHost)
                         .paged(),
                 HttpRoute.get(ONE, AdminRole.MONITOR, "An exchange", this::one),
                 HttpRoute.put(ONE, AdminRole.OPERATOR, "Declares an exchange",

@@ -1,12 +1,12 @@
 package io.sluicemq.management.http;
 
 import io.sluicemq.api.admin.AddressView;
-import io.sluicemq.api.admin.BrokerEvent;
-import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BackpressureView;
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.admin.ServerAdmin.ReloadView;
-import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.users.AdminRole;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -52,7 +52,9 @@ final class FlowControlRoutes {
         return List.of(
                 HttpRoute.get("/api/addresses", AdminRole.MONITOR,
                         "The usage, limits, blocked producers and consumers of all addresses", this::addresses).paged(),
-                HttpRoute.get("/api/addresses/{vhost}", AdminRole.MONITOR, "The addresses of a virtual host", this::ofHost)
+                HttpRoute
+                        .get("/api/addresses/{vhost}", AdminRole.MONITOR, "The addresses of a virtual host",
+                                this::ofHost)
                         .paged(),
                 HttpRoute.get("/api/addresses/{vhost}/{name}", AdminRole.MONITOR,
                         "The queue and exchange addresses with this name", this::named),
@@ -69,7 +71,8 @@ final class FlowControlRoutes {
                 HttpRoute.put("/api/address-settings/{match}", AdminRole.ADMINISTRATOR,
                         "Overrides the limits of matching addresses until the next reload",
                         "names and values as in the configuration's `address-settings`", this::limit),
-                HttpRoute.post("/api/reload", AdminRole.ADMINISTRATOR, "Reloads the configuration", "empty", this::reload));
+                HttpRoute.post("/api/reload", AdminRole.ADMINISTRATOR, "Reloads the configuration", "empty",
+                        this::reload));
     }
 
     // ---- addresses
@@ -222,7 +225,8 @@ final class FlowControlRoutes {
         List<AddressView> found = new ArrayList<>(call.await(named));
         call.await(blocked).stream()
                 .filter(each -> !each.address().equals(subject))
-                .filter(each -> each.blockedProducers().stream().anyMatch(producer -> producer.connection().contains(subject)))
+                .filter(each -> each.blockedProducers().stream()
+                        .anyMatch(producer -> producer.connection().contains(subject)))
                 .forEach(found::add);
         return found;
     }

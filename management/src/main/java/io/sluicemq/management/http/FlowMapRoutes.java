@@ -3,13 +3,13 @@ package io.sluicemq.management.http;
 import io.sluicemq.api.BrokerSession.BindingSpec;
 import io.sluicemq.api.ConnectionDetails;
 import io.sluicemq.api.admin.AddressView;
+import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ConnectionView;
 import io.sluicemq.api.admin.ConsumerView;
 import io.sluicemq.api.admin.ExchangeView;
-import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.MessageRates;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
-import io.sluicemq.api.admin.MessageRates;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.management.http.BrokerSnapshotCache.QueueSummary;
 import java.util.ArrayList;
@@ -53,9 +53,9 @@ final class FlowMapRoutes {
         return List.of(HttpRoute.get("/api/flow", AdminRole.MONITOR,
                 "The flow map: producers, exchanges, queues, consumers and blocked publishes", this::flow)
                 .with("vhost", "string", "restrict to this virtual host; required with `name`")
-                        .with("kind", "string", "the kind of `name`: `queue` (default) or `exchange`")
-                        .with("name", "string", "restrict to this queue or exchange; the default exchange is `amq.default`")
-                        .with("most", "integer", "maximum number of queues, 1 to 50 (default 12)"));
+                .with("kind", "string", "the kind of `name`: `queue` (default) or `exchange`")
+                .with("name", "string", "restrict to this queue or exchange; the default exchange is `amq.default`")
+                .with("most", "integer", "maximum number of queues, 1 to 50 (default 12)"));
     }
 
     private ApiResponse flow(ApiRequest call) {
@@ -72,7 +72,8 @@ final class FlowMapRoutes {
                 : select(call, ofExchange
                         ? boundQueues(hosts.getFirst(), ExchangeRoutes.resolveName(name))
                         : List.of(queue(hosts.getFirst(), name)), max);
-        List<QueueView> shown = call.await(broker.describeQueues(selection.queues().stream().map(QueueView::descriptor).toList()));
+        List<QueueView> shown =
+                call.await(broker.describeQueues(selection.queues().stream().map(QueueView::descriptor).toList()));
 
         Set<NodeId> queues = new LinkedHashSet<>();
         shown.forEach(each -> queues.add(new NodeId(each.descriptor().virtualHost(), each.name())));
@@ -191,7 +192,8 @@ final class FlowMapRoutes {
             return visible;
         }
         if (!visible.contains(wanted)) {
-            throw ApiException.notFound("no vhost '" + wanted + "' that user '" + call.login().user().name() + "' may use");
+            throw ApiException
+                    .notFound("no vhost '" + wanted + "' that user '" + call.login().user().name() + "' may use");
         }
         return List.of(wanted);
     }
@@ -358,7 +360,8 @@ final class FlowMapRoutes {
         return json;
     }
 
-    private static boolean isBlocked(ConnectionView connection, ConnectionDetails.Target target, List<AddressView> blocked) {
+    private static boolean isBlocked(ConnectionView connection, ConnectionDetails.Target target,
+            List<AddressView> blocked) {
         return blocked.stream()
                 .filter(each -> each.virtualHost().equals(connection.virtualHost()))
                 .flatMap(each -> each.blockedProducers().stream())

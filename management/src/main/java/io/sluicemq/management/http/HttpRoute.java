@@ -13,7 +13,8 @@ import java.util.List;
  * @param body a description of the request body; null if there is none
  */
 public record HttpRoute(
-        String method, String path, AdminRole role, String summary, List<Parameter> query, String body, Handler handler) {
+        String method, String path, AdminRole role, String summary, List<Parameter> query, String body,
+        Handler handler) {
 
     public HttpRoute {
         query = List.copyOf(query);

@@ -88,7 +88,8 @@ final class HttpRouter {
         }
 
         ApiResponse toResponse() {
-            return ApiResponse.error(405, "method_not_allowed", "expected one of " + allowed).withHeader("Allow", allowed);
+            return ApiResponse.error(405, "method_not_allowed", "expected one of " + allowed).withHeader("Allow",
+                    allowed);
         }
     }
 

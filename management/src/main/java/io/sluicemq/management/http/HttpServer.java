@@ -329,7 +329,9 @@ public final class HttpServer implements AutoCloseable {
         /** Returns {@code Long.MAX_VALUE} for a chunked body. */
         private long length(Request of) {
             long declared = of.getLength();
-            return declared >= 0 ? declared : of.getHeaders().contains(HttpHeader.TRANSFER_ENCODING) ? Long.MAX_VALUE : 0;
+            return declared >= 0
+                    ? declared
+                    : of.getHeaders().contains(HttpHeader.TRANSFER_ENCODING) ? Long.MAX_VALUE : 0;
         }
 
         boolean isEmpty() {

@@ -2,11 +2,11 @@ package io.sluicemq.management.http;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession.QueueSpec;
-import io.sluicemq.api.admin.MessageView;
-import io.sluicemq.api.admin.MoveTarget;
-import io.sluicemq.api.admin.MessageMoveResult;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerAdmin.GetMode;
+import io.sluicemq.api.admin.MessageMoveResult;
+import io.sluicemq.api.admin.MessageView;
+import io.sluicemq.api.admin.MoveTarget;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.users.AdminRole;
@@ -31,7 +31,8 @@ final class QueueRoutes {
 
     /** Sort keys that are available without querying the queue's event loop. */
     private final ListPaginator<QueueDescriptor> byDefinition = new ListPaginator<>(
-            QueueDescriptor::name, Comparator.comparing(QueueDescriptor::virtualHost).thenComparing(QueueDescriptor::name))
+            QueueDescriptor::name,
+            Comparator.comparing(QueueDescriptor::virtualHost).thenComparing(QueueDescriptor::name))
             .key("name", QueueDescriptor::name)
             .key("vhost", QueueDescriptor::virtualHost)
             .key("durable", queue -> queue.spec().durable())
@@ -49,7 +50,8 @@ final class QueueRoutes {
     private static ListPaginator<QueueView> byAll() {
         ListPaginator<QueueView> all = new ListPaginator<>(
                 QueueView::name,
-                Comparator.comparing((QueueView queue) -> queue.descriptor().virtualHost()).thenComparing(QueueView::name));
+                Comparator.comparing((QueueView queue) -> queue.descriptor().virtualHost())
+                        .thenComparing(QueueView::name));
         return all.key("name", QueueView::name)
                 .key("vhost", queue -> queue.descriptor().virtualHost())
                 .key("durable", queue -> queue.descriptor().spec().durable())
@@ -78,7 +80,8 @@ final class QueueRoutes {
     List<HttpRoute> routes() {
         return List.of(
                 HttpRoute.get("/api/queues", AdminRole.MONITOR, "All queues", this::all).paged(),
-                HttpRoute.get("/api/queues/{vhost}", AdminRole.MONITOR, "The queues of a virtual host", this::ofHost).paged(),
+                HttpRoute.get("/api/queues/{vhost}", AdminRole.MONITOR, "The queues of a virtual host", this::ofHost)
+                        .paged(),
                 HttpRoute.get(ONE, AdminRole.MONITOR, "A queue", this::one),
                 HttpRoute.put(ONE, AdminRole.OPERATOR, "Declares a queue",
                         "`durable` (true), `auto_delete` (false), `arguments`", this::declare),
@@ -95,10 +98,12 @@ final class QueueRoutes {
                         "Returns a queue's first messages without consuming them",
                         "`count` (1 to 1000), `encoding` (auto or base64), `truncate` (bytes of each body)",
                         this::browse),
-                HttpRoute.post(ONE + "/pause", AdminRole.OPERATOR, "Pauses delivery from a queue", "empty", this::pause),
-                HttpRoute.post(ONE + "/resume", AdminRole.OPERATOR, "Resumes delivery from a queue", "empty", this::resume),
+                HttpRoute.post(ONE + "/pause", AdminRole.OPERATOR, "Pauses delivery from a queue", "empty",
+                        this::pause),
+                HttpRoute.post(ONE + "/resume", AdminRole.OPERATOR, "Resumes delivery from a queue", "empty",
+                        this::resume),
                 HttpRoute.post(ONE + "/move", AdminRole.OPERATOR, "Moves messages to another queue or an exchange",
-                "`queue`, or `exchange` and `routing_key`; `count` (all)", this::move),
+                        "`queue`, or `exchange` and `routing_key`; `count` (all)", this::move),
                 HttpRoute.post(ONE + "/retry", AdminRole.OPERATOR,
                         "Returns dead-lettered messages to their original queues", "`count` (all)", this::retry));
     }

@@ -1,11 +1,11 @@
 package io.sluicemq.management.http;
 
 import io.sluicemq.api.admin.BrokerAdmin;
-import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserChange;
-import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.api.users.UserChangeException;
+import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.api.users.UserView;
 import java.util.ArrayList;
 import java.util.List;
@@ -44,12 +44,14 @@ final class UserRoutes {
                         "`password`, `tags` (monitor, operator or administrator; empty for none), `loopback_only`",
                         this::put),
                 HttpRoute.delete(USER, AdminRole.ADMINISTRATOR, "Removes a user", this::delete),
-                HttpRoute.get(USER + "/permissions", AdminRole.ADMINISTRATOR, "The permissions of a user", this::ofUser),
+                HttpRoute.get(USER + "/permissions", AdminRole.ADMINISTRATOR, "The permissions of a user",
+                        this::ofUser),
                 HttpRoute.get("/api/permissions", AdminRole.ADMINISTRATOR, "All permissions", this::permissions),
                 HttpRoute.get(PERMISSION, AdminRole.ADMINISTRATOR, "A user's permissions in a vhost", this::permission),
                 HttpRoute.put(PERMISSION, AdminRole.ADMINISTRATOR, "Sets a user's permissions in a vhost",
-                "`configure`, `write`, `read`: regular expressions that match resource names", this::grant),
-                HttpRoute.delete(PERMISSION, AdminRole.ADMINISTRATOR, "Revokes all permissions in a vhost", this::revoke));
+                        "`configure`, `write`, `read`: regular expressions that match resource names", this::grant),
+                HttpRoute.delete(PERMISSION, AdminRole.ADMINISTRATOR, "Revokes all permissions in a vhost",
+                        this::revoke));
     }
 
     private static String by(ApiRequest call) {

@@ -39,7 +39,8 @@ final class BrokerMetrics {
 
     private static List<MetricDefinition> broker() {
         return List.of(
-                new MetricDefinition("sluicemq_info", MetricDefinition.Type.INFO, "Broker version; always 1.", List.of("version"),
+                new MetricDefinition("sluicemq_info", MetricDefinition.Type.INFO, "Broker version; always 1.",
+                        List.of("version"),
                         (data, points) -> points.add(1, data.version())),
                 gauge("sluicemq_start_time_seconds", "Broker start time in seconds since the Unix epoch.",
                         single(data -> data.startedMillis() / MILLIS)),
@@ -188,7 +189,8 @@ final class BrokerMetrics {
                         ServerMetricsSnapshot.ListenerMetrics::bytesOut));
     }
 
-    private static MetricDefinition listener(MetricDefinition metric, ToLongFunction<ServerMetricsSnapshot.ListenerMetrics> value) {
+    private static MetricDefinition listener(MetricDefinition metric,
+            ToLongFunction<ServerMetricsSnapshot.ListenerMetrics> value) {
         return new MetricDefinition(
                 metric.name(), metric.type(), metric.help(), List.of("listener"),
                 (data, points) -> data.server().listeners()
@@ -211,13 +213,17 @@ final class BrokerMetrics {
                         .by("loop"),
                 counter("sluicemq_loop_rests_total",
                         "Number of times the event loop delayed reads to batch input (`max-read-delay`).",
-                        (data, points) -> readDelays(data, points, ServerMetricsSnapshot.ReadDelayMetrics::count, 1)).by("loop"),
+                        (data, points) -> readDelays(data, points, ServerMetricsSnapshot.ReadDelayMetrics::count, 1))
+                        .by("loop"),
                 counter("sluicemq_loop_rest_seconds_total", "Total requested duration of read delays.",
-                        (data, points) -> readDelays(data, points, ServerMetricsSnapshot.ReadDelayMetrics::nanos, NANOS)).by("loop"));
+                        (data, points) -> readDelays(data, points, ServerMetricsSnapshot.ReadDelayMetrics::nanos,
+                                NANOS))
+                        .by("loop"));
     }
 
     private static void readDelays(
-            MetricsScrapeData data, MetricSampleBuilder points, ToLongFunction<ServerMetricsSnapshot.ReadDelayMetrics> value, double perUnit) {
+            MetricsScrapeData data, MetricSampleBuilder points,
+            ToLongFunction<ServerMetricsSnapshot.ReadDelayMetrics> value, double perUnit) {
         for (int i = 0; i < data.server().readDelays().size(); i++) {
             points.add(value.applyAsLong(data.server().readDelays().get(i)) / perUnit, loop(i));
         }
@@ -234,9 +240,11 @@ final class BrokerMetrics {
                 journalMetric(gauge("sluicemq_log_durable_position_bytes", "Last durable journal position.", null),
                         ServerMetricsSnapshot.JournalMetrics::durablePosition),
                 histogram("sluicemq_log_sync_seconds", "Duration of journal syncs.",
-                        (data, points) -> data.server().journal().ifPresent(journal -> points.add(journal.syncNanos(), NANOS))),
+                        (data, points) -> data.server().journal()
+                                .ifPresent(journal -> points.add(journal.syncNanos(), NANOS))),
                 histogram("sluicemq_log_sync_batch_bytes", "Bytes made durable per journal sync.",
-                        (data, points) -> data.server().journal().ifPresent(journal -> points.add(journal.syncBytes(), 1))),
+                        (data, points) -> data.server().journal()
+                                .ifPresent(journal -> points.add(journal.syncBytes(), 1))),
                 journalMetric(gauge("sluicemq_log_segments", "Number of journal segments.", null),
                         ServerMetricsSnapshot.JournalMetrics::segments),
                 journalMetric(gauge("sluicemq_log_segment_bytes", "Disk space used by journal segments.", null),
@@ -255,7 +263,8 @@ final class BrokerMetrics {
                         ServerMetricsSnapshot.JournalMetrics::diskFreeLimitBytes));
     }
 
-    private static MetricDefinition journalMetric(MetricDefinition metric, ToLongFunction<ServerMetricsSnapshot.JournalMetrics> value) {
+    private static MetricDefinition journalMetric(MetricDefinition metric,
+            ToLongFunction<ServerMetricsSnapshot.JournalMetrics> value) {
         return new MetricDefinition(
                 metric.name(), metric.type(), metric.help(), metric.labels(),
                 (data, points) -> data.server().journal().ifPresent(journal -> points.add(value.applyAsLong(journal))));
@@ -301,7 +310,8 @@ final class BrokerMetrics {
                         .by("virtual_host", "queue"));
     }
 
-    private static void byState(MetricsScrapeData data, MetricSampleBuilder points, String state, ToLongFunction<QueueView> value) {
+    private static void byState(MetricsScrapeData data, MetricSampleBuilder points, String state,
+            ToLongFunction<QueueView> value) {
         for (QueueView queue : data.queues().selected()) {
             points.add(value.applyAsLong(queue), queue.descriptor().virtualHost(), queue.name(), state);
         }
@@ -332,7 +342,8 @@ final class BrokerMetrics {
                 .ifPresent(age -> points.add(age / MILLIS, "", OTHERS));
     }
 
-    private static void sums(MetricsScrapeData data, MetricSampleBuilder points, ToLongFunction<QueueView> value, int sumIndex) {
+    private static void sums(MetricsScrapeData data, MetricSampleBuilder points, ToLongFunction<QueueView> value,
+            int sumIndex) {
         for (QueueView queue : data.queues().selected()) {
             points.add(value.applyAsLong(queue), queue.descriptor().virtualHost(), queue.name());
         }
@@ -350,11 +361,13 @@ final class BrokerMetrics {
                 address(gauge("sluicemq_address_used_bytes",
                         "Bytes stored or reserved in an address that has a limit or blocked producers.", null),
                         AddressMetrics::usedBytes),
-                address(gauge("sluicemq_address_used_messages", "Messages stored or reserved in the address.", null), AddressMetrics::usedMessages),
+                address(gauge("sluicemq_address_used_messages", "Messages stored or reserved in the address.", null),
+                        AddressMetrics::usedMessages),
                 limit(gauge("sluicemq_address_limit_bytes",
                         "Address size limit (in memory, for the `page` policy); absent if unlimited.", null),
                         LimitsView::maxBytes),
-                limit(gauge("sluicemq_address_limit_messages", "Address message limit; absent if unlimited.", null), LimitsView::maxMessages),
+                limit(gauge("sluicemq_address_limit_messages", "Address message limit; absent if unlimited.", null),
+                        LimitsView::maxMessages),
                 limit(gauge("sluicemq_address_page_limit_bytes",
                         "Limit on memory and journal bytes together for the `page` policy; absent if unlimited.",
                         null), LimitsView::pageLimitBytes),
@@ -412,7 +425,8 @@ final class BrokerMetrics {
                 .ifPresent(wait -> points.add(wait / MILLIS, "", OTHERS, ""));
     }
 
-    private static void sums(MetricsScrapeData data, MetricSampleBuilder points, int sumIndex, ToLongFunction<AddressMetrics> value) {
+    private static void sums(MetricsScrapeData data, MetricSampleBuilder points, int sumIndex,
+            ToLongFunction<AddressMetrics> value) {
         for (AddressMetrics each : data.addresses().selected()) {
             points.add(value.applyAsLong(each), each.virtualHost(), each.address(), each.kind());
         }

@@ -1,12 +1,12 @@
 package io.sluicemq.management.metrics;
 
-import io.sluicemq.api.admin.NotReadyReason;
 import io.sluicemq.api.admin.BrokerAdmin;
-import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.admin.NotReadyReason;
 import io.sluicemq.api.admin.ResourceAlarmView;
-import io.sluicemq.management.http.ApiResponse;
-import io.sluicemq.management.http.ApiRequest;
+import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.management.http.ApiJson;
+import io.sluicemq.management.http.ApiRequest;
+import io.sluicemq.management.http.ApiResponse;
 import io.sluicemq.management.http.HttpRoute;
 import java.time.Duration;
 import java.util.EnumSet;
@@ -63,7 +63,9 @@ public final class HealthRoutes {
                 causes.add(NotReadyReason.MEMORY_SHORTAGE);
             }
         }
-        return causes.isEmpty() ? ApiResponse.of(ApiJson.object().put("status", "ready")) : unavailable("not ready", causes);
+        return causes.isEmpty()
+                ? ApiResponse.of(ApiJson.object().put("status", "ready"))
+                : unavailable("not ready", causes);
     }
 
     private static ApiResponse unavailable(String status, Set<NotReadyReason> causes) {

@@ -3,9 +3,9 @@ package io.sluicemq.management.metrics;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.users.AdminRole;
-import io.sluicemq.management.http.ApiResponse;
 import io.sluicemq.management.http.ApiException;
 import io.sluicemq.management.http.ApiRequest;
+import io.sluicemq.management.http.ApiResponse;
 import io.sluicemq.management.http.HttpRoute;
 import java.util.List;
 

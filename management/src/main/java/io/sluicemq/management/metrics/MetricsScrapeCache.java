@@ -1,7 +1,7 @@
 package io.sluicemq.management.metrics;
 
-import io.sluicemq.api.admin.MetricsSnapshot.AddressMetrics;
 import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.MetricsSnapshot.AddressMetrics;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ServerAdmin;
 import java.util.Comparator;

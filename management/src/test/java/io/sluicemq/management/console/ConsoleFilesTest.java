@@ -25,7 +25,8 @@ class ConsoleFilesTest {
                     .containsExactlyInAnyOrderElementsOf(
                             Stream.concat(Stream.of(ConsoleRoutes.INDEX), ConsoleRoutes.FILES.stream()).toList());
         }
-        assertThat(ConsoleRoutes.routes()).extracting(HttpRoute::path).contains("/", "/console/app.js").doesNotHaveDuplicates();
+        assertThat(ConsoleRoutes.routes()).extracting(HttpRoute::path).contains("/", "/console/app.js")
+                .doesNotHaveDuplicates();
     }
 
     @Test

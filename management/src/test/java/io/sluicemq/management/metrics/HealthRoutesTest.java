@@ -3,10 +3,10 @@ package io.sluicemq.management.metrics;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.Authenticator.Peer;
-import io.sluicemq.api.admin.NotReadyReason;
 import io.sluicemq.api.admin.BrokerAdmin;
-import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.admin.NotReadyReason;
 import io.sluicemq.api.admin.ResourceAlarmView;
+import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.management.http.ApiResponse;
 import io.sluicemq.management.http.HttpApi;
@@ -47,7 +47,8 @@ class HealthRoutesTest {
                     }
                 });
         ServerAdmin server = of(ServerAdmin.class, Map.of(
-                "notReadyReasons", reasons, "nodeName", "n", "version", "v", "users", of(UserDirectory.class, Map.of())));
+                "notReadyReasons", reasons, "nodeName", "n", "version", "v", "users",
+                of(UserDirectory.class, Map.of())));
         HttpApi api = new HttpApi(
                 asked, server, new HealthRoutes(asked, server, Duration.ofMillis(50)).routes(), Duration.ofSeconds(1));
         return api.respond(new HttpApi.Request(

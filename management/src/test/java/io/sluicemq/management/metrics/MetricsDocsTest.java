@@ -51,7 +51,8 @@ class MetricsDocsTest {
             assertThat(names.add(metric.baseName())).as(metric.name()).isTrue();
             assertThat(metric.name()).matches("sluicemq_[a-z]+(_[a-z]+)*");
             assertThat(metric.help()).endsWith(".");
-            if (metric.help().matches("(Bytes|Size|Memory|Off-heap|Disk space|Free space) .*|.*(size limit|disk space).*")) {
+            if (metric.help()
+                    .matches("(Bytes|Size|Memory|Off-heap|Disk space|Free space) .*|.*(size limit|disk space).*")) {
                 assertThat(metric.baseName()).endsWith("_bytes");
             }
         }

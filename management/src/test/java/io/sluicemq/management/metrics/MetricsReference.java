@@ -22,7 +22,8 @@ final class MetricsReference {
     }
 
     static String table() {
-        StringBuilder table = new StringBuilder("| Metric | Type | Labels | Description |\n| --- | --- | --- | --- |\n");
+        StringBuilder table =
+                new StringBuilder("| Metric | Type | Labels | Description |\n| --- | --- | --- | --- |\n");
         for (MetricDefinition metric : BrokerMetrics.ALL) {
             table.append("| `").append(metric.name()).append("` | ")
                     .append(metric.type().name().toLowerCase(Locale.ROOT)).append(" | ")

@@ -65,7 +65,8 @@ class TopNSelectionTest {
 
     @Test
     void shouldNeverDecreaseAggregate() {
-        MonotonicCounterAggregator<Item> aggregator = new MonotonicCounterAggregator<>(1, Item::name, item -> new long[] {item.rate()});
+        MonotonicCounterAggregator<Item> aggregator =
+                new MonotonicCounterAggregator<>(1, Item::name, item -> new long[] {item.rate()});
 
         assertThat(update(aggregator, List.of(), List.of(new Item("a", 0, 10), new Item("b", 0, 20)))).isEqualTo(30);
         // An item is selected: its earlier count stays in the aggregate.

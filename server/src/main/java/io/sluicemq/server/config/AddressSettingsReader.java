@@ -1,17 +1,17 @@
 package io.sluicemq.server.config;
 
 import io.sluicemq.base.Quota;
-import io.sluicemq.base.option.SpellingSuggester;
-import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigSectionList;
 import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.base.option.Option;
+import io.sluicemq.base.option.SpellingSuggester;
 import io.sluicemq.broker.engine.VirtualHostQuotas;
+import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.AddressPattern;
 import io.sluicemq.broker.flow.AddressSettings;
 import io.sluicemq.broker.flow.SlowConsumerSettings;
-import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.server.config.AddressConfigKeys.UncooperativeProducerAction;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -26,10 +26,12 @@ import java.util.Set;
  */
 final class AddressSettingsReader {
 
-    private static final Set<AddressFullPolicy> NON_BLOCKING_POLICIES = Set.of(AddressFullPolicy.DROP, AddressFullPolicy.FAIL, AddressFullPolicy.RING);
+    private static final Set<AddressFullPolicy> NON_BLOCKING_POLICIES =
+            Set.of(AddressFullPolicy.DROP, AddressFullPolicy.FAIL, AddressFullPolicy.RING);
 
     private static final List<Option<?>> BLOCKING_OPTIONS =
-            List.of(AddressConfigKeys.RESUME_THRESHOLD, AddressConfigKeys.BLOCK_TIMEOUT, AddressConfigKeys.UNCOOPERATIVE_PRODUCERS);
+            List.of(AddressConfigKeys.RESUME_THRESHOLD, AddressConfigKeys.BLOCK_TIMEOUT,
+                    AddressConfigKeys.UNCOOPERATIVE_PRODUCERS);
 
     private static final Set<String> LIMITS =
             Set.of(AddressConfigKeys.MAX_SIZE_BYTES.key(), AddressConfigKeys.MAX_SIZE_MESSAGES.key());
@@ -88,7 +90,8 @@ final class AddressSettingsReader {
             if (error.isPresent()) {
                 String key = path + "." + AddressConfigKeys.MATCH.key();
                 problems.add(ConfigProblem.of(
-                        settings.location(AddressConfigKeys.MATCH), key, key + " '" + match.get() + "' " + error.get()));
+                        settings.location(AddressConfigKeys.MATCH), key,
+                        key + " '" + match.get() + "' " + error.get()));
                 continue;
             }
             AddressPattern pattern = AddressPattern.of(match.get());
@@ -168,7 +171,7 @@ final class AddressSettingsReader {
         if (!canAct && all.stream().noneMatch(other -> other.hasInvalidLimit(problems))) {
             section.reject(AddressConfigKeys.ADDRESS_FULL_POLICY, "is '" + format(policy)
                     + "', but no matching address has a limit: expected max-size-bytes or max-messages here or in"
-                            + " an overlapping entry", problems);
+                    + " an overlapping entry", problems);
         }
     }
 

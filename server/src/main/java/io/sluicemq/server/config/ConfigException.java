@@ -13,7 +13,8 @@ public final class ConfigException extends Exception {
     private final transient List<ConfigProblem> problems;
 
     public ConfigException(List<ConfigProblem> problems) {
-        super(sorted(problems).stream().map(ConfigProblem::toString).collect(Collectors.joining(System.lineSeparator())));
+        super(sorted(problems).stream().map(ConfigProblem::toString)
+                .collect(Collectors.joining(System.lineSeparator())));
         this.problems = sorted(problems);
     }
 

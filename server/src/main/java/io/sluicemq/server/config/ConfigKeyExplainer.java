@@ -1,12 +1,12 @@
 package io.sluicemq.server.config;
 
 import io.sluicemq.base.option.ConfigEntry;
-import io.sluicemq.base.option.ConfigSectionMap;
-import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionList;
+import io.sluicemq.base.option.ConfigSectionMap;
+import io.sluicemq.base.option.Option;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -42,7 +42,8 @@ public final class ConfigKeyExplainer {
                 collectBySuffix(ServerConfigKeys.ROOT, "", key, full);
                 throw new ConfigException(List.of(full.isEmpty()
                         ? ConfigProblem.unknownKey(LOCATION, path, words[i], section.keys())
-                        : ConfigProblem.of(LOCATION, key, "incomplete key '" + key + "': use " + String.join(" or ", full))));
+                        : ConfigProblem.of(LOCATION, key,
+                                "incomplete key '" + key + "': use " + String.join(" or ", full))));
             }
             entry = found.get();
             topLevel = topLevel == null ? entry : topLevel;

@@ -1,14 +1,14 @@
 package io.sluicemq.server.config;
 
 import io.sluicemq.base.option.ConfigEntry;
-import io.sluicemq.base.option.InvalidOptionValueException;
-import io.sluicemq.base.option.ConfigSectionMap;
-import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionList;
+import io.sluicemq.base.option.ConfigSectionMap;
 import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.base.option.InvalidOptionValueException;
+import io.sluicemq.base.option.Option;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -54,7 +54,8 @@ public final class ConfigKeyPath {
             int end = bracketed ? text.indexOf(']', at) : endOfWord(text, at);
             int from = bracketed ? at + 1 : at;
             if (end < 0 || end == from || bracketed && steps.isEmpty()) {
-                throw new InvalidOptionValueException("a key such as limits.heartbeat or address-settings[orders.#].max-messages");
+                throw new InvalidOptionValueException(
+                        "a key such as limits.heartbeat or address-settings[orders.#].max-messages");
             }
             steps.add(new PathSegment(text.substring(from, end), bracketed));
             at = bracketed ? end + 1 : end;
@@ -188,7 +189,7 @@ public final class ConfigKeyPath {
     private ConfigValues reject(String path, ConfigSectionList list, List<ConfigProblem> problems) {
         problems.add(ConfigProblem.of(location, path, variable
                 ? path + " is a list: expected the whole list in YAML, such as [{" + list.identity().key() + ": …}, …]"
-                        : path + " is a list: select an element with " + path + "[" + list.identity().key() + "].KEY"));
+                : path + " is a list: select an element with " + path + "[" + list.identity().key() + "].KEY"));
         return null;
     }
 

@@ -1,12 +1,12 @@
 package io.sluicemq.server.config;
 
 import io.sluicemq.base.option.ConfigEntry;
-import io.sluicemq.base.option.ConfigSectionMap;
-import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionList;
+import io.sluicemq.base.option.ConfigSectionMap;
 import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.base.option.Option;
 import java.util.List;
 import java.util.Map;
 
@@ -71,7 +71,8 @@ public final class EffectiveConfigWriter {
 
     /** Whether the presence of the section enables a feature. */
     private static boolean isOptIn(ConfigSection inner) {
-        return inner.entries().stream().anyMatch(each -> each instanceof ConfigSection within && hasRequiredKey(within));
+        return inner.entries().stream()
+                .anyMatch(each -> each instanceof ConfigSection within && hasRequiredKey(within));
     }
 
     private static boolean hasRequiredKey(ConfigSection section) {
@@ -91,7 +92,8 @@ public final class EffectiveConfigWriter {
     }
 
     /** @param location the source of the whole map, or null to omit it */
-    private void named(String indent, ConfigSectionMap named, Map<String, ConfigValues> items, ConfigLocation location) {
+    private void named(String indent, ConfigSectionMap named, Map<String, ConfigValues> items,
+            ConfigLocation location) {
         if (items.isEmpty()) {
             return;
         }

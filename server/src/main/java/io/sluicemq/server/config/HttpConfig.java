@@ -1,7 +1,7 @@
 package io.sluicemq.server.config;
 
-import io.sluicemq.base.option.HostPort;
 import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.base.option.HostPort;
 import io.sluicemq.management.metrics.MetricsOptions;
 import io.sluicemq.server.config.HttpConfigKeys.MetricsAccess;
 import io.sluicemq.transport.TlsServerContext;
@@ -57,7 +57,8 @@ public record HttpConfig(
         Optional<Path> key = section.find(ListenerConfigKeys.TLS_KEY);
         return certificate.isPresent() && key.isPresent()
                 ? new TlsConfig(
-                        certificate.get(), key.get(), null, TlsServerContext.ClientAuth.NONE, TlsConfig.minVersion(section))
+                        certificate.get(), key.get(), null, TlsServerContext.ClientAuth.NONE,
+                        TlsConfig.minVersion(section))
                 : null;
     }
 }

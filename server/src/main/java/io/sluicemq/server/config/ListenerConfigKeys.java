@@ -1,9 +1,9 @@
 package io.sluicemq.server.config;
 
+import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionMap;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.OptionType;
-import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.transport.TlsServerContext;
 import java.nio.file.Path;
 import java.util.Set;

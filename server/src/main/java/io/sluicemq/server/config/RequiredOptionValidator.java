@@ -1,12 +1,12 @@
 package io.sluicemq.server.config;
 
 import io.sluicemq.base.option.ConfigEntry;
-import io.sluicemq.base.option.ConfigSectionMap;
-import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionList;
+import io.sluicemq.base.option.ConfigSectionMap;
 import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.base.option.Option;
 import java.util.List;
 import java.util.Set;
 
@@ -51,7 +51,8 @@ public final class RequiredOptionValidator {
                 String name = prefix.isEmpty() ? "the file" : prefix;
                 String key = prefix.isEmpty() ? option.key() : prefix + "." + option.key();
                 problems.add(ConfigProblem.of(
-                        settings.location(), key, name + " has no '" + option.key() + "': expected " + option.expected()));
+                        settings.location(), key,
+                        name + " has no '" + option.key() + "': expected " + option.expected()));
             }
         }
     }

@@ -2,12 +2,12 @@ package io.sluicemq.server.config;
 
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserLimits;
-import io.sluicemq.base.option.HostPort;
-import io.sluicemq.base.option.SpellingSuggester;
-import io.sluicemq.base.option.OptionType;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.base.option.HostPort;
+import io.sluicemq.base.option.OptionType;
+import io.sluicemq.base.option.SpellingSuggester;
 import io.sluicemq.broker.engine.VirtualHostQuotas;
 import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.AddressSettings;
@@ -192,7 +192,8 @@ public record ServerConfig(
                 : null; // already reported by the YAML reader
     }
 
-    private static List<UserConfig> users(ConfigValues settings, List<String> virtualHosts, List<ConfigProblem> problems) {
+    private static List<UserConfig> users(ConfigValues settings, List<String> virtualHosts,
+            List<ConfigProblem> problems) {
         List<UserConfig> users = new ArrayList<>();
         for (ConfigValues section : settings.list(UserConfigKeys.USERS)) {
             Optional<String> name = section.find(UserConfigKeys.USER_NAME);

@@ -1,9 +1,9 @@
 package io.sluicemq.server.config;
 
 import io.sluicemq.base.option.ConfigEntry;
+import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.OptionType;
-import io.sluicemq.base.option.ConfigSection;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -73,8 +73,9 @@ public final class ServerConfigKeys {
             VhostConfigKeys.VIRTUAL_HOST_LIMITS);
 
     /** The entries that a reload applies; all others require a restart. */
-    public static final List<ConfigEntry> RELOADABLE = List.of(AddressConfigKeys.ADDRESS_SETTINGS, AddressConfigKeys.TOPICS,
-            VhostConfigKeys.VIRTUAL_HOST_LIMITS, UserConfigKeys.USERS, UserConfigKeys.USERS_FILE);
+    public static final List<ConfigEntry> RELOADABLE =
+            List.of(AddressConfigKeys.ADDRESS_SETTINGS, AddressConfigKeys.TOPICS,
+                    VhostConfigKeys.VIRTUAL_HOST_LIMITS, UserConfigKeys.USERS, UserConfigKeys.USERS_FILE);
 
     private ServerConfigKeys() {}
 }

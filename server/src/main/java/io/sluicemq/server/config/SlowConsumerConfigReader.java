@@ -1,14 +1,14 @@
 package io.sluicemq.server.config;
 
-import io.sluicemq.base.option.Option;
-import io.sluicemq.base.option.OptionType;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.base.option.Option;
+import io.sluicemq.base.option.OptionType;
+import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.AddressSettings;
 import io.sluicemq.broker.flow.SlowConsumerPolicy;
 import io.sluicemq.broker.flow.SlowConsumerSettings;
-import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.broker.flow.SlowConsumerTopicRules;
 import io.sluicemq.broker.flow.SlowConsumerTopicRules.TopicRule;
 import java.time.Duration;
@@ -47,7 +47,8 @@ final class SlowConsumerConfigReader {
         SlowConsumerSettings rule = new SlowConsumerSettings(
                 settings.find(AddressConfigKeys.CONSUMER_DEPTH).orElse(SlowConsumerSettings.NONE),
                 settings.find(AddressConfigKeys.CONSUMER_MESSAGE_COUNT).orElse(SlowConsumerSettings.NONE),
-                settings.find(AddressConfigKeys.CONSUMER_MESSAGE_AGE).map(Duration::toMillis).orElse(SlowConsumerSettings.NONE),
+                settings.find(AddressConfigKeys.CONSUMER_MESSAGE_AGE).map(Duration::toMillis)
+                        .orElse(SlowConsumerSettings.NONE),
                 settings.find(AddressConfigKeys.CONSUMER_RATE).orElse(SlowConsumerSettings.NONE),
                 settings.get(AddressConfigKeys.CHECK_PERIOD).toNanos(),
                 name.get(),
@@ -59,9 +60,12 @@ final class SlowConsumerConfigReader {
     }
 
     private static void check(
-            SlowConsumerSettings rule, ConfigValues settings, ConfigValues policy, String path, List<ConfigProblem> problems) {
-        boolean limitsSize = rule.maxBytes() != SlowConsumerSettings.NONE || rule.maxMessages() != SlowConsumerSettings.NONE;
-        boolean limitsTime = rule.maxAgeMillis() != SlowConsumerSettings.NONE || rule.minPerSecond() != SlowConsumerSettings.NONE;
+            SlowConsumerSettings rule, ConfigValues settings, ConfigValues policy, String path,
+            List<ConfigProblem> problems) {
+        boolean limitsSize =
+                rule.maxBytes() != SlowConsumerSettings.NONE || rule.maxMessages() != SlowConsumerSettings.NONE;
+        boolean limitsTime =
+                rule.maxAgeMillis() != SlowConsumerSettings.NONE || rule.minPerSecond() != SlowConsumerSettings.NONE;
         boolean invalid = problems.stream().anyMatch(problem -> problem.key().startsWith(path + "."));
         String policyPath = path + "." + AddressConfigKeys.CONSUMER_POLICY_SECTION.key();
         if (!invalid && !limitsSize && !limitsTime) {
@@ -72,7 +76,8 @@ final class SlowConsumerConfigReader {
                     "is 'cycle', which needs a size threshold: expected depth or message-count", problems);
         }
         if (rule.policy() != SlowConsumerPolicy.DELETE) {
-            for (Option<?> option : List.<Option<?>>of(AddressConfigKeys.DELETE_PERSISTENT, AddressConfigKeys.DISCONNECT_SCOPE)) {
+            for (Option<?> option : List.<Option<?>>of(AddressConfigKeys.DELETE_PERSISTENT,
+                    AddressConfigKeys.DISCONNECT_SCOPE)) {
                 if (policy.has(option)) {
                     reject(policy, option, policyPath,
                             "has no effect with '" + format(rule.policy()) + "': it requires policy name 'delete'",
@@ -104,14 +109,16 @@ final class SlowConsumerConfigReader {
         return Optional.of(rule.cycles()
                 ? "'cycle' drops the oldest messages, but address-full-policy " + fullName
                         + " does not: expected address-full-policy ring, page without page-limit-bytes, or no limit"
-                        : "'flow' blocks producers, but address-full-policy " + fullName
+                : "'flow' blocks producers, but address-full-policy " + fullName
                         + " does not: expected address-full-policy block or page, or no limit");
     }
 
     static void rejectPolicy(ConfigValues parent, String path, String reason, List<ConfigProblem> problems) {
-        ConfigValues policy = parent.section(AddressConfigKeys.SLOW_CONSUMER).section(AddressConfigKeys.CONSUMER_POLICY_SECTION);
+        ConfigValues policy =
+                parent.section(AddressConfigKeys.SLOW_CONSUMER).section(AddressConfigKeys.CONSUMER_POLICY_SECTION);
         reject(policy, AddressConfigKeys.CONSUMER_POLICY,
-                path + "." + AddressConfigKeys.SLOW_CONSUMER.key() + "." + AddressConfigKeys.CONSUMER_POLICY_SECTION.key(),
+                path + "." + AddressConfigKeys.SLOW_CONSUMER.key() + "."
+                        + AddressConfigKeys.CONSUMER_POLICY_SECTION.key(),
                 "is invalid: " + reason, problems);
     }
 
@@ -138,7 +145,8 @@ final class SlowConsumerConfigReader {
             String keyPath = path + "." + AddressConfigKeys.TOPIC_KEY.key();
             Optional<String> error = validateKey(key.get(), rules.keySet());
             error.ifPresent(text -> problems.add(ConfigProblem.of(
-                    settings.location(AddressConfigKeys.TOPIC_KEY), keyPath, keyPath + " '" + key.get() + "' " + text)));
+                    settings.location(AddressConfigKeys.TOPIC_KEY), keyPath,
+                    keyPath + " '" + key.get() + "' " + text)));
             SlowConsumerSettings rule = read(settings, path, problems);
             if (rule != null && error.isEmpty()) {
                 rules.put(key.get(), new TopicRule(key.get(), rule));

@@ -1,8 +1,8 @@
 package io.sluicemq.server.config;
 
+import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.OptionType;
-import io.sluicemq.base.option.ConfigSection;
 import java.time.Duration;
 import java.util.List;
 

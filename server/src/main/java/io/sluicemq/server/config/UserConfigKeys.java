@@ -3,10 +3,10 @@ package io.sluicemq.server.config;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.base.Quota;
-import io.sluicemq.base.option.Option;
-import io.sluicemq.base.option.OptionType;
 import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionList;
+import io.sluicemq.base.option.Option;
+import io.sluicemq.base.option.OptionType;
 import io.sluicemq.security.ResourceNamePattern;
 import java.nio.file.Path;
 import java.util.Collections;
@@ -158,7 +158,8 @@ public final class UserConfigKeys {
             "users",
             "Stored users.",
             USER_NAME,
-            new ConfigSection("USER", "One user.", USER_NAME, STORED_SHA_256, STORED_SHA_512, USER_LOOPBACK_ONLY, USER_ROLE,
+            new ConfigSection("USER", "One user.", USER_NAME, STORED_SHA_256, STORED_SHA_512, USER_LOOPBACK_ONLY,
+                    USER_ROLE,
                     USER_PERMISSIONS, USER_MAX_CONNECTIONS, USER_MAX_CHANNELS, USER_MAX_QUEUES, USER_MAX_MESSAGE_SIZE,
                     USER_MAX_SUSPENDED_LINKS));
 

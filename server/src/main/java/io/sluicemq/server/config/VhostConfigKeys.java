@@ -1,9 +1,9 @@
 package io.sluicemq.server.config;
 
-import io.sluicemq.base.option.Option;
-import io.sluicemq.base.option.OptionType;
 import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionList;
+import io.sluicemq.base.option.Option;
+import io.sluicemq.base.option.OptionType;
 
 /** Declares the {@code virtual-host-limits} options. */
 public final class VhostConfigKeys {

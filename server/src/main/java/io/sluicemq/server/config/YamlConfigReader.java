@@ -1,15 +1,15 @@
 package io.sluicemq.server.config;
 
 import io.sluicemq.base.option.ConfigEntry;
-import io.sluicemq.base.option.InvalidOptionValueException;
-import io.sluicemq.base.option.ConfigSectionMap;
-import io.sluicemq.base.option.Option;
-import io.sluicemq.base.option.OptionType;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionList;
+import io.sluicemq.base.option.ConfigSectionMap;
 import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.base.option.InvalidOptionValueException;
+import io.sluicemq.base.option.Option;
+import io.sluicemq.base.option.OptionType;
 import java.io.IOException;
 import java.nio.charset.CharacterCodingException;
 import java.nio.file.AccessDeniedException;
@@ -69,7 +69,8 @@ public final class YamlConfigReader {
 
     /** Reads one entry into the {@code settings} of its enclosing section. Lists are replaced, sections merged. */
     static void readInto(
-            String text, String source, String path, ConfigEntry entry, ConfigValues settings, List<ConfigProblem> problems) {
+            String text, String source, String path, ConfigEntry entry, ConfigValues settings,
+            List<ConfigProblem> problems) {
         YamlConfigReader reader = new YamlConfigReader(source, problems);
         Node node = reader.compose(text).orElse(null);
         if (node == null) {
@@ -104,7 +105,8 @@ public final class YamlConfigReader {
                 readSection(mapping, "", root, settings);
             } else {
                 String expected = "keys and values, such as 'loops: 4'";
-                problems.add(ConfigProblem.wrongShape(location(node.get()), "the file", describe(node.get()), expected));
+                problems.add(
+                        ConfigProblem.wrongShape(location(node.get()), "the file", describe(node.get()), expected));
             }
         }
         return settings;
@@ -158,7 +160,8 @@ public final class YamlConfigReader {
     /** Returns null for a non-scalar or duplicate key. */
     private String readKey(Node node, String prefix, Map<String, ConfigLocation> seen) {
         if (!(node instanceof ScalarNode scalar)) {
-            problems.add(ConfigProblem.wrongShape(location(node), prefix.isEmpty() ? "a key" : "a key in " + prefix, describe(node),
+            problems.add(ConfigProblem.wrongShape(location(node), prefix.isEmpty() ? "a key" : "a key in " + prefix,
+                    describe(node),
                     "a word"));
             return null;
         }
@@ -209,7 +212,8 @@ public final class YamlConfigReader {
         return elements;
     }
 
-    private void readInner(Node node, String path, ConfigSection inner, ConfigValues settings, ConfigLocation location) {
+    private void readInner(Node node, String path, ConfigSection inner, ConfigValues settings,
+            ConfigLocation location) {
         if (node instanceof MappingNode mapping) {
             readSection(mapping, path, inner, settings.getOrCreate(inner, location));
         } else if (!isNull(node)) {
@@ -217,7 +221,8 @@ public final class YamlConfigReader {
         }
     }
 
-    private void readNamed(Node node, String path, ConfigSectionMap named, ConfigValues settings, ConfigLocation location) {
+    private void readNamed(Node node, String path, ConfigSectionMap named, ConfigValues settings,
+            ConfigLocation location) {
         if (!(node instanceof MappingNode mapping)) {
             if (!isNull(node)) {
                 problems.add(ConfigProblem.wrongShape(location(node), path, describe(node), "a section for each name"));
@@ -251,7 +256,8 @@ public final class YamlConfigReader {
     private void readList(Node node, String path, ConfigSectionList list, ConfigValues settings) {
         if (!(node instanceof SequenceNode sequence)) {
             if (!isNull(node)) {
-                problems.add(ConfigProblem.wrongShape(location(node), path, describe(node), "a list, each element after a '- '"));
+                problems.add(ConfigProblem.wrongShape(location(node), path, describe(node),
+                        "a list, each element after a '- '"));
             }
             return;
         }
@@ -260,7 +266,8 @@ public final class YamlConfigReader {
         for (Node element : sequence.getValue()) {
             String itemPath = path + "[" + index++ + "]";
             if (!(element instanceof MappingNode mapping)) {
-                problems.add(ConfigProblem.wrongShape(location(element), itemPath, describe(element), "a section of keys"));
+                problems.add(
+                        ConfigProblem.wrongShape(location(element), itemPath, describe(element), "a section of keys"));
                 continue;
             }
             ConfigValues item = settings.add(list, location(element));
@@ -269,8 +276,9 @@ public final class YamlConfigReader {
                 ConfigLocation here = item.location(list.identity());
                 ConfigLocation first = seen.putIfAbsent(name, here);
                 if (first != null) {
-                    problems.add(ConfigProblem.of(here, itemPath, list.key() + " contains '" + name + "' twice, first on line "
-                            + first.line()));
+                    problems.add(ConfigProblem.of(here, itemPath,
+                            list.key() + " contains '" + name + "' twice, first on line "
+                                    + first.line()));
                 }
             });
         }

@@ -1,13 +1,13 @@
 package io.sluicemq.server.users;
 
 import io.sluicemq.api.UserAccess;
-import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserLimits;
 import io.sluicemq.api.users.UserView;
+import io.sluicemq.security.HashedPassword;
 import io.sluicemq.security.PermissionGrant;
 import io.sluicemq.security.ResourceNamePattern;
-import io.sluicemq.security.HashedPassword;
 import io.sluicemq.security.User;
 import java.util.LinkedHashMap;
 import java.util.List;

@@ -1,21 +1,21 @@
 package io.sluicemq.server.users;
 
 import io.sluicemq.api.Authenticator.Peer;
-import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserChange;
+import io.sluicemq.api.users.UserChangeException;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.api.users.UserLimits;
-import io.sluicemq.api.users.UserChangeException;
 import io.sluicemq.api.users.UserView;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.base.option.InvalidOptionValueException;
+import io.sluicemq.security.HashedPassword;
 import io.sluicemq.security.PermissionGrant;
 import io.sluicemq.security.ResourceNamePattern;
 import io.sluicemq.security.SaslAuthenticator;
-import io.sluicemq.security.HashedPassword;
 import io.sluicemq.security.User;
 import io.sluicemq.security.UserSnapshot;
 import io.sluicemq.server.config.ConfigException;
@@ -175,7 +175,8 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
         for (StoredUser user : after) {
             Optional<StoredUser> old = before.stream().filter(each -> each.name().equals(user.name())).findFirst();
             if (old.isEmpty()) {
-                AuditLogger.logChange(LogEvent.USERS_CHANGED, actor, "user '" + user.name() + "' added" + describe(user));
+                AuditLogger.logChange(LogEvent.USERS_CHANGED, actor,
+                        "user '" + user.name() + "' added" + describe(user));
             } else if (!old.get().equals(user)) {
                 boolean password = !Objects.equals(old.get().password(), user.password());
                 AuditLogger.logChange(LogEvent.USERS_CHANGED, actor,
@@ -184,7 +185,8 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
             }
         }
         before.stream().filter(user -> after.stream().noneMatch(each -> each.name().equals(user.name())))
-                .forEach(user -> AuditLogger.logChange(LogEvent.USERS_CHANGED, actor, "user '" + user.name() + "' removed"));
+                .forEach(user -> AuditLogger.logChange(LogEvent.USERS_CHANGED, actor,
+                        "user '" + user.name() + "' removed"));
     }
 
     private static String describe(StoredUser user) {
@@ -324,10 +326,12 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
             install(file.change(change), actor);
         } catch (IOException e) {
             LogEvent.USERS_FILE_IO_FAILED.log(LOG, "Cannot update users file {}: {}", file.path(), e.toString());
-            throw new UserChangeException(UserChangeException.Reason.NOT_CHANGEABLE, "cannot update " + file.path() + ": " + e, e);
+            throw new UserChangeException(UserChangeException.Reason.NOT_CHANGEABLE,
+                    "cannot update " + file.path() + ": " + e, e);
         } catch (ConfigException e) {
             e.problems().forEach(problem -> LogEvent.USERS_FILE_INVALID.log(LOG, "{}", problem));
-            throw new UserChangeException(UserChangeException.Reason.NOT_CHANGEABLE, file.path() + " is invalid: " + e.problems(), e);
+            throw new UserChangeException(UserChangeException.Reason.NOT_CHANGEABLE,
+                    file.path() + " is invalid: " + e.problems(), e);
         }
     }
 

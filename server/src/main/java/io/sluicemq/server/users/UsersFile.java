@@ -1,12 +1,12 @@
 package io.sluicemq.server.users;
 
-import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.base.option.Option;
+import io.sluicemq.security.HashedPassword;
 import io.sluicemq.security.PermissionGrant;
 import io.sluicemq.security.ResourceNamePattern;
-import io.sluicemq.security.HashedPassword;
 import io.sluicemq.server.config.ConfigException;
 import io.sluicemq.server.config.PermissionsReader;
 import io.sluicemq.server.config.UserConfigKeys;
@@ -92,7 +92,6 @@ public final class UsersFile {
         return Files.getPosixFilePermissions(path).stream().anyMatch(NON_OWNER_ACCESS::contains);
     }
 
-
     /** @throws ConfigException if the file is unreadable or invalid; problems give file and line, never a secret */
     public UsersFileContents read() throws ConfigException {
         List<ConfigProblem> problems = new ArrayList<>();
@@ -153,7 +152,6 @@ public final class UsersFile {
         return ConfigProblem.of(location, option.key(), message);
     }
 
-
     /**
      * Applies a change durably, creating the file if necessary, and returns the new contents.
      *
@@ -209,7 +207,6 @@ public final class UsersFile {
             dir.force(true); // makes the rename durable
         }
     }
-
 
     private static String text(UsersFileContents stored) {
         StringBuilder out = new StringBuilder();

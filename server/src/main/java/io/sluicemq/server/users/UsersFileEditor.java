@@ -1,19 +1,19 @@
 package io.sluicemq.server.users;
 
-import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserChange;
-import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.api.users.UserChangeException;
+import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.base.Quota;
+import io.sluicemq.base.option.ConfigProblem;
+import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.OptionType;
-import io.sluicemq.base.option.ConfigProblem;
-import io.sluicemq.base.option.ConfigValues;
-import io.sluicemq.management.AdminSocketClient;
 import io.sluicemq.management.AdminRequestFailedException;
 import io.sluicemq.management.AdminSocket;
+import io.sluicemq.management.AdminSocketClient;
 import io.sluicemq.management.AdminSocketUnreachableException;
 import io.sluicemq.security.PermissionGrant;
 import io.sluicemq.server.config.ConfigException;
@@ -229,7 +229,8 @@ public final class UsersFileEditor {
             return 0;
         }
         try {
-            JsonNode response = AdminSocketClient.request(data, JSON.createObjectNode().put("command", "users"), TIMEOUT);
+            JsonNode response =
+                    AdminSocketClient.request(data, JSON.createObjectNode().put("command", "users"), TIMEOUT);
             if (response.has("problems")) {
                 response.path("problems").valueStream().map(JsonNode::asString).forEach(err::println);
                 return failed("the broker on " + data + " did not reload its users");

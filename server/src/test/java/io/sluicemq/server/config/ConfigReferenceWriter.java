@@ -1,11 +1,11 @@
 package io.sluicemq.server.config;
 
 import io.sluicemq.base.option.ConfigEntry;
-import io.sluicemq.base.option.InvalidOptionValueException;
-import io.sluicemq.base.option.ConfigSectionMap;
-import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionList;
+import io.sluicemq.base.option.ConfigSectionMap;
+import io.sluicemq.base.option.InvalidOptionValueException;
+import io.sluicemq.base.option.Option;
 
 /** Generates the Markdown option reference: one table per section, top level first. */
 final class ConfigReferenceWriter {

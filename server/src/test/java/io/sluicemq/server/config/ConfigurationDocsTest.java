@@ -3,13 +3,13 @@ package io.sluicemq.server.config;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.base.option.ConfigEntry;
-import io.sluicemq.base.option.ConfigSectionMap;
-import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionList;
+import io.sluicemq.base.option.ConfigSectionMap;
 import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.base.option.Option;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -85,7 +85,8 @@ class ConfigurationDocsTest {
 
         assertThat(keys(ServerConfigKeys.ROOT))
                 .allSatisfy(key -> assertThat(all).containsPattern("(?m)^[ -]*" + key + ":"));
-        ServerConfig defaults = ServerConfig.of(new ConfigValues(ServerConfigKeys.ROOT, ConfigLocation.of("")), List.of());
+        ServerConfig defaults =
+                ServerConfig.of(new ConfigValues(ServerConfigKeys.ROOT, ConfigLocation.of("")), List.of());
         assertThat(config.limits()).isEqualTo(defaults.limits());
         assertThat(config.virtualHosts()).isEqualTo(defaults.virtualHosts());
         assertThat(config.listeners()).singleElement().satisfies(listener -> {

@@ -1,10 +1,10 @@
 package io.sluicemq.server.config;
 
 import io.sluicemq.base.option.ConfigEntry;
-import io.sluicemq.base.option.ConfigSectionMap;
-import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionList;
+import io.sluicemq.base.option.ConfigSectionMap;
+import io.sluicemq.base.option.Option;
 
 /** Generates the sample configuration file, in which every option is documented and commented out. */
 final class SampleConfigWriter {
@@ -44,7 +44,8 @@ final class SampleConfigWriter {
             case ConfigSectionMap named -> {
                 line(indent, named.key() + ":");
                 line(indent + "  ",
-                        "#" + (named == ListenerConfigKeys.LISTENERS ? ListenerConfigKeys.DEFAULT_LISTENER : "name") + ":");
+                        "#" + (named == ListenerConfigKeys.LISTENERS ? ListenerConfigKeys.DEFAULT_LISTENER : "name")
+                                + ":");
                 named.item().entries().forEach(each -> entry(indent + "    ", each, true));
             }
             case ConfigSectionList list -> {

@@ -5,12 +5,12 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.assertj.core.api.Assertions.within;
 
 import io.sluicemq.api.DeadLetterSettings;
-import io.sluicemq.base.option.HostPort;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.base.option.HostPort;
+import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.AddressSettings;
-import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.transport.TlsServerContext;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -138,12 +138,14 @@ class ServerConfigTest {
                                 "plain-tls",
                                 new HostPort("127.0.0.1", 5671),
                                 new TlsConfig(
-                                        Path.of("server.pem"), Path.of("/etc/server.key"), null, TlsServerContext.ClientAuth.NONE,
+                                        Path.of("server.pem"), Path.of("/etc/server.key"), null,
+                                        TlsServerContext.ClientAuth.NONE,
                                         TlsServerContext.Version.V1_2)),
                         new ListenerConfig(
                                 "asking",
                                 new HostPort("127.0.0.1", 1),
-                                new TlsConfig(Path.of("c"), Path.of("k"), Path.of("i"), TlsServerContext.ClientAuth.OPTIONAL,
+                                new TlsConfig(Path.of("c"), Path.of("k"), Path.of("i"),
+                                        TlsServerContext.ClientAuth.OPTIONAL,
                                         TlsServerContext.Version.V1_2)));
         assertThat(config.listeners()).extracting(ListenerConfig::scheme).containsExactly("amqp", "amqps", "amqps");
     }
@@ -186,7 +188,8 @@ class ServerConfigTest {
                         10 << 20, AddressLimits.NONE, AddressFullPolicy.PAGE, 0, 1 << 30, AddressLimits.NONE, true));
         assertThat(config.virtualHostLimits())
                 .isEqualTo(Map.of("orders", new AddressLimits(
-                        AddressLimits.NONE, 7, AddressFullPolicy.BLOCK, 80, AddressLimits.NONE, AddressLimits.NONE, false)));
+                        AddressLimits.NONE, 7, AddressFullPolicy.BLOCK, 80, AddressLimits.NONE, AddressLimits.NONE,
+                        false)));
         assertThat(config.storage().maxSize()).isEqualTo(1L << 30);
     }
 

@@ -42,11 +42,14 @@ class SlowConsumerConfigReaderTest {
                     consumer: {message-count: 5, policy: {name: cycle}}
                 """);
 
-        assertThat(settings.slowConsumerSettingsOf("orders.eu", List.of("stocks.us.ibm"))).isEqualTo(new SlowConsumerSettings(
-                4_235_264, 50, 600_000, SlowConsumerSettings.NONE, TimeUnit.MILLISECONDS.toNanos(500), SlowConsumerPolicy.DELETE,
-                true, DisconnectScope.CONSUMER));
+        assertThat(settings.slowConsumerSettingsOf("orders.eu", List.of("stocks.us.ibm")))
+                .isEqualTo(new SlowConsumerSettings(
+                        4_235_264, 50, 600_000, SlowConsumerSettings.NONE, TimeUnit.MILLISECONDS.toNanos(500),
+                        SlowConsumerPolicy.DELETE,
+                        true, DisconnectScope.CONSUMER));
         assertThat(settings.slowConsumerSettingsOf("other", List.of())).isEqualTo(new SlowConsumerSettings(
-                SlowConsumerSettings.NONE, SlowConsumerSettings.NONE, SlowConsumerSettings.NONE, 10, SlowConsumerSettings.DEFAULT_PERIOD_NANOS,
+                SlowConsumerSettings.NONE, SlowConsumerSettings.NONE, SlowConsumerSettings.NONE, 10,
+                SlowConsumerSettings.DEFAULT_PERIOD_NANOS,
                 SlowConsumerPolicy.NOTIFY, false, DisconnectScope.CHANNEL));
     }
 
@@ -60,7 +63,8 @@ class SlowConsumerConfigReaderTest {
                   - {key: "stocks.#", consumer: {message-count: 7, policy: {name: delete}}}
                 """);
 
-        assertThat(settings.slowConsumerSettingsOf("own", List.of("stocks.us.*")).policy()).isEqualTo(SlowConsumerPolicy.NOTIFY);
+        assertThat(settings.slowConsumerSettingsOf("own", List.of("stocks.us.*")).policy())
+                .isEqualTo(SlowConsumerPolicy.NOTIFY);
         assertThat(settings.slowConsumerSettingsOf("q", List.of("stocks.us.*")).maxMessages()).isEqualTo(5);
         assertThat(settings.slowConsumerSettingsOf("q", List.of("stocks.#")).maxMessages()).isEqualTo(7);
         assertThat(settings.slowConsumerSettingsOf("q", List.of("news"))).isNull();

@@ -80,7 +80,8 @@ class DataDirectoryTest {
         Files.writeString(temp.resolve("sluicemq.format"), "sluicemq data folder, format 2\n");
 
         assertThatThrownBy(() -> DataDirectory.open(temp))
-                .hasMessage("data directory " + temp + " has format 2, but this version of SluiceMQ supports only format 1");
+                .hasMessage("data directory " + temp
+                        + " has format 2, but this version of SluiceMQ supports only format 1");
 
         assertThat(contents(temp)).hasSize(1);
     }
@@ -183,7 +184,8 @@ class DataDirectoryTest {
                 // The message must not name the stale process id in the lock file.
                 assertThat(other.err()).contains("data directory " + temp + " is in use by another process");
             }
-            assertThatThrownBy(() -> DataDirectory.open(temp)).hasMessageContaining("is already in use by this process");
+            assertThatThrownBy(() -> DataDirectory.open(temp))
+                    .hasMessageContaining("is already in use by this process");
         }
 
         assertThat(contents(temp)).isEqualTo(before);

@@ -73,7 +73,8 @@ class HttpAccessTest {
         assertThat(paths.size()).isGreaterThan(40);
         paths.forEachEntry((path, methods) -> methods.forEachEntry((method, operation) -> assertThat(
                 operation.path("security").isEmpty()).as(path).isEqualTo(OPEN.contains(path))));
-        try (HttpTestClient nobody = new HttpTestClient(broker).as(null, null); HttpTestClient wrong = new HttpTestClient(broker).as("ann", "guess")) {
+        try (HttpTestClient nobody = new HttpTestClient(broker).as(null, null);
+                HttpTestClient wrong = new HttpTestClient(broker).as("ann", "guess")) {
             paths.forEachEntry((path, methods) -> methods.forEachEntry((method, operation) -> {
                 String filled = path.replaceAll("\\{[^}]*}", "x");
                 if (OPEN.contains(path)) {
@@ -148,7 +149,8 @@ class HttpAccessTest {
     @Test
     void shouldEnforceRoles() {
         http.put("/api/queues/%2F/roles", "{}");
-        try (HttpTestClient looker = new HttpTestClient(broker).as("looker", "look"); HttpTestClient client = new HttpTestClient(broker).as("client", "only")) {
+        try (HttpTestClient looker = new HttpTestClient(broker).as("looker", "look");
+                HttpTestClient client = new HttpTestClient(broker).as("client", "only")) {
             assertThat(looker.get("/api/queues/%2F/roles").status()).isEqualTo(200);
             assertThat(looker.post("/api/queues/%2F/roles/get", "{}").status()).isEqualTo(403);
             assertThat(looker.delete("/api/queues/%2F/roles").status()).isEqualTo(403);
@@ -256,8 +258,9 @@ class HttpAccessTest {
 
     @Test
     void shouldOmitBodyForHeadRequest() throws IOException {
-        String response = raw("HEAD /api/whoami HTTP/1.1\r\nHost: 127.0.0.1\r\nAuthorization: Basic YW5uOnNlY3JldA==\r\n"
-                + "Connection: close\r\n\r\n");
+        String response =
+                raw("HEAD /api/whoami HTTP/1.1\r\nHost: 127.0.0.1\r\nAuthorization: Basic YW5uOnNlY3JldA==\r\n"
+                        + "Connection: close\r\n\r\n");
         assertThat(response).startsWith("HTTP/1.1 200 ").endsWith("\r\n\r\n");
     }
 

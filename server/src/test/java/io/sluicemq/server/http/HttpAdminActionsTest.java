@@ -157,7 +157,8 @@ class HttpAdminActionsTest {
         assertThat(http.put("/api/exchanges/%2F/amq.topic", "{\"type\":\"topic\"}").status())
                 .as("the one that is there already").isEqualTo(204);
         assertThat(http.put("/api/queues/%2F/q", "{}").status()).isEqualTo(201);
-        HttpTestClient.Response bound = http.post("/api/bindings/%2F/e/logs/q/q", "{\"routing_key\":\"a.#\",\"arguments\":{}}");
+        HttpTestClient.Response bound =
+                http.post("/api/bindings/%2F/e/logs/q/q", "{\"routing_key\":\"a.#\",\"arguments\":{}}");
         assertThat(bound.status()).isEqualTo(201);
         assertThat(bound.header("Location")).isEqualTo("a.%23");
         assertThat(http.post("/api/bindings/%2F/e/logs/e/amq.fanout", "{\"routing_key\":\"b\"}").status())
@@ -215,7 +216,8 @@ class HttpAdminActionsTest {
         assertThat(http.post(path, "{\"routing_key\":\"nowhere\",\"payload\":\"\"}").json().path("routed").asBoolean())
                 .isFalse();
         assertThat(http.post("/api/exchanges/%2F/none/publish", "{\"payload\":\"\"}").status()).isEqualTo(404);
-        assertThat(http.post(path, "{\"routing_key\":\"q\"}").reason()).isEqualTo("payload is missing from the request body");
+        assertThat(http.post(path, "{\"routing_key\":\"q\"}").reason())
+                .isEqualTo("payload is missing from the request body");
         assertThat(http.post(path, "{\"payload\":\"*\",\"payload_encoding\":\"base64\"}").status()).isEqualTo(400);
         assertThat(http.post(path, "{\"payload\":\"\",\"properties\":{\"user_id\":\"ann\"}}").status()).isEqualTo(400);
         assertThat(http.post(path, "{\"payload\":\"\",\"properties\":{\"colour\":\"red\"}}").status()).isEqualTo(400);
@@ -341,7 +343,8 @@ class HttpAdminActionsTest {
         connection.addShutdownListener(closed::complete);
         String name = http.get("/api/connections").json().get(0).path("name").asString();
 
-        assertThat(http.send("DELETE", "/api/connections/" + HttpTestClient.encoded(name), null, "X-Reason", "moving house")
+        assertThat(http
+                .send("DELETE", "/api/connections/" + HttpTestClient.encoded(name), null, "X-Reason", "moving house")
                 .status()).isEqualTo(204);
 
         assertThat(closed.get(10, TimeUnit.SECONDS).getMessage()).contains("reply-code=320").contains("moving house");

@@ -121,7 +121,8 @@ class HttpListingTest {
         JsonNode byMessages = http.get("/api/queues?page=1&page_size=2&sort=messages&sort_reverse=true").json();
         assertThat(names(byMessages.path("items"))).containsExactly("orders", "many.03");
 
-        assertThat(names(http.get("/api/queues?use_regex=true&name=" + HttpTestClient.encoded("^many\\.1[0-2]$")).json()))
+        assertThat(
+                names(http.get("/api/queues?use_regex=true&name=" + HttpTestClient.encoded("^many\\.1[0-2]$")).json()))
                 .containsExactly("many.10", "many.11", "many.12");
     }
 
@@ -163,7 +164,8 @@ class HttpListingTest {
         assertThat(between).hasSize(2);
         for (JsonNode binding : between) {
             String key = binding.path("properties_key").asString();
-            assertThat(http.get("/api/bindings/%2F/e/stocks/q/orders/" + HttpTestClient.encoded(key)).json()).isEqualTo(binding);
+            assertThat(http.get("/api/bindings/%2F/e/stocks/q/orders/" + HttpTestClient.encoded(key)).json())
+                    .isEqualTo(binding);
         }
         assertThat(http.get("/api/queues/%2F/orders/bindings").json()).hasSize(3);
         assertThat(http.get("/api/bindings/%2F").json()).hasSize(28);
@@ -184,7 +186,8 @@ class HttpListingTest {
         assertThat(one.path("client_properties").path("product").asString()).isEqualTo("RabbitMQ");
         assertThat(one.path("client_properties").path("capabilities").path("basic.nack").asBoolean()).isTrue();
 
-        JsonNode channel = http.get("/api/connections/" + HttpTestClient.encoded(name)).json().path("channel_details").get(0);
+        JsonNode channel =
+                http.get("/api/connections/" + HttpTestClient.encoded(name)).json().path("channel_details").get(0);
         assertThat(channel.path("number").asInt()).isEqualTo(1);
         assertThat(channel.path("prefetch_count").asInt()).isEqualTo(7);
         assertThat(channel.path("confirm").asBoolean()).isTrue();

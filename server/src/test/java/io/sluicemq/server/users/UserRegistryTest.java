@@ -6,12 +6,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import ch.qos.logback.classic.Level;
 import io.sluicemq.api.Authenticator.Peer;
-import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserChange;
+import io.sluicemq.api.users.UserChangeException;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.api.users.UserLimits;
-import io.sluicemq.api.users.UserChangeException;
 import io.sluicemq.api.users.UserView;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.testkit.LogCapture;
@@ -61,7 +61,8 @@ class UserRegistryTest {
     @Test
     void shouldHaveGuestOnlyWithoutOtherUsers() {
         assertThat(users.list()).extracting(UserView::name).containsExactly("guest");
-        assertThat(users.find("guest")).get().extracting(UserView::role).isEqualTo(Optional.of(AdminRole.ADMINISTRATOR));
+        assertThat(users.find("guest")).get().extracting(UserView::role)
+                .isEqualTo(Optional.of(AdminRole.ADMINISTRATOR));
         assertThat(login("guest", "guest", LOCAL)).contains("guest");
         assertThat(login("guest", "guest", REMOTE)).isEmpty();
         users.put("ann", password("pencil"), ACTOR);
@@ -106,7 +107,8 @@ class UserRegistryTest {
         assertThatThrownBy(() -> users.remove("nobody", ACTOR)).isInstanceOfSatisfying(UserChangeException.class,
                 refused -> assertThat(refused.reason()).isEqualTo(UserChangeException.Reason.NOT_FOUND));
         assertThatThrownBy(() -> users.put("a\nb", password("pencil"), ACTOR)).isInstanceOf(UserChangeException.class);
-        assertThatThrownBy(() -> users.put("ann", password("\u0007bell"), ACTOR)).isInstanceOf(UserChangeException.class)
+        assertThatThrownBy(() -> users.put("ann", password("\u0007bell"), ACTOR))
+                .isInstanceOf(UserChangeException.class)
                 .hasMessageNotContaining("bell");
         users.put("ann", password("pencil"), ACTOR);
         assertThatThrownBy(
@@ -144,7 +146,8 @@ class UserRegistryTest {
         try (SluiceMQ other =
                 SluiceMQ.builder().port(0).data(dir.resolve("other")).user("bob", "secret").start()) {
             assertThat(other.users().list()).extracting(UserView::changeable).containsExactly(false);
-            assertThatThrownBy(() -> other.users().remove("bob", ACTOR)).isInstanceOfSatisfying(UserChangeException.class,
+            assertThatThrownBy(() -> other.users().remove("bob", ACTOR)).isInstanceOfSatisfying(
+                    UserChangeException.class,
                     refused -> assertThat(refused.reason()).isEqualTo(UserChangeException.Reason.NOT_CHANGEABLE));
             other.users().put("ann", password("pencil"), ACTOR);
             assertThat(other.users().list()).extracting(UserView::name).containsExactly("ann", "bob");

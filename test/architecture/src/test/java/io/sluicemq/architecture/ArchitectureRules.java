@@ -110,7 +110,8 @@ final class ArchitectureRules {
 
     /** Neither {@code synchronized} methods nor blocks, nor {@code wait} and {@code notify}. */
     static ArchRule noMonitorsIn(String... packages) {
-        return classes().that().resideInAnyPackage(packages).should(new NoSynchronizationCondition()).allowEmptyShould(true);
+        return classes().that().resideInAnyPackage(packages).should(new NoSynchronizationCondition())
+                .allowEmptyShould(true);
     }
 
     /** Time comes from the event loop, so that tests and simulations control it. Blocking is forbidden. */

@@ -135,7 +135,8 @@ class ArchitectureRulesTest {
                 .anyMatch(line -> line.contains("AllowedCallerLookalike.call"))
                 .noneMatch(line -> line.contains("AllowedCaller$Part"));
         assertThat(violations(ArchitectureRules.onlyFrom(
-                store, "add", SAMPLES + ".way.AllowedCaller", SAMPLES + ".way.ForbiddenCaller", SAMPLES + ".way.AllowedCallerLookalike"), "way"))
+                store, "add", SAMPLES + ".way.AllowedCaller", SAMPLES + ".way.ForbiddenCaller",
+                SAMPLES + ".way.AllowedCallerLookalike"), "way"))
                 .isEmpty();
     }
 
@@ -145,7 +146,8 @@ class ArchitectureRulesTest {
                 .hasSize(4)
                 .allMatch(line -> line.contains("DirectLoggingSample."))
                 .noneMatch(line -> line.contains("debug"));
-        assertThat(violations(ArchitectureRules.loggingOnlyThrough(SAMPLES + ".log.DirectLoggingSample"), "log")).singleElement().asString()
+        assertThat(violations(ArchitectureRules.loggingOnlyThrough(SAMPLES + ".log.DirectLoggingSample"), "log"))
+                .singleElement().asString()
                 .contains("SampleLogEvent.log");
     }
 

@@ -47,7 +47,8 @@ record ModuleTable(List<ModuleDefinition> modules) {
         List<String> libraries = new ArrayList<>();
         for (String name : imports(cell(row, 3)).toList()) {
             if (name.startsWith("io.sluicemq") || name.contains("/") && !above.contains(name) || below.contains(name)) {
-                throw new IllegalArgumentException(directory + " may import only modules of rows above it, not " + name);
+                throw new IllegalArgumentException(
+                        directory + " may import only modules of rows above it, not " + name);
             }
             (above.contains(name) ? modules : libraries).add(name);
         }

@@ -13,7 +13,8 @@ class ModuleTableTest {
         ModuleTable table = table("| a | io.sluicemq.a | |", "| b/c | io.sluicemq.b.c | a, org.lib, picocli |");
 
         ModuleDefinition a = new ModuleDefinition("a", "io.sluicemq.a", List.of(), List.of());
-        ModuleDefinition c = new ModuleDefinition("b/c", "io.sluicemq.b.c", List.of("a"), List.of("org.lib", "picocli"));
+        ModuleDefinition c =
+                new ModuleDefinition("b/c", "io.sluicemq.b.c", List.of("a"), List.of("org.lib", "picocli"));
         assertThat(table.modules()).containsExactly(a, c);
         assertThat(table.allows(c, "io.sluicemq.a.deeper")).isTrue();
         assertThat(table.allows(c, "io.sluicemq.ab")).isFalse();

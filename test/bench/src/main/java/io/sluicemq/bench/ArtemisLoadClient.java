@@ -1,13 +1,13 @@
 package io.sluicemq.bench;
 
 import io.sluicemq.cli.BenchCommand;
-import io.sluicemq.cli.bench.BenchmarkException;
 import io.sluicemq.cli.bench.BenchmarkConfig;
-import io.sluicemq.cli.bench.ConfirmWindow;
+import io.sluicemq.cli.bench.BenchmarkConsumer;
+import io.sluicemq.cli.bench.BenchmarkException;
 import io.sluicemq.cli.bench.BenchmarkExchangeType;
+import io.sluicemq.cli.bench.ConfirmWindow;
 import io.sluicemq.cli.bench.FirstFailureRecorder;
 import io.sluicemq.cli.bench.LoadClient;
-import io.sluicemq.cli.bench.BenchmarkConsumer;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -193,7 +193,8 @@ public final class ArtemisLoadClient implements LoadClient {
                 }
             };
         } catch (ActiveMQException e) {
-            throw new BenchmarkException("cannot set up producer " + producer + ": " + FirstFailureRecorder.reason(e), e);
+            throw new BenchmarkException("cannot set up producer " + producer + ": " + FirstFailureRecorder.reason(e),
+                    e);
         }
     }
 
@@ -221,7 +222,8 @@ public final class ArtemisLoadClient implements LoadClient {
             }
             session.start();
         } catch (ActiveMQException e) {
-            throw new BenchmarkException("cannot set up consumer " + consumer + ": " + FirstFailureRecorder.reason(e), e);
+            throw new BenchmarkException("cannot set up consumer " + consumer + ": " + FirstFailureRecorder.reason(e),
+                    e);
         }
     }
 

@@ -17,7 +17,8 @@ import java.util.regex.Pattern;
 /** An ActiveMQ Artemis instance with one loopback acceptor. AMQP 0-9-1 scenarios use its Core client instead. */
 final class ArtemisTarget implements BenchmarkTarget {
 
-    private static final BrokerDistribution ARCHIVE = new BrokerDistribution("org.apache.activemq", "apache-artemis", "2.40.0");
+    private static final BrokerDistribution ARCHIVE =
+            new BrokerDistribution("org.apache.activemq", "apache-artemis", "2.40.0");
     private static final Pattern JOURNAL = Pattern.compile("<journal-(type|datasync|buffer-timeout)>([^<]*)<");
     private static final Duration CREATE_TIMEOUT = Duration.ofMinutes(2);
     private static final Duration START_TIMEOUT = Duration.ofMinutes(1);
@@ -51,12 +52,14 @@ final class ArtemisTarget implements BenchmarkTarget {
     @Override
     public void prepare(ProcessSandbox sandbox) throws BenchmarkTargetException, InterruptedException {
         jdk = JdkInstallation.newest(MIN_JAVA, MAX_JAVA)
-                .orElseThrow(() -> new BenchmarkTargetException("Artemis requires Java " + MIN_JAVA + " to " + MAX_JAVA));
+                .orElseThrow(
+                        () -> new BenchmarkTargetException("Artemis requires Java " + MIN_JAVA + " to " + MAX_JAVA));
         home = ARCHIVE.unpacked(sandbox, checkout).resolve("apache-artemis-" + ARCHIVE.version());
     }
 
     @Override
-    public Instance start(ProcessSandbox sandbox, int subscribers) throws BenchmarkTargetException, InterruptedException {
+    public Instance start(ProcessSandbox sandbox, int subscribers)
+            throws BenchmarkTargetException, InterruptedException {
         int port = ProcessSandbox.freePort();
         Path instance = sandbox.directory().resolve("artemis-instance");
         Map<String, String> environment = Map.of("JAVA_HOME", jdk.home().toString());
@@ -94,11 +97,13 @@ final class ArtemisTarget implements BenchmarkTarget {
     }
 
     @Override
-    public BenchmarkMeasurement measure(ProcessSandbox sandbox, Instance running, BenchmarkScenario scenario, BenchmarkDuration timing)
+    public BenchmarkMeasurement measure(ProcessSandbox sandbox, Instance running, BenchmarkScenario scenario,
+            BenchmarkDuration timing)
             throws BenchmarkTargetException, InterruptedException {
         return scenario.isAmqp10()
                 ? LoadGeneratorProcess.measure(sandbox, running, scenario, timing)
-                : LoadGeneratorProcess.measure(sandbox, running, scenario, timing, home.resolve("lib"), ArtemisLoadClient.class);
+                : LoadGeneratorProcess.measure(sandbox, running, scenario, timing, home.resolve("lib"),
+                        ArtemisLoadClient.class);
     }
 
     /** Returns the journal settings that {@code artemis create} chose for this machine. */

@@ -147,7 +147,8 @@ final class BacklogVerifier {
             long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(STALLED_SECONDS);
             while (confirms.acked() < to - from && lost.get() == null && confirms.nacked() == 0) {
                 if (System.nanoTime() > end) {
-                    throw new BenchmarkTargetException((to - from - confirms.acked()) + " messages were never confirmed");
+                    throw new BenchmarkTargetException(
+                            (to - from - confirms.acked()) + " messages were never confirmed");
                 }
                 TimeUnit.MILLISECONDS.sleep(1);
             }
@@ -155,7 +156,8 @@ final class BacklogVerifier {
                 throw new BenchmarkTargetException(confirms.nacked() + " messages were rejected");
             }
             if (lost.get() != null) {
-                throw new BenchmarkTargetException("the connection was lost while messages were published: " + lost.get());
+                throw new BenchmarkTargetException(
+                        "the connection was lost while messages were published: " + lost.get());
             }
             return meter.throughput(to - from);
         } catch (IOException | ShutdownSignalException e) {
@@ -204,7 +206,8 @@ final class BacklogVerifier {
         }
         long left = depth();
         if (left > 0) {
-            throw new BenchmarkTargetException(left + " messages left after the drain: unexpected messages or lost acks");
+            throw new BenchmarkTargetException(
+                    left + " messages left after the drain: unexpected messages or lost acks");
         }
         return throughput;
     }
@@ -217,7 +220,8 @@ final class BacklogVerifier {
         private final AtomicReference<String> failure;
         private long next;
 
-        VerifyingConsumer(Channel channel, int queue, long expected, AtomicLong received, AtomicReference<String> failure) {
+        VerifyingConsumer(Channel channel, int queue, long expected, AtomicLong received,
+                AtomicReference<String> failure) {
             super(channel);
             this.queue = queue;
             this.expected = expected;

@@ -33,7 +33,8 @@ sealed interface BenchmarkTarget permits SluiceMqTarget, RabbitMqTarget, BrokerJ
      */
     Instance start(ProcessSandbox sandbox, int subscribers) throws BenchmarkTargetException, InterruptedException;
 
-    default BenchmarkMeasurement measure(ProcessSandbox sandbox, Instance running, BenchmarkScenario scenario, BenchmarkDuration timing)
+    default BenchmarkMeasurement measure(ProcessSandbox sandbox, Instance running, BenchmarkScenario scenario,
+            BenchmarkDuration timing)
             throws BenchmarkTargetException, InterruptedException {
         return LoadGeneratorProcess.measure(sandbox, running, scenario, timing);
     }

@@ -109,7 +109,8 @@ public final class BrokerComparison implements Callable<Integer> {
     /** The system property {@code sluicemq.checkout} locates the source tree. */
     public static void main(String[] arguments) {
         System.setProperty("scenarios", BenchmarkScenario.labels());
-        CommandLine line = new CommandLine(new BrokerComparison()).setParameterExceptionHandler(new UsageErrorHandler());
+        CommandLine line =
+                new CommandLine(new BrokerComparison()).setParameterExceptionHandler(new UsageErrorHandler());
         System.exit(line.execute(arguments));
     }
 
@@ -247,8 +248,10 @@ public final class BrokerComparison implements Callable<Integer> {
         }
     }
 
-    private void compare(List<BenchmarkTarget> peers, List<BenchmarkScenario> scenarios) throws InterruptedException, IOException {
-        Map<BenchmarkScenario, Map<BenchmarkTarget, List<BenchmarkMeasurement>>> found = new EnumMap<>(BenchmarkScenario.class);
+    private void compare(List<BenchmarkTarget> peers, List<BenchmarkScenario> scenarios)
+            throws InterruptedException, IOException {
+        Map<BenchmarkScenario, Map<BenchmarkTarget, List<BenchmarkMeasurement>>> found =
+                new EnumMap<>(BenchmarkScenario.class);
         int runs = 0;
         for (BenchmarkScenario scenario : scenarios) {
             Map<BenchmarkTarget, List<BenchmarkMeasurement>> ofScenario = new LinkedHashMap<>();
@@ -292,7 +295,8 @@ public final class BrokerComparison implements Callable<Integer> {
         }
     }
 
-    private void printResult(int round, BenchmarkScenario scenario, BenchmarkTarget peer, BenchmarkMeasurement measurement) {
+    private void printResult(int round, BenchmarkScenario scenario, BenchmarkTarget peer,
+            BenchmarkMeasurement measurement) {
         if (measurement.problem() != null) {
             failed = true;
             print(String.format("round %d  %-16s %-10s failed: %s",
@@ -310,7 +314,8 @@ public final class BrokerComparison implements Callable<Integer> {
         }
     }
 
-    private void report(Map<BenchmarkScenario, Map<BenchmarkTarget, List<BenchmarkMeasurement>>> found) throws IOException {
+    private void report(Map<BenchmarkScenario, Map<BenchmarkTarget, List<BenchmarkMeasurement>>> found)
+            throws IOException {
         StringBuilder document = new StringBuilder();
         String machine = MachineInfo.description();
         String disk = MachineInfo.disk(directory);

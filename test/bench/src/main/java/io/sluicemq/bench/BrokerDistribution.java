@@ -44,7 +44,8 @@ record BrokerDistribution(String group, String artifact, String version) {
                     List.of("tar", "xzf", archive.toString()));
             Files.move(staging, home, StandardCopyOption.ATOMIC_MOVE);
         } catch (IOException e) {
-            throw new BenchmarkTargetException("cannot unpack " + artifact + " into " + cache() + ": " + e.getMessage(), e);
+            throw new BenchmarkTargetException("cannot unpack " + artifact + " into " + cache() + ": " + e.getMessage(),
+                    e);
         }
         return home;
     }

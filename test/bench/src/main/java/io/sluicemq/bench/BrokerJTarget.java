@@ -14,7 +14,8 @@ import java.util.Optional;
  */
 final class BrokerJTarget implements BenchmarkTarget {
 
-    private static final BrokerDistribution ARCHIVE = new BrokerDistribution("org.apache.qpid", "apache-qpid-broker-j", "9.2.1");
+    private static final BrokerDistribution ARCHIVE =
+            new BrokerDistribution("org.apache.qpid", "apache-qpid-broker-j", "9.2.1");
     private static final Duration START_TIMEOUT = Duration.ofMinutes(1);
 
     /** Startup fails in Subject.getSubject on Java 23 and later. */
@@ -84,7 +85,8 @@ final class BrokerJTarget implements BenchmarkTarget {
     }
 
     @Override
-    public Instance start(ProcessSandbox sandbox, int subscribers) throws BenchmarkTargetException, InterruptedException {
+    public Instance start(ProcessSandbox sandbox, int subscribers)
+            throws BenchmarkTargetException, InterruptedException {
         int port = ProcessSandbox.freePort();
         Path work = sandbox.directory().resolve("work");
         Path configuration = sandbox.directory().resolve("broker-j.json");

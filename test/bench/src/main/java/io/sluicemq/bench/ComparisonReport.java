@@ -90,7 +90,8 @@ final class ComparisonReport {
                         result.median(BenchmarkMeasurement::consumedPerSecond),
                         reference.median(BenchmarkMeasurement::consumedPerSecond)),
                 decimal(result.median(BenchmarkMeasurement::brokerCpuMicros)),
-                ratio(result.median(BenchmarkMeasurement::brokerCpuMicros), reference.median(BenchmarkMeasurement::brokerCpuMicros)),
+                ratio(result.median(BenchmarkMeasurement::brokerCpuMicros),
+                        reference.median(BenchmarkMeasurement::brokerCpuMicros)),
                 decimal(result.median(BenchmarkMeasurement::p50Millis)),
                 decimal(result.median(BenchmarkMeasurement::p99Millis)),
                 result.median(BenchmarkMeasurement::confirmP99Millis) == 0
@@ -122,11 +123,11 @@ final class ComparisonReport {
         ScenarioResult lowestLatency = min(others, BenchmarkMeasurement::p99Millis);
         return Optional.of("SluiceMQ: " + ratio(ours.get(), fastest, rate)
                 + " × the " + (confirmed ? "confirmed" : "consumed") + " throughput of the fastest peer ("
-                        + fastest.peer() + ") at " + ratio(ours.get(), fastest, BenchmarkMeasurement::brokerCpuMicros)
-                        + " × its CPU per message, " + ratio(ours.get(), lowestCpu, BenchmarkMeasurement::brokerCpuMicros)
-                        + " × the lowest peer CPU per message (" + lowestCpu.peer() + "), "
-                        + ratio(ours.get(), lowestLatency, BenchmarkMeasurement::p99Millis)
-                        + " × the lowest peer p99 (" + lowestLatency.peer() + ").");
+                + fastest.peer() + ") at " + ratio(ours.get(), fastest, BenchmarkMeasurement::brokerCpuMicros)
+                + " × its CPU per message, " + ratio(ours.get(), lowestCpu, BenchmarkMeasurement::brokerCpuMicros)
+                + " × the lowest peer CPU per message (" + lowestCpu.peer() + "), "
+                + ratio(ours.get(), lowestLatency, BenchmarkMeasurement::p99Millis)
+                + " × the lowest peer p99 (" + lowestLatency.peer() + ").");
     }
 
     private static ScenarioResult min(List<ScenarioResult> results, ToDoubleFunction<BenchmarkMeasurement> metric) {
@@ -135,7 +136,8 @@ final class ComparisonReport {
                 .orElseThrow();
     }
 
-    private static String ratio(ScenarioResult ours, ScenarioResult other, ToDoubleFunction<BenchmarkMeasurement> metric) {
+    private static String ratio(ScenarioResult ours, ScenarioResult other,
+            ToDoubleFunction<BenchmarkMeasurement> metric) {
         return ratio(ours.median(metric), other.median(metric));
     }
 

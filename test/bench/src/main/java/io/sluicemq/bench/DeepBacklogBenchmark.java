@@ -172,7 +172,8 @@ public final class DeepBacklogBenchmark implements Callable<Integer> {
         }
     }
 
-    private int run(ProcessSandbox sandbox, SluiceMqTarget peer) throws BenchmarkTargetException, BenchmarkException, InterruptedException,
+    private int run(ProcessSandbox sandbox, SluiceMqTarget peer)
+            throws BenchmarkTargetException, BenchmarkException, InterruptedException,
             IOException {
         int port = ProcessSandbox.freePort();
         Path data = sandbox.directory().resolve("data");
@@ -236,7 +237,8 @@ public final class DeepBacklogBenchmark implements Callable<Integer> {
             throw new BenchmarkTargetException("recovery took " + readySeconds + " s; the limit is " + readyWithin);
         }
         if (minRatio != null && ratio < minRatio) {
-            throw new BenchmarkTargetException("drain rate is " + ratio + " times the baseline; the minimum is " + minRatio);
+            throw new BenchmarkTargetException(
+                    "drain rate is " + ratio + " times the baseline; the minimum is " + minRatio);
         }
         return CommandLine.ExitCode.OK;
     }
@@ -247,12 +249,14 @@ public final class DeepBacklogBenchmark implements Callable<Integer> {
         long start = System.nanoTime();
         Process process = peer.launch(sandbox, port, data, "-Xmx" + heap, serveOptions);
         sandbox.awaitReady(
-                peer.name(), process, SluiceMqTarget.RECOVERY_TIMEOUT, POLL_MILLIS, () -> BenchmarkTarget.acceptsClients(port));
+                peer.name(), process, SluiceMqTarget.RECOVERY_TIMEOUT, POLL_MILLIS,
+                () -> BenchmarkTarget.acceptsClients(port));
         double seconds = (System.nanoTime() - start) / 1e9;
         return new Started(process, new BenchmarkTarget.Instance(port, ProcessSandbox.processTree(process)), seconds);
     }
 
-    private BenchmarkMeasurement flow(ProcessSandbox sandbox, BenchmarkTarget.Instance running) throws BenchmarkTargetException, InterruptedException {
+    private BenchmarkMeasurement flow(ProcessSandbox sandbox, BenchmarkTarget.Instance running)
+            throws BenchmarkTargetException, InterruptedException {
         BenchmarkDuration timing = new BenchmarkDuration(flowSeconds, flowSeconds);
         List<String> options = List.of(
                 "--persistent",
@@ -269,7 +273,8 @@ public final class DeepBacklogBenchmark implements Callable<Integer> {
                 Integer.toString(FLOW_PREFETCH),
                 "--ack-every",
                 Integer.toString(FLOW_ACK_EVERY));
-        BenchmarkMeasurement flow = LoadGeneratorProcess.result(sandbox, LoadGeneratorProcess.begin(sandbox, running, options, timing), timing);
+        BenchmarkMeasurement flow = LoadGeneratorProcess.result(sandbox,
+                LoadGeneratorProcess.begin(sandbox, running, options, timing), timing);
         if (flow.problem() != null) {
             throw new BenchmarkTargetException("the load failed: " + flow.problem());
         }
@@ -280,7 +285,8 @@ public final class DeepBacklogBenchmark implements Callable<Integer> {
     private static String state(long count, Path data, ProcessUsageReader probe) {
         String line = String.format(Locale.ROOT, "  %,13d messages", count);
         try {
-            line += String.format(Locale.ROOT, "   data directory %,6d MiB", DiskUsageProbe.mebibytes(DiskUsageProbe.bytes(data)));
+            line += String.format(Locale.ROOT, "   data directory %,6d MiB",
+                    DiskUsageProbe.mebibytes(DiskUsageProbe.bytes(data)));
             line += String.format(
                     Locale.ROOT, "   resident %,6d MiB", DiskUsageProbe.mebibytes(probe.read().rssBytes()));
         } catch (BenchmarkTargetException | BenchmarkException gone) {

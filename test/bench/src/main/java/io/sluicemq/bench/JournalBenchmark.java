@@ -71,7 +71,8 @@ public final class JournalBenchmark implements Callable<Integer> {
     private int seconds;
 
     public static void main(String[] arguments) {
-        CommandLine line = new CommandLine(new JournalBenchmark()).setParameterExceptionHandler(new UsageErrorHandler());
+        CommandLine line =
+                new CommandLine(new JournalBenchmark()).setParameterExceptionHandler(new UsageErrorHandler());
         System.exit(line.execute(arguments));
     }
 

@@ -1,11 +1,11 @@
 package io.sluicemq.bench;
 
 import io.sluicemq.store.Journal;
+import io.sluicemq.store.JournalClient;
 import io.sluicemq.store.JournalListener;
 import io.sluicemq.store.JournalOptions;
-import io.sluicemq.store.JournalClient;
-import io.sluicemq.store.JournalState;
 import io.sluicemq.store.JournalReplayVisitor;
+import io.sluicemq.store.JournalState;
 import io.sluicemq.store.ThreadWorkerScheduler;
 import io.sluicemq.store.disk.FileSystemDisk;
 import io.sluicemq.testkit.ThreadLoop;
@@ -39,7 +39,8 @@ record JournalWriteWorkload(int payloadBytes, int window) implements DiskWorkloa
 
     @Override
     public double bytesPerSecond(Path directory, long nanos) throws IOException, InterruptedException {
-        Journal journal = Journal.open(new FileSystemDisk(directory), JournalOptions.defaults(), new ThreadWorkerScheduler("bench-"), new NoOpVisitor());
+        Journal journal = Journal.open(new FileSystemDisk(directory), JournalOptions.defaults(),
+                new ThreadWorkerScheduler("bench-"), new NoOpVisitor());
         List<Appender> appenders = new ArrayList<>();
         for (int i = 0; i < LOOPS; i++) {
             appenders.add(new Appender(journal, i, this));

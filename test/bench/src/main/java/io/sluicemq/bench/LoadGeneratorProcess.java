@@ -37,7 +37,8 @@ final class LoadGeneratorProcess {
         return command;
     }
 
-    static BenchmarkMeasurement measure(ProcessSandbox sandbox, BenchmarkTarget.Instance running, BenchmarkScenario scenario, BenchmarkDuration timing)
+    static BenchmarkMeasurement measure(ProcessSandbox sandbox, BenchmarkTarget.Instance running,
+            BenchmarkScenario scenario, BenchmarkDuration timing)
             throws BenchmarkTargetException, InterruptedException {
         return result(sandbox, begin(sandbox, running, scenario.options(), timing), timing);
     }
@@ -49,14 +50,16 @@ final class LoadGeneratorProcess {
      * @param main accepts the options of {@code sluicemq bench} and prints the same result
      */
     static BenchmarkMeasurement measure(
-            ProcessSandbox sandbox, BenchmarkTarget.Instance running, BenchmarkScenario scenario, BenchmarkDuration timing, Path libraries, Class<?> main)
+            ProcessSandbox sandbox, BenchmarkTarget.Instance running, BenchmarkScenario scenario,
+            BenchmarkDuration timing, Path libraries, Class<?> main)
             throws BenchmarkTargetException, InterruptedException {
         String before = libraries.resolve("*") + System.getProperty("path.separator");
         return result(sandbox, begin(sandbox, running, scenario.options(), timing, before, main), timing);
     }
 
     /** Starts the load without waiting; see {@link #result}. */
-    static Process begin(ProcessSandbox sandbox, BenchmarkTarget.Instance running, List<String> options, BenchmarkDuration timing)
+    static Process begin(ProcessSandbox sandbox, BenchmarkTarget.Instance running, List<String> options,
+            BenchmarkDuration timing)
             throws BenchmarkTargetException {
         return begin(sandbox, running, options, timing, "", BenchCommand.class);
     }

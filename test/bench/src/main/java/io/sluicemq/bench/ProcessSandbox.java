@@ -125,7 +125,8 @@ final class ProcessSandbox implements AutoCloseable {
                         name + " exited during startup with code " + process.exitValue() + tail(name));
             }
             if (System.nanoTime() > end) {
-                throw new BenchmarkTargetException(name + " was not ready within " + timeout.toSeconds() + " s" + tail(name));
+                throw new BenchmarkTargetException(
+                        name + " was not ready within " + timeout.toSeconds() + " s" + tail(name));
             }
             TimeUnit.MILLISECONDS.sleep(pollMillis);
         }

@@ -44,7 +44,8 @@ final class RabbitMqTarget implements BenchmarkTarget {
             install(sandbox);
             installed = installed();
         }
-        home = installed.orElseThrow(() -> new BenchmarkTargetException("rabbitmq-server is installed, but not in " + PACKAGE));
+        home = installed
+                .orElseThrow(() -> new BenchmarkTargetException("rabbitmq-server is installed, but not in " + PACKAGE));
     }
 
     private static Optional<Path> installed() throws BenchmarkTargetException {
@@ -85,7 +86,8 @@ final class RabbitMqTarget implements BenchmarkTarget {
     }
 
     @Override
-    public Instance start(ProcessSandbox sandbox, int subscribers) throws BenchmarkTargetException, InterruptedException {
+    public Instance start(ProcessSandbox sandbox, int subscribers)
+            throws BenchmarkTargetException, InterruptedException {
         int port = ProcessSandbox.freePort();
         int mapperPort = ProcessSandbox.freePort();
         Path directory = sandbox.directory();

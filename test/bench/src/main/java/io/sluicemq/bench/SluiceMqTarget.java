@@ -65,12 +65,14 @@ final class SluiceMqTarget implements BenchmarkTarget {
             List<String> lines = Files.readAllLines(sandbox.log("sluicemq version"));
             version = lines.isEmpty() ? "" : lines.getLast().strip();
         } catch (IOException e) {
-            throw new BenchmarkTargetException("cannot read the output of bin/sluicemq --version: " + e.getMessage(), e);
+            throw new BenchmarkTargetException("cannot read the output of bin/sluicemq --version: " + e.getMessage(),
+                    e);
         }
     }
 
     @Override
-    public Instance start(ProcessSandbox sandbox, int subscribers) throws BenchmarkTargetException, InterruptedException {
+    public Instance start(ProcessSandbox sandbox, int subscribers)
+            throws BenchmarkTargetException, InterruptedException {
         int port = ProcessSandbox.freePort();
         Process process = launch(sandbox, port, sandbox.directory().resolve("data"), HEAP, options(sandbox));
         sandbox.awaitReady(name(), process, START_TIMEOUT, () -> BenchmarkTarget.acceptsClients(port));
@@ -95,7 +97,8 @@ final class SluiceMqTarget implements BenchmarkTarget {
      * @param heap a JVM option such as {@code -Xmx1g}
      * @param options additional arguments for {@code sluicemq serve}
      */
-    Process launch(ProcessSandbox sandbox, int port, Path data, String heap, List<String> options) throws BenchmarkTargetException {
+    Process launch(ProcessSandbox sandbox, int port, Path data, String heap, List<String> options)
+            throws BenchmarkTargetException {
         List<String> command = new ArrayList<>(List.of(
                 launcher().toString(), "serve", "--port", Integer.toString(port), "--set",
                 "http.enabled=false", "--data", data.toString()));

@@ -148,7 +148,8 @@ public final class SteadyFlowBenchmark implements Callable<Integer> {
         int port = ProcessSandbox.freePort();
         Path data = sandbox.directory().resolve("data");
         Process process = peer.launch(sandbox, port, data, "-Xmx" + heap, serveOptions);
-        sandbox.awaitReady(peer.name(), process, SluiceMqTarget.START_TIMEOUT, () -> BenchmarkTarget.acceptsClients(port));
+        sandbox.awaitReady(peer.name(), process, SluiceMqTarget.START_TIMEOUT,
+                () -> BenchmarkTarget.acceptsClients(port));
         BenchmarkTarget.Instance running = new BenchmarkTarget.Instance(port, ProcessSandbox.processTree(process));
         print(peer.details().replace(BenchmarkTarget.HEAP, "-Xmx" + heap));
         print(MachineInfo.description());
@@ -222,7 +223,8 @@ public final class SteadyFlowBenchmark implements Callable<Integer> {
             channel.basicPublish("", QUEUE, MessageProperties.MINIMAL_PERSISTENT_BASIC, OLD);
             channel.waitForConfirmsOrDie(CONFIRM_MILLIS);
         } catch (IOException | TimeoutException | ShutdownSignalException e) {
-            throw new BenchmarkTargetException("cannot publish the first message: " + FirstFailureRecorder.reason(e), e);
+            throw new BenchmarkTargetException("cannot publish the first message: " + FirstFailureRecorder.reason(e),
+                    e);
         }
     }
 

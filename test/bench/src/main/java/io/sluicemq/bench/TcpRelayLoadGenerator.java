@@ -52,7 +52,8 @@ final class TcpRelayLoadGenerator {
         this.probe = new ProcessUsageReader(relay.pids());
     }
 
-    private record CounterSnapshot(long nanos, long published, long consumed, long clientCpuNanos, ProcessUsageReader.Usage usage) {}
+    private record CounterSnapshot(long nanos, long published, long consumed, long clientCpuNanos,
+            ProcessUsageReader.Usage usage) {}
 
     BenchmarkMeasurement run() throws BenchmarkTargetException, InterruptedException {
         List<Socket> sockets = new ArrayList<>();

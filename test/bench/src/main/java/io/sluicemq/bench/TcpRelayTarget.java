@@ -33,13 +33,15 @@ final class TcpRelayTarget implements BenchmarkTarget {
     }
 
     @Override
-    public Instance start(ProcessSandbox sandbox, int subscribers) throws BenchmarkTargetException, InterruptedException {
+    public Instance start(ProcessSandbox sandbox, int subscribers)
+            throws BenchmarkTargetException, InterruptedException {
         int port = ProcessSandbox.freePort();
         Process process = sandbox.start(
                 name(),
                 sandbox.directory(),
                 Map.of(),
-                LoadGeneratorProcess.java(TcpRelay.class, List.of(Integer.toString(port), Integer.toString(subscribers))));
+                LoadGeneratorProcess.java(TcpRelay.class,
+                        List.of(Integer.toString(port), Integer.toString(subscribers))));
         sandbox.awaitReady(name(), process, START_TIMEOUT, () -> isReady(sandbox));
         return new Instance(port, List.of(process.pid()));
     }
@@ -53,7 +55,8 @@ final class TcpRelayTarget implements BenchmarkTarget {
     }
 
     @Override
-    public BenchmarkMeasurement measure(ProcessSandbox sandbox, Instance running, BenchmarkScenario scenario, BenchmarkDuration timing)
+    public BenchmarkMeasurement measure(ProcessSandbox sandbox, Instance running, BenchmarkScenario scenario,
+            BenchmarkDuration timing)
             throws BenchmarkTargetException, InterruptedException {
         return new TcpRelayLoadGenerator(running, scenario, timing).run();
     }

@@ -17,7 +17,8 @@ class BenchmarkMeasurementTest {
 
     @Test
     void shouldReadTheLoadToolsResult() {
-        assertThat(read("null")).isEqualTo(new BenchmarkMeasurement(10.5, 10.25, 9.5, 7.25, 1.5, 3.5, 2.5, 4096, 3, 5.5, null));
+        assertThat(read("null"))
+                .isEqualTo(new BenchmarkMeasurement(10.5, 10.25, 9.5, 7.25, 1.5, 3.5, 2.5, 4096, 3, 5.5, null));
     }
 
     @Test

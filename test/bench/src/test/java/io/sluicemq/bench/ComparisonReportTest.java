@@ -9,7 +9,8 @@ import org.junit.jupiter.api.Test;
 class ComparisonReportTest {
 
     private static BenchmarkMeasurement measurement(double consumed, double cpuMicros) {
-        return new BenchmarkMeasurement(consumed + 1, 0, consumed, cpuMicros, 1.25, 3.25, 0, 64 * 1024 * 1024, 12, 5.5, null);
+        return new BenchmarkMeasurement(consumed + 1, 0, consumed, cpuMicros, 1.25, 3.25, 0, 64 * 1024 * 1024, 12, 5.5,
+                null);
     }
 
     private static ScenarioResult result(String peer, double cpuMicros, double... consumed) {
@@ -30,7 +31,8 @@ class ComparisonReportTest {
     void shouldTakeTheMedianOfRoundsThatDidNotFail() {
         ScenarioResult result = new ScenarioResult(
                 "a", "",
-                List.of(measurement(10, 1), BenchmarkMeasurement.failed("gone"), measurement(30, 1), measurement(11, 1)));
+                List.of(measurement(10, 1), BenchmarkMeasurement.failed("gone"), measurement(30, 1),
+                        measurement(11, 1)));
 
         assertThat(result.median(BenchmarkMeasurement::consumedPerSecond)).isEqualTo(11);
         assertThat(result.min(BenchmarkMeasurement::consumedPerSecond)).isEqualTo(10);
@@ -97,12 +99,14 @@ class ComparisonReportTest {
 
     private static ScenarioResult confirmed(String peer, double confirmed, double cpuMicros, double p99Millis) {
         return new ScenarioResult(
-                peer, "", List.of(new BenchmarkMeasurement(1, confirmed, 1000, cpuMicros, 1, p99Millis, 1, 1, 1, 1, null)));
+                peer, "",
+                List.of(new BenchmarkMeasurement(1, confirmed, 1000, cpuMicros, 1, p99Millis, 1, 1, 1, 1, null)));
     }
 
     @Test
     void shouldOmitFailedPeerAndReportReason() {
-        ScenarioResult failed = new ScenarioResult("broker-j", "9.2.1", List.of(BenchmarkMeasurement.failed("no port")));
+        ScenarioResult failed =
+                new ScenarioResult("broker-j", "9.2.1", List.of(BenchmarkMeasurement.failed("no port")));
 
         assertThat(ComparisonReport.text(List.of(ours, failed))).doesNotContain("broker-j");
         assertThat(ComparisonReport.notes(List.of(failed)))

@@ -26,6 +26,7 @@ class DiskUsageProbeTest {
 
     @Test
     void shouldFailOnMissingDirectory() {
-        assertThatThrownBy(() -> DiskUsageProbe.bytes(directory.resolve("none"))).isInstanceOf(BenchmarkTargetException.class);
+        assertThatThrownBy(() -> DiskUsageProbe.bytes(directory.resolve("none")))
+                .isInstanceOf(BenchmarkTargetException.class);
     }
 }

@@ -15,7 +15,8 @@ class MachineInfoTest {
 
     @Test
     void shouldDescribeDiskAndCleanUp() throws Exception {
-        assertThat(MachineInfo.disk(directory)).matches("disk: .+ on .+; 64 KiB written and synced in \\d+\\.\\d\\d ms.*");
+        assertThat(MachineInfo.disk(directory))
+                .matches("disk: .+ on .+; 64 KiB written and synced in \\d+\\.\\d\\d ms.*");
         assertThat(directory).isEmptyDirectory();
     }
 

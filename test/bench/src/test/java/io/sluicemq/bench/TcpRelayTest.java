@@ -12,7 +12,8 @@ class TcpRelayTest {
         try (ProcessSandbox sandbox = new ProcessSandbox()) {
             BenchmarkTarget.Instance relay = peer.start(sandbox, BenchmarkScenario.TOPIC_20.subscribers());
 
-            BenchmarkMeasurement measurement = peer.measure(sandbox, relay, BenchmarkScenario.TOPIC_20, new BenchmarkDuration(0, 1));
+            BenchmarkMeasurement measurement =
+                    peer.measure(sandbox, relay, BenchmarkScenario.TOPIC_20, new BenchmarkDuration(0, 1));
 
             assertThat(measurement.problem()).isNull();
             assertThat(measurement.publishedPerSecond()).isPositive();

@@ -26,7 +26,8 @@ public record BrokerResourceCounts(
     }
 
     public static BrokerResourceCounts of(BrokerCounters counters) {
-        return new BrokerResourceCounts(counters.connections(), counters.channels(), counters.queues(), counters.exchanges(),
+        return new BrokerResourceCounts(counters.connections(), counters.channels(), counters.queues(),
+                counters.exchanges(),
                 counters.bindings(), counters.consumers(), counters.readyMessages(), counters.unsettledMessages(),
                 counters.messageBytes(), counters.replyAddresses());
     }

@@ -74,7 +74,8 @@ final class RandomClient {
     /** Set before this client ends the connection on purpose. One flag per connection. */
     private AtomicBoolean disconnecting = new AtomicBoolean();
 
-    RandomClient(BrokerUnderTest broker, RandomTopology topology, RandomOperationResults results, String name, long seed) {
+    RandomClient(BrokerUnderTest broker, RandomTopology topology, RandomOperationResults results, String name,
+            long seed) {
         this.broker = broker;
         this.topology = topology;
         this.results = results;
@@ -241,7 +242,8 @@ final class RandomClient {
     private void publish(ChannelState state) throws IOException {
         boolean mandatory = random.nextInt(4) == 0;
         BasicProperties.Builder properties = new BasicProperties.Builder().messageId(results.nextMessageId())
-                .deliveryMode(1 + random.nextInt(2)).priority(random.nextInt(8)).headers(RandomTopology.anyHeaders(random));
+                .deliveryMode(1 + random.nextInt(2)).priority(random.nextInt(8))
+                .headers(RandomTopology.anyHeaders(random));
         if (random.nextInt(10) == 0) {
             properties.expiration(Integer.toString(random.nextInt(500)));
         }
@@ -311,7 +313,8 @@ final class RandomClient {
         results.count("get");
     }
 
-    private void onDelivery(ChannelState state, RandomTopology.QueueTemplate queue, long tag, BasicProperties properties, boolean autoAck) {
+    private void onDelivery(ChannelState state, RandomTopology.QueueTemplate queue, long tag,
+            BasicProperties properties, boolean autoAck) {
         String id = queue != null && queue.tracked() ? properties.getMessageId() : null;
         if (!autoAck) {
             state.unacked.add(new UnackedDelivery(tag, queue == null ? null : queue.name(), id));
@@ -428,10 +431,12 @@ final class RandomClient {
             channel.queueUnbind(queue.name(), exchange.name(), RandomTopology.anyBindingKey(random));
             results.count("unbind");
         } else if (dice < 82) {
-            channel.exchangeBind(exchange.name(), topology.anyExchange(random).name(), RandomTopology.anyBindingKey(random));
+            channel.exchangeBind(exchange.name(), topology.anyExchange(random).name(),
+                    RandomTopology.anyBindingKey(random));
             results.count("bind exchange");
         } else if (dice < 85) {
-            channel.exchangeUnbind(exchange.name(), topology.anyExchange(random).name(), RandomTopology.anyBindingKey(random));
+            channel.exchangeUnbind(exchange.name(), topology.anyExchange(random).name(),
+                    RandomTopology.anyBindingKey(random));
             results.count("unbind exchange");
         } else if (dice < 88) {
             channel.queuePurge(queue.name());

@@ -65,7 +65,8 @@ public final class RandomOperationsCampaign implements Callable<Integer> {
             out.printf("%d clients at %s for %d s; to repeat: --seed %d%n", clients, broker, seconds,
                     chosen);
             // RabbitMQ supports delivery limits only on quorum queues, which lack other features used here
-            RandomTopology topology = new RandomTopology("random-" + Long.toString(chosen, 36) + "-", broker instanceof EmbeddedBroker);
+            RandomTopology topology =
+                    new RandomTopology("random-" + Long.toString(chosen, 36) + "-", broker instanceof EmbeddedBroker);
             runClients(broker, topology, chosen);
             clear(broker, topology);
             if (broker instanceof EmbeddedBroker embedded) {
@@ -165,7 +166,8 @@ public final class RandomOperationsCampaign implements Callable<Integer> {
         }
     }
 
-    private long drain(Connection connection, Set<RandomTopology.QueueTemplate> existing) throws IOException, TimeoutException {
+    private long drain(Connection connection, Set<RandomTopology.QueueTemplate> existing)
+            throws IOException, TimeoutException {
         long taken = 0;
         for (RandomTopology.QueueTemplate queue : List.copyOf(existing)) {
             try (Channel channel = connection.createChannel()) {

@@ -15,14 +15,16 @@ import java.util.Random;
 final class RandomTopology {
 
     /** @param tracked whether messages reach the queue by one route only, so that none can be settled twice */
-    record QueueTemplate(String name, boolean durable, boolean autoDelete, boolean tracked, Map<String, Object> arguments) {
+    record QueueTemplate(String name, boolean durable, boolean autoDelete, boolean tracked,
+            Map<String, Object> arguments) {
 
         void declare(Channel channel) throws IOException {
             channel.queueDeclare(name, durable, false, autoDelete, arguments);
         }
     }
 
-    record ExchangeTemplate(String name, String type, boolean durable, boolean autoDelete, Map<String, Object> arguments) {
+    record ExchangeTemplate(String name, String type, boolean durable, boolean autoDelete,
+            Map<String, Object> arguments) {
 
         void declare(Channel channel) throws IOException {
             channel.exchangeDeclare(name, type, durable, autoDelete, arguments);

@@ -14,7 +14,8 @@ class SlowConsumersCampaignTest {
     private final ByteArrayOutputStream output = new ByteArrayOutputStream();
 
     private int run(String... arguments) {
-        return SlowConsumersCampaign.commandLine(new PrintStream(output, true, StandardCharsets.UTF_8)).execute(arguments);
+        return SlowConsumersCampaign.commandLine(new PrintStream(output, true, StandardCharsets.UTF_8))
+                .execute(arguments);
     }
 
     @Test
@@ -35,7 +36,8 @@ class SlowConsumersCampaignTest {
                 "--check-period-millis", "200",
                 "--min-ratio", "0");
         assertThat(exit).isEqualTo(1);
-        assertThat(output.toString(StandardCharsets.UTF_8)).contains("Failed: notify: expected: the slow subscriber is detected")
+        assertThat(output.toString(StandardCharsets.UTF_8))
+                .contains("Failed: notify: expected: the slow subscriber is detected")
                 .contains("Some checks failed.");
     }
 }

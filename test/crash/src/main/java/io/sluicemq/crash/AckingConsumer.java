@@ -43,7 +43,8 @@ final class AckingConsumer implements CrashLoadClient {
         }
     }
 
-    private void consume(Channel channel, DeliveryBuffer inbox, Random random) throws IOException, InterruptedException {
+    private void consume(Channel channel, DeliveryBuffer inbox, Random random)
+            throws IOException, InterruptedException {
         Deque<UnackedDelivery> unacked = new ArrayDeque<>();
         TrackedAckBatch settlement = new TrackedAckBatch(null);
         int unread = 0;
@@ -72,7 +73,8 @@ final class AckingConsumer implements CrashLoadClient {
         } while (random.nextInt(2_000) != 0);
     }
 
-    private void settleAll(Channel channel, Deque<UnackedDelivery> unacked, TrackedAckBatch settlement) throws IOException {
+    private void settleAll(Channel channel, Deque<UnackedDelivery> unacked, TrackedAckBatch settlement)
+            throws IOException {
         if (!unacked.isEmpty()) {
             ledger.settle(unacked.stream().map(UnackedDelivery::copy).toList(), settlement);
             channel.basicAck(unacked.getLast().tag(), true);
@@ -82,7 +84,8 @@ final class AckingConsumer implements CrashLoadClient {
     }
 
     /** Returns how many messages it has settled. */
-    private int settle(Channel channel, Deque<UnackedDelivery> unacked, TrackedAckBatch settlement, Random random) throws IOException {
+    private int settle(Channel channel, Deque<UnackedDelivery> unacked, TrackedAckBatch settlement, Random random)
+            throws IOException {
         if (unacked.isEmpty()) {
             return 0;
         }

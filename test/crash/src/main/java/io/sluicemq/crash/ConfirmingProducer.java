@@ -48,7 +48,8 @@ final class ConfirmingProducer implements CrashLoadClient {
                 (tag, multiple) -> findings.fault("publish " + tag + " of producer " + producer + " was refused"));
         int window = 1 + random.nextInt(200);
         while (true) {
-            WorkloadQueues.Route route = random.nextInt(50) == 0 ? WorkloadQueues.unroutable() : WorkloadQueues.anyRoute(random);
+            WorkloadQueues.Route route =
+                    random.nextInt(50) == 0 ? WorkloadQueues.unroutable() : WorkloadQueues.anyRoute(random);
             boolean mandatory = route.queues().isEmpty() || random.nextInt(5) == 0;
             while (unconfirmed.size() >= window || isFull(route)) {
                 CrashLoadClient.pause(channel, PAUSE_NANOS);
@@ -89,7 +90,7 @@ final class ConfirmingProducer implements CrashLoadClient {
                 findings.fault("message " + VerifiableBody.name(publication.id)
                         + (nowhere
                                 ? " is unroutable but was confirmed without a return"
-                                        : " is routable but was returned"));
+                                : " is routable but was returned"));
             }
         }
         ledger.confirm(publications);

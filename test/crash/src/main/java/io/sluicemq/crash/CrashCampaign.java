@@ -199,7 +199,8 @@ public final class CrashCampaign implements Callable<Integer> {
     }
 
     /** Declares the queues in the first round; verifies the recovered state in later ones. */
-    private void begin(KillableBrokerProcess broker, int round) throws IOException, InterruptedException, TimeoutException {
+    private void begin(KillableBrokerProcess broker, int round)
+            throws IOException, InterruptedException, TimeoutException {
         try (Connection connection = CrashLoadClient.connect(broker.port())) {
             if (round == 1) {
                 try (Channel channel = connection.createChannel()) {
@@ -217,8 +218,9 @@ public final class CrashCampaign implements Callable<Integer> {
         long millis = MIN_LOAD_MILLIS + random.nextInt(maxLoadMillis - MIN_LOAD_MILLIS + 1);
         boolean graceful = round > rounds || random.nextInt(6) == 0;
         // The last start only verifies.
-        CrashWorkload load = CrashWorkload.start(round > rounds ? List.of() : clients, broker.port(), new Random(random.nextLong()),
-                findings);
+        CrashWorkload load =
+                CrashWorkload.start(round > rounds ? List.of() : clients, broker.port(), new Random(random.nextLong()),
+                        findings);
         if (round <= rounds) {
             load.runFor(millis);
         }

@@ -172,7 +172,8 @@ final class DurabilityChecker {
         stopping = false;
     }
 
-    private Map<Long, TrackedQueueMessage> present(String queue, QueueContents contents, List<RecoveredMessage> messages, long boundary,
+    private Map<Long, TrackedQueueMessage> present(String queue, QueueContents contents,
+            List<RecoveredMessage> messages, long boundary,
             Map<TrackedTransaction, InDoubtEvidence> evidence, Map<Long, int[]> partly) {
         Map<Long, TrackedQueueMessage> present = new HashMap<>();
         Map<Integer, Long> last = new HashMap<>();
@@ -231,13 +232,15 @@ final class DurabilityChecker {
                         : "duplicates: acked just before shutdown, without the redelivered flag");
             }
         } else if (settlement.transaction.state == TrackedTransaction.State.COMMITTED) {
-            fault(name + " reappeared although its ack was committed " + beforeTheEnd(settlement.transaction.committedAt));
+            fault(name + " reappeared although its ack was committed "
+                    + beforeTheEnd(settlement.transaction.committedAt));
         } else if (settlement.transaction.state == TrackedTransaction.State.COMMITTING) {
             of(evidence, settlement.transaction).missing = name + " was not acked";
         }
     }
 
-    private void absent(String queue, QueueContents contents, Map<Long, TrackedQueueMessage> present, Map<TrackedTransaction, InDoubtEvidence> evidence,
+    private void absent(String queue, QueueContents contents, Map<Long, TrackedQueueMessage> present,
+            Map<TrackedTransaction, InDoubtEvidence> evidence,
             Map<Long, int[]> partly) {
         Map<String, Removal> ends = new HashMap<>();
         contents.live.forEach((id, copy) -> {
@@ -249,7 +252,8 @@ final class DurabilityChecker {
     }
 
     /** Returns the reason for its absence. */
-    private String checkAbsent(String queue, TrackedQueueMessage copy, Map<TrackedTransaction, InDoubtEvidence> evidence, Map<Long, int[]> partly) {
+    private String checkAbsent(String queue, TrackedQueueMessage copy,
+            Map<TrackedTransaction, InDoubtEvidence> evidence, Map<Long, int[]> partly) {
         String name = name(queue, copy);
         TrackedAckBatch settlement = copy.settlement;
         TrackedTransaction settledIn = settlement == null ? null : settlement.transaction;
@@ -290,7 +294,8 @@ final class DurabilityChecker {
         return TimeUnit.NANOSECONDS.toMillis(endedAt - nanoTime) + " ms before shutdown";
     }
 
-    private static InDoubtEvidence of(Map<TrackedTransaction, InDoubtEvidence> evidence, TrackedTransaction transaction) {
+    private static InDoubtEvidence of(Map<TrackedTransaction, InDoubtEvidence> evidence,
+            TrackedTransaction transaction) {
         return evidence.computeIfAbsent(transaction, key -> new InDoubtEvidence());
     }
 

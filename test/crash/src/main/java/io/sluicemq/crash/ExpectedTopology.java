@@ -12,7 +12,8 @@ import java.util.function.Consumer;
  *
  * @param queues the ids of each queue's messages, in order
  */
-record ExpectedTopology(SortedMap<String, List<Long>> queues, SortedSet<String> exchanges, SortedSet<Binding> bindings) {
+record ExpectedTopology(SortedMap<String, List<Long>> queues, SortedSet<String> exchanges,
+        SortedSet<Binding> bindings) {
 
     static final ExpectedTopology EMPTY = new ExpectedTopology(new TreeMap<>(), new TreeSet<>(), new TreeSet<>());
 
@@ -31,7 +32,8 @@ record ExpectedTopology(SortedMap<String, List<Long>> queues, SortedSet<String> 
     }
 
     private ExpectedTopology changed(Consumer<ExpectedTopology> change) {
-        ExpectedTopology copy = new ExpectedTopology(new TreeMap<>(queues), new TreeSet<>(exchanges), new TreeSet<>(bindings));
+        ExpectedTopology copy =
+                new ExpectedTopology(new TreeMap<>(queues), new TreeSet<>(exchanges), new TreeSet<>(bindings));
         change.accept(copy);
         return copy;
     }

@@ -46,7 +46,8 @@ final class KillableBrokerProcess implements AutoCloseable {
      * @param log the file to which standard error is appended
      * @throws BrokerExitedException if the process exits first
      */
-    static KillableBrokerProcess start(Path log, String... options) throws IOException, InterruptedException, BrokerExitedException {
+    static KillableBrokerProcess start(Path log, String... options)
+            throws IOException, InterruptedException, BrokerExitedException {
         Process process = launch(log, options);
         boolean ready = false;
         try {
@@ -61,7 +62,8 @@ final class KillableBrokerProcess implements AutoCloseable {
                 throw new IOException("unexpected first output line of the broker: '" + line + "'");
             }
             ready = true;
-            return new KillableBrokerProcess(process, Integer.parseInt(matcher.group(2)), Long.parseLong(matcher.group(1)));
+            return new KillableBrokerProcess(process, Integer.parseInt(matcher.group(2)),
+                    Long.parseLong(matcher.group(1)));
         } finally {
             if (!ready) {
                 process.destroyForcibly();

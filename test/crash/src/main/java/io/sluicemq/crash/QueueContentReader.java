@@ -39,7 +39,8 @@ final class QueueContentReader {
         return found;
     }
 
-    private static List<DurabilityChecker.RecoveredMessage> read(Connection connection, String queue, CrashReport findings)
+    private static List<DurabilityChecker.RecoveredMessage> read(Connection connection, String queue,
+            CrashReport findings)
             throws IOException, TimeoutException, InterruptedException {
         Channel channel = connection.createChannel();
         int count = channel.queueDeclarePassive(queue).getMessageCount();

@@ -189,7 +189,8 @@ final class TopologyChangeClient implements CrashLoadClient {
     }
 
     /** AMQP cannot list bindings, so a probe message is published for each exchange and key. */
-    private ExpectedTopology discover(Connection connection) throws IOException, InterruptedException, TimeoutException {
+    private ExpectedTopology discover(Connection connection)
+            throws IOException, InterruptedException, TimeoutException {
         ExpectedTopology found = ExpectedTopology.EMPTY;
         List<Binding> probes = new ArrayList<>();
         Channel channel = connection.createChannel();
@@ -217,7 +218,8 @@ final class TopologyChangeClient implements CrashLoadClient {
         return found;
     }
 
-    private static ExpectedTopology readQueue(Channel channel, String queue, ExpectedTopology found, List<Binding> probes)
+    private static ExpectedTopology readQueue(Channel channel, String queue, ExpectedTopology found,
+            List<Binding> probes)
             throws IOException {
         ExpectedTopology now = found;
         List<Long> messages = new ArrayList<>();

@@ -90,7 +90,8 @@ final class TransactedMover implements CrashLoadClient {
         }
     }
 
-    private void acknowledge(Channel channel, TrackedTransaction transaction, List<Long> tags, List<TrackedQueueMessage> copies,
+    private void acknowledge(Channel channel, TrackedTransaction transaction, List<Long> tags,
+            List<TrackedQueueMessage> copies,
             boolean multiple) throws IOException {
         ledger.settle(copies, new TrackedAckBatch(transaction));
         if (multiple) {
@@ -103,7 +104,8 @@ final class TransactedMover implements CrashLoadClient {
         findings.count("acked in transactions", tags.size());
     }
 
-    private void publish(Channel channel, TrackedTransaction transaction, int messages, Random random) throws IOException {
+    private void publish(Channel channel, TrackedTransaction transaction, int messages, Random random)
+            throws IOException {
         for (int i = 0; i < messages; i++) {
             String queue = WorkloadQueues.any(WorkloadQueues.MOVED, random);
             if (ledger.backlog(queue) <= backlogLimit) {

@@ -233,7 +233,8 @@ class DurabilityCheckerTest {
         ledger.publish(TWO, true, List.of(OTHER), transaction);
         ledger.committing(transaction);
         restart(fresh(ONE));
-        assertFault("partially applied transaction", "1/1 in direct-0 was published", "1/2 in direct-1 was not published");
+        assertFault("partially applied transaction", "1/1 in direct-0 was published",
+                "1/2 in direct-1 was not published");
     }
 
     @Test

@@ -107,7 +107,8 @@ class GoldenDataDirectoryTest {
         assertThat(texts("by-topic")).isEmpty();
         assertThat(texts("unrouted")).containsExactly("fanout", "t2");
         channel.confirmSelect();
-        BasicProperties red = GoldenDataDirectory.PERSISTENT.builder().headers(Map.of("colour", "red", "size", 4)).build();
+        BasicProperties red =
+                GoldenDataDirectory.PERSISTENT.builder().headers(Map.of("colour", "red", "size", 4)).build();
         channel.basicPublish("topic", "a.b.c", GoldenDataDirectory.PERSISTENT, GoldenDataDirectory.text("topic"));
         channel.basicPublish("topic", "a.b", GoldenDataDirectory.PERSISTENT, GoldenDataDirectory.text("alternate"));
         channel.basicPublish("headers", "", red, GoldenDataDirectory.text("headers"));

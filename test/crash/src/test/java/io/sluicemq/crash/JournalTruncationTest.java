@@ -180,7 +180,8 @@ class JournalTruncationTest {
             truncate(at, zeroed, files);
             long messages;
             try (BrokerStore store =
-                    BrokerStore.open(new FileSystemDisk(segment.getParent()), OPTIONS, new ThreadWorkerScheduler("cut"))) {
+                    BrokerStore.open(new FileSystemDisk(segment.getParent()), OPTIONS,
+                            new ThreadWorkerScheduler("cut"))) {
                 messages = store.messages();
             }
             // Every intact record before the offset is recovered, so the count never decreases.

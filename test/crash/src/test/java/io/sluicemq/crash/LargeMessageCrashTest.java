@@ -44,7 +44,8 @@ class LargeMessageCrashTest {
 
     private KillableBrokerProcess start() throws Exception {
         Path config = Files.writeString(temp.resolve("broker.yaml"), "storage:\n  segment-size: 1MiB\n");
-        return KillableBrokerProcess.start(temp.resolve("broker.log"), "--data", temp.resolve("data").toString(), "--config",
+        return KillableBrokerProcess.start(temp.resolve("broker.log"), "--data", temp.resolve("data").toString(),
+                "--config",
                 config.toString());
     }
 

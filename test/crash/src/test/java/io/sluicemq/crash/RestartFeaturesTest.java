@@ -229,7 +229,8 @@ class RestartFeaturesTest {
         CrashTestMessages.publishText(channel, "", "priorities", PERSISTENT.builder().priority(1).build(), "1-2");
         channel.waitForConfirmsOrDie(CONFIRM_MILLIS);
 
-        assertThat(CrashTestMessages.texts(channel, "priorities")).containsExactly("2-0", "2-1", "1-0", "1-1", "1-2", "0-0",
+        assertThat(CrashTestMessages.texts(channel, "priorities")).containsExactly("2-0", "2-1", "1-0", "1-1", "1-2",
+                "0-0",
                 "0-1");
     }
 
@@ -330,7 +331,8 @@ class RestartFeaturesTest {
         CrashTestMessages.publishText(channel, "topic", "e.f", PERSISTENT, "through another exchange");
         CrashTestMessages.publishText(channel, "headers", "",
                 PERSISTENT.builder().headers(Map.of("colour", "red", "size", 4)).build(), "headers");
-        CrashTestMessages.publishText(channel, "headers", "", PERSISTENT.builder().headers(Map.of("colour", "red")).build(),
+        CrashTestMessages.publishText(channel, "headers", "",
+                PERSISTENT.builder().headers(Map.of("colour", "red")).build(),
                 "too few");
         channel.waitForConfirmsOrDie(CONFIRM_MILLIS);
 

@@ -68,7 +68,8 @@ class RestartTest {
             assertThat(CrashTestMessages.drain(broker, QUEUE)).isEqualTo(numbers(0, 3_000));
             assertThat(broker.stop()).isZero();
         }
-        assertThat(KillableBrokerProcess.lines(log())).noneMatch(line -> line.matches("(?i).*\\b(torn|truncated|corrupt)\\b.*"));
+        assertThat(KillableBrokerProcess.lines(log()))
+                .noneMatch(line -> line.matches("(?i).*\\b(torn|truncated|corrupt)\\b.*"));
 
         try (KillableBrokerProcess broker = start()) {
             assertThat(CrashTestMessages.drain(broker, QUEUE)).isEmpty();
@@ -144,7 +145,8 @@ class RestartTest {
                 }
                 channel.confirmSelect();
                 for (int i = 0; i < queues; i++) {
-                    channel.basicPublish("", "aged-" + i, ConfirmingProducer.properties(true), VerifiableBody.of(i, 100));
+                    channel.basicPublish("", "aged-" + i, ConfirmingProducer.properties(true),
+                            VerifiableBody.of(i, 100));
                 }
                 channel.waitForConfirmsOrDie(20_000);
             });

@@ -51,7 +51,8 @@ public final class Amqp091HostileClient implements AutoCloseable {
     }
 
     /** Like {@link #open(int)}, with custom limits. */
-    public static Amqp091HostileClient open(int port, int receiveBufferBytes, int channelMax, int frameMax, int heartbeat)
+    public static Amqp091HostileClient open(int port, int receiveBufferBytes, int channelMax, int frameMax,
+            int heartbeat)
             throws IOException {
         Amqp091HostileClient peer = connect(port, receiveBufferBytes);
         peer.send(RawFrames.protocolHeader());

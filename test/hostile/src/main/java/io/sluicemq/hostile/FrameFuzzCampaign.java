@@ -51,13 +51,15 @@ public final class FrameFuzzCampaign {
     private void run(long nanos) throws IOException {
         SplittableRandom random = new SplittableRandom(seed);
         long end = System.nanoTime() + nanos;
-        try (Amqp091HostileClient healthyClient = Amqp091HostileClient.withChannel(broker.amqpPort()).queue(1, "witness")) {
+        try (Amqp091HostileClient healthyClient =
+                Amqp091HostileClient.withChannel(broker.amqpPort()).queue(1, "witness")) {
             List<Amqp091HostileClient> peers = new ArrayList<>();
             do {
                 if (peers.size() == MAX_PEERS) {
                     disconnect(peers.remove(random.nextInt(peers.size())), random);
                 }
-                Amqp091HostileClient peer = Amqp091HostileClient.connect(broker.amqpPort(), random.nextInt(3) == 0 ? 4096 : 0);
+                Amqp091HostileClient peer =
+                        Amqp091HostileClient.connect(broker.amqpPort(), random.nextInt(3) == 0 ? 4096 : 0);
                 peers.add(peer);
                 attack(peer, random);
                 sessions++;
@@ -205,7 +207,8 @@ public final class FrameFuzzCampaign {
 
     private static void assertServed(Amqp091HostileClient healthyClient) throws IOException {
         try {
-            healthyClient.send(RawFrames.message(1, "", "witness", new byte[10], 4000), RawFrames.get(1, "witness", true));
+            healthyClient.send(RawFrames.message(1, "", "witness", new byte[10], 4000),
+                    RawFrames.get(1, "witness", true));
             healthyClient.skipTo(1, 60, 71);
             healthyClient.read();
             healthyClient.read();
@@ -252,7 +255,8 @@ public final class FrameFuzzCampaign {
         long seed = Long.parseLong(args[1]);
         System.out.println("seed " + seed);
         // All clients share one address, so login throttling would stop them at the handshake.
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).limit(LimitConfigKeys.MAX_LOGIN_FAILURES, 1_000_000).start()) {
+        try (SluiceMQ broker =
+                SluiceMQ.builder().port(0).limit(LimitConfigKeys.MAX_LOGIN_FAILURES, 1_000_000).start()) {
             System.out.println(run(broker, seconds, seed) + " hostile connections, no failures");
         }
     }

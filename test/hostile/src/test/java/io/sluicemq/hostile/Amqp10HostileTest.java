@@ -242,7 +242,8 @@ class Amqp10HostileTest {
                 Amqp10TestFrames.frame(0, Amqp10HostileClient.receiver(0, "q")),
                 Amqp10TestFrames.frame(0, Amqp10HostileClient.credit(0, 100)),
                 Amqp10TestFrames.frame(0, Amqp10HostileClient.sender(1, "q")),
-                Amqp10TestFrames.frame(0, Amqp10HostileClient.transfer(1, 0), Amqp10TestFrames.encode(new Data(new byte[10]))),
+                Amqp10TestFrames.frame(0, Amqp10HostileClient.transfer(1, 0),
+                        Amqp10TestFrames.encode(new Data(new byte[10]))),
                 Amqp10TestFrames.frame(0, Amqp10HostileClient.transfer(1, 1).setMore(true), new byte[50_000]),
                 Amqp10TestFrames.frame(0, new End()),
                 Amqp10TestFrames.frame(0, new Close()));

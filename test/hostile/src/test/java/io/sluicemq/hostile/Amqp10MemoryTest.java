@@ -69,7 +69,8 @@ class Amqp10MemoryTest {
 
     /** Streams a generated message and returns its digest. Runs {@code halfway} after sending half of it. */
     private static byte[] sendLarge(
-            Amqp10HostileClient peer, int handle, long id, int bytes, boolean durable, Runnable halfway) throws Exception {
+            Amqp10HostileClient peer, int handle, long id, int bytes, boolean durable, Runnable halfway)
+            throws Exception {
         MessageDigest digest = MessageDigest.getInstance("SHA-256");
         byte[] head = Amqp10TestFrames.join(Amqp10TestFrames.encode(new Header().setDurable(durable)), new byte[] {
             0, 0x53, 0x75, (byte) 0xB0, (byte) (bytes >> 24), (byte) (bytes >> 16), (byte) (bytes >> 8), (byte) bytes});
@@ -175,7 +176,8 @@ class Amqp10MemoryTest {
                         await(Flow.class);
                     }
                     peer.send(Amqp10TestFrames.frame(
-                            0, Amqp10HostileClient.transfer(0, id).setSettled(true), Amqp10TestFrames.encode(new Data(new byte[100]))));
+                            0, Amqp10HostileClient.transfer(0, id).setSettled(true),
+                            Amqp10TestFrames.encode(new Data(new byte[100]))));
                     peer.send(Amqp10TestFrames.frame(0, accepted(await(Transfer.class).getDeliveryId())));
                     exchanged.incrementAndGet();
                 }
@@ -205,7 +207,8 @@ class Amqp10MemoryTest {
         assertThat(sender.skipTo(Disposition.class).getState()).isEqualTo(Accepted.getInstance());
         small.goOn();
         Amqp10HostileClient receiver = peer(0);
-        receiver.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.receiver(0, "large")), Amqp10TestFrames.frame(0, Amqp10HostileClient.credit(0, 1)));
+        receiver.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.receiver(0, "large")),
+                Amqp10TestFrames.frame(0, Amqp10HostileClient.credit(0, 1)));
         receiver.skipTo(Attach.class);
         assertThat(receiveLarge(receiver, bytes, small::goOn)).isEqualTo(sent);
         small.goOn();
@@ -254,7 +257,8 @@ class Amqp10MemoryTest {
                 try {
                     for (int handle = 0; handle < 4; handle++) {
                         byte[] head = {0, 0x53, 0x75, (byte) 0xB0, 6, 0x40, 0, 0};
-                        peer.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.transfer(handle, handle).setMore(true), head));
+                        peer.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.transfer(handle, handle).setMore(true),
+                                head));
                     }
                     for (int round = 0; round < 400; round++) {
                         peer.send(more(round % 4, new byte[PART]));
@@ -289,7 +293,8 @@ class Amqp10MemoryTest {
                 Attach attach = Amqp10HostileClient.receiver(handle, "q").setSenderSettleMode(
                         handle % 2 == 0 ? SenderSettleMode.UNSETTLED : SenderSettleMode.SETTLED);
                 attach.getSource().setDistributionMode(org.apache.qpid.protonj2.types.Symbol.valueOf("copy"));
-                lazy.send(Amqp10TestFrames.frame(0, attach), Amqp10TestFrames.frame(0, Amqp10HostileClient.credit(handle, 1_000)));
+                lazy.send(Amqp10TestFrames.frame(0, attach),
+                        Amqp10TestFrames.frame(0, Amqp10HostileClient.credit(handle, 1_000)));
             }
         }
         await().pollDelay(Duration.ofSeconds(1)).until(() -> broker.stats().counters().contains("connections=21,"));

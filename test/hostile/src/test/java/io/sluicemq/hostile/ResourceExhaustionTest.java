@@ -95,7 +95,8 @@ class ResourceExhaustionTest {
     void shouldBreakCycleOfUndeliverableMessage() throws IOException {
         byte[] large =
                 new RawArguments().shortInt(0x2000).table(table -> table.field("large", "x".repeat(6000))).toBytes();
-        try (Amqp091HostileClient peer = broker.peer(); Amqp091HostileClient consumer = Amqp091HostileClient.open(broker.port(), 0, 100, 4096, 0).channel(1)) {
+        try (Amqp091HostileClient peer = broker.peer();
+                Amqp091HostileClient consumer = Amqp091HostileClient.open(broker.port(), 0, 100, 4096, 0).channel(1)) {
             peer.send(RawFrames.queueDeclare(1, "q", table -> table.field("x-dead-letter-exchange", "")
                     .field("x-dead-letter-routing-key", "q")));
             peer.expect(1, 50, 11);

@@ -58,7 +58,8 @@ class SmallMemoryTest {
     }
 
     private Amqp091HostileClient peer(int receiveBufferBytes) throws IOException {
-        Amqp091HostileClient peer = Amqp091HostileClient.open(broker.port(), receiveBufferBytes, 2047, 131_072, 0).channel(1);
+        Amqp091HostileClient peer =
+                Amqp091HostileClient.open(broker.port(), receiveBufferBytes, 2047, 131_072, 0).channel(1);
         peers.add(peer);
         return peer;
     }

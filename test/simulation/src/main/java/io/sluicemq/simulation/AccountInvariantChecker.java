@@ -4,11 +4,11 @@ import io.sluicemq.base.BoundedUsage;
 import io.sluicemq.broker.engine.BrokerCounters;
 import io.sluicemq.broker.engine.EngineInspector;
 import io.sluicemq.broker.engine.EngineInspector.BlockedRequestView;
-import io.sluicemq.broker.flow.CapacityAccount;
-import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.AddressFullPolicy;
-import io.sluicemq.broker.flow.GateOracle;
+import io.sluicemq.broker.flow.AddressLimits;
+import io.sluicemq.broker.flow.CapacityAccount;
 import io.sluicemq.broker.flow.CapacityRequest;
+import io.sluicemq.broker.flow.GateOracle;
 import io.sluicemq.broker.queue.Queue;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -35,7 +35,8 @@ final class AccountInvariantChecker {
         private boolean mayGrow = true;
     }
 
-    AccountInvariantChecker(SimulatedBroker broker, BrokerModel ledger, AddressLimitModel limits, SimulationStatistics statistics) {
+    AccountInvariantChecker(SimulatedBroker broker, BrokerModel ledger, AddressLimitModel limits,
+            SimulationStatistics statistics) {
         this.limits = limits;
         this.broker = broker;
         this.ledger = ledger;
@@ -50,7 +51,8 @@ final class AccountInvariantChecker {
     /** Call between iterations. */
     void check() {
         boolean idle = !broker.isAnyLoopReady();
-        boolean quiescent = idle && !broker.workers.isReady() && !view.waitsForJournal() && !deadLettersWaitForJournal();
+        boolean quiescent =
+                idle && !broker.workers.isReady() && !view.waitsForJournal() && !deadLettersWaitForJournal();
         for (Queue queue : view.queues()) {
             checkLimit(queue.account(), quiescent);
         }
@@ -76,7 +78,8 @@ final class AccountInvariantChecker {
     private void checkLimit(CapacityAccount account, boolean quiescent) {
         long bytes = account.usedBytes();
         long messages = account.usedMessages();
-        InvariantViolationError.unless(bytes >= 0 && messages >= 0, "%s holds %d bytes and %d messages", account, bytes, messages);
+        InvariantViolationError.unless(bytes >= 0 && messages >= 0, "%s holds %d bytes and %d messages", account, bytes,
+                messages);
         AddressLimits limits = account.limits();
         AccountSample before = seen.computeIfAbsent(account, key -> new AccountSample());
         // Compare by identity: producers may have been unblocked and blocked again in one iteration.
@@ -142,7 +145,8 @@ final class AccountInvariantChecker {
         for (Map.Entry<CapacityAccount, Queue> each : accounts().entrySet()) {
             CapacityAccount account = each.getKey();
             List<CapacityRequest> tickets = tickets(account);
-            InvariantViolationError.unless(account.hasWaiters() == !tickets.isEmpty(), "%s has a wrong waiter flag for %d tickets", account,
+            InvariantViolationError.unless(account.hasWaiters() == !tickets.isEmpty(),
+                    "%s has a wrong waiter flag for %d tickets", account,
                     tickets.size());
             if (tickets.isEmpty()) {
                 continue;
@@ -190,12 +194,14 @@ final class AccountInvariantChecker {
                         "%s of %s waits for %s at the gate of %s", each.producer(), each.connection(), each.queues(),
                         gate);
             } else {
-                InvariantViolationError.unless(each.behind() || each.backingOff(), "%s of %s waits for %s at no gate, and behind nothing",
+                InvariantViolationError.unless(each.behind() || each.backingOff(),
+                        "%s of %s waits for %s at no gate, and behind nothing",
                         each.producer(), each.connection(), each.queues());
                 statistics.backedOff(each.backingOff() ? 1 : 0);
             }
         }
-        InvariantViolationError.unless(atGates == gates.size(), "%d tickets are at gates, but only %d belong to blocked requests",
+        InvariantViolationError.unless(atGates == gates.size(),
+                "%d tickets are at gates, but only %d belong to blocked requests",
                 gates.size(), atGates);
         BrokerCounters counters = view.counters();
         InvariantViolationError.unless(messages == counters.parkedMessages() && bytes == counters.parkedBytes(),
@@ -208,7 +214,8 @@ final class AccountInvariantChecker {
         for (CapacityAccount account : accounts().keySet()) {
             for (CapacityRequest ticket : tickets(account)) {
                 CapacityAccount other = gates.put(ticket.requester(), account);
-                InvariantViolationError.unless(other == null, "%s of %s waits at the gates of %s and %s", ticket.requester().producer(),
+                InvariantViolationError.unless(other == null, "%s of %s waits at the gates of %s and %s",
+                        ticket.requester().producer(),
                         ticket.requester().connection(), account, other);
             }
         }
@@ -227,7 +234,8 @@ final class AccountInvariantChecker {
             InvariantViolationError.unless(!account.hasWaiters() || credit[1] == 0,
                     "a producer is blocked on %s despite idle credit for %d messages",
                     account, credit[1]);
-            InvariantViolationError.unless(account.creditHolders() > 0 == (credit[1] > 0), "%s has %d credit lines, for %d messages",
+            InvariantViolationError.unless(account.creditHolders() > 0 == (credit[1] > 0),
+                    "%s has %d credit lines, for %d messages",
                     account, account.creditHolders(), credit[1]);
         }
     }
@@ -235,7 +243,8 @@ final class AccountInvariantChecker {
     /** Checks, after a long idle period, that no request is still backing off. */
     void checkBackoff() {
         for (BlockedRequestView each : view.waiting()) {
-            InvariantViolationError.unless(!each.backingOff(), "%s of %s keeps backing off although the broker is idle;%s",
+            InvariantViolationError.unless(!each.backingOff(),
+                    "%s of %s keeps backing off although the broker is idle;%s",
                     each.producer(), each.connection(), gates());
         }
     }
@@ -279,12 +288,14 @@ final class AccountInvariantChecker {
             CapacityAccount account = queue.account();
             long waiting = deadLetterCount.getOrDefault(deadLetterProducer(queue), 0L);
             QueueModel model = ledger.queue(queue.name());
-            InvariantViolationError.unless(model == null || queue.ready() <= model.maxReady, "%s has %d ready messages, may have %d",
+            InvariantViolationError.unless(model == null || queue.ready() <= model.maxReady,
+                    "%s has %d ready messages, may have %d",
                     queue, queue.ready(), model == null ? 0 : model.maxReady);
             long[] credit = view.credit(account);
             statistics.creditHeld(credit[1]);
             long stored = queue.ready() + queue.delayed() + queue.unsettled() + credit[1];
-            InvariantViolationError.unless(account.usedMessages() >= stored && account.usedMessages() <= stored + waiting,
+            InvariantViolationError.unless(
+                    account.usedMessages() >= stored && account.usedMessages() <= stored + waiting,
                     "%s has %d ready, %d delayed and %d unsettled messages, %d dead letters wait, and there is credit for %d, but"
                             + " %d are counted",
                     queue, queue.ready(), queue.delayed(), queue.unsettled(), waiting, credit[1],
@@ -311,7 +322,8 @@ final class AccountInvariantChecker {
         }
         if (view.virtualHost() != null) {
             long used = view.virtualHost().usedMessages();
-            InvariantViolationError.unless(used >= allMessages + ofRemoved && used <= allMessages + ofRemoved + totalDeadLetters,
+            InvariantViolationError.unless(
+                    used >= allMessages + ofRemoved && used <= allMessages + ofRemoved + totalDeadLetters,
                     "%s counts %d messages, but its queues count %d, and %d of removed ones are unsettled",
                     view.virtualHost(), used, allMessages, ofRemoved);
         }
@@ -360,7 +372,8 @@ final class AccountInvariantChecker {
                         .append(account.usedMessages()).append(" messages of ").append(account.limits());
                 for (CapacityRequest ticket : tickets(account)) {
                     text.append(", ").append(ticket.requester().producer()).append(" of ")
-                            .append(ticket.requester().connection()).append(": ").append(ticket.requester().parkedMessages());
+                            .append(ticket.requester().connection()).append(": ")
+                            .append(ticket.requester().parkedMessages());
                 }
             }
         }

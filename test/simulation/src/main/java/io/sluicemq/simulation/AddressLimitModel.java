@@ -5,13 +5,13 @@ import io.sluicemq.api.Message;
 import io.sluicemq.base.BoundedUsage;
 import io.sluicemq.broker.engine.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
+import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.AddressSettings;
 import io.sluicemq.broker.flow.AddressSettings.Rule;
+import io.sluicemq.broker.flow.GateOracle;
 import io.sluicemq.broker.flow.SlowConsumerPolicy;
 import io.sluicemq.broker.flow.SlowConsumerSettings;
-import io.sluicemq.broker.flow.AddressFullPolicy;
-import io.sluicemq.broker.flow.GateOracle;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -71,7 +71,8 @@ final class AddressLimitModel {
     static AddressLimitModel of(RandomGenerator random) {
         boolean host = random.nextInt(3) == 0;
         boolean exchanges = random.nextInt(2) == 0;
-        return new AddressLimitModel(random, random.nextBoolean() ? NONE : choose(random, host, exchanges), host, exchanges);
+        return new AddressLimitModel(random, random.nextBoolean() ? NONE : choose(random, host, exchanges), host,
+                exchanges);
     }
 
     boolean isOn() {
@@ -106,7 +107,8 @@ final class AddressLimitModel {
             hosts = new AddressLimits(
                     hosts.maxBytes() == AddressLimits.NONE ? AddressLimits.NONE : hosts.maxBytes() * 8,
                     hosts.maxMessages() == AddressLimits.NONE ? AddressLimits.NONE : hosts.maxMessages() * 4,
-                    hosts.policy() == AddressFullPolicy.RING ? AddressFullPolicy.BLOCK : hosts.policy(), hosts.resumeThresholdPercent(),
+                    hosts.policy() == AddressFullPolicy.RING ? AddressFullPolicy.BLOCK : hosts.policy(),
+                    hosts.resumeThresholdPercent(),
                     hosts.pageLimitBytes(), hosts.blockTimeoutNanos(), false);
         }
         return new Setting(new AddressSettings(rules), hosts);
@@ -127,9 +129,11 @@ final class AddressLimitModel {
     private static AddressFullPolicy policy(RandomGenerator random, SlowConsumerPolicy consumers) {
         AddressFullPolicy[] policies = switch (consumers) {
             case DELETE, NOTIFY ->
-                new AddressFullPolicy[] {AddressFullPolicy.BLOCK, AddressFullPolicy.BLOCK, AddressFullPolicy.BLOCK, AddressFullPolicy.PAGE,
+                new AddressFullPolicy[] {AddressFullPolicy.BLOCK, AddressFullPolicy.BLOCK, AddressFullPolicy.BLOCK,
+                    AddressFullPolicy.PAGE,
                     AddressFullPolicy.DROP, AddressFullPolicy.FAIL, AddressFullPolicy.RING};
-            case FLOW -> new AddressFullPolicy[] {AddressFullPolicy.BLOCK, AddressFullPolicy.PAGE, AddressFullPolicy.PAGE};
+            case FLOW ->
+                new AddressFullPolicy[] {AddressFullPolicy.BLOCK, AddressFullPolicy.PAGE, AddressFullPolicy.PAGE};
             case CYCLE -> new AddressFullPolicy[] {AddressFullPolicy.PAGE, AddressFullPolicy.RING};
         };
         return policies[random.nextInt(policies.length)];
@@ -137,7 +141,8 @@ final class AddressLimitModel {
 
     /** Periods are short enough for one-second runs. No queue is a transient subscription, so none is deleted. */
     private static SlowConsumerSettings consumers(RandomGenerator random) {
-        SlowConsumerPolicy[] policies = {SlowConsumerPolicy.DELETE, SlowConsumerPolicy.DELETE, SlowConsumerPolicy.DELETE,
+        SlowConsumerPolicy[] policies = {SlowConsumerPolicy.DELETE, SlowConsumerPolicy.DELETE,
+            SlowConsumerPolicy.DELETE,
             SlowConsumerPolicy.NOTIFY, SlowConsumerPolicy.FLOW, SlowConsumerPolicy.FLOW, SlowConsumerPolicy.CYCLE};
         SlowConsumerPolicy policy = policies[random.nextInt(policies.length)];
         int messages = oneOf(random, -1, 1, 2, 5);

@@ -180,7 +180,8 @@ final class BrokerModel {
 
     /** Records a rejection by an address limit; the message must be in no queue. */
     void refusedByLimits(PublishedMessageModel sent, BrokerError error) {
-        InvariantViolationError.unless(limits.mayRefuse(sent.limitsFrom, sent.addresses(), sent.bytes, 1, sent.copies.size()),
+        InvariantViolationError.unless(
+                limits.mayRefuse(sent.limitsFrom, sent.addresses(), sent.bytes, 1, sent.copies.size()),
                 "%s of %d bytes was refused, but no limit allows that: %s%s", sent, sent.bytes, error,
                 limits.describe(sent.limitsFrom, sent.addresses()));
         for (QueuedMessageModel copy : sent.copies) {
@@ -228,11 +229,13 @@ final class BrokerModel {
         QueueModel queue = queue(queueName);
         InvariantViolationError.unless(queue != null, "a delivery from a queue '%s'", queueName);
         QueuedMessageModel copy = queue.copies.get(id);
-        InvariantViolationError.unless(copy != null, "message %d was delivered from %s, to which nobody sent it", id, queue);
+        InvariantViolationError.unless(copy != null, "message %d was delivered from %s, to which nobody sent it", id,
+                queue);
         if (queue.isForDeadLetters && copy.deadLetter) {
             // Dead-lettered messages may be duplicated by a crash; only their presence is checked.
             if (settled) {
-                InvariantViolationError.unless(copy.mayBeGone, "%s was settled by a delivery that nobody asked for", copy);
+                InvariantViolationError.unless(copy.mayBeGone, "%s was settled by a delivery that nobody asked for",
+                        copy);
             }
             return copy;
         }
@@ -241,7 +244,8 @@ final class BrokerModel {
         InvariantViolationError.unless(
                 !copy.gone || copy.deletedIn == generation, "%s was delivered, but %s", copy, copy.goneWhy);
         InvariantViolationError.unless(copy.holder == null, "%s was delivered while it was still held", copy);
-        InvariantViolationError.unless(copy.acceptedIn != generation, "%s was delivered after it had been accepted", copy);
+        InvariantViolationError.unless(copy.acceptedIn != generation, "%s was delivered after it had been accepted",
+                copy);
         InvariantViolationError.unless(
                 copy.sent.tx == null || copy.sent.tx.state != TransactionModel.State.OPEN
                         && copy.sent.tx.state != TransactionModel.State.ROLLED_BACK,
@@ -260,7 +264,8 @@ final class BrokerModel {
         QueueModel queue = queue(queueName);
         InvariantViolationError.unless(queue != null, "a message was shown from a queue '%s'", queueName);
         QueuedMessageModel copy = queue.copies.get(id);
-        InvariantViolationError.unless(copy != null, "message %d was shown from %s, to which nobody sent it", id, queue);
+        InvariantViolationError.unless(copy != null, "message %d was shown from %s, to which nobody sent it", id,
+                queue);
         InvariantViolationError.unless(
                 copy.deadLetter || copy.sent.tx == null || copy.sent.tx.state != TransactionModel.State.OPEN
                         && copy.sent.tx.state != TransactionModel.State.ROLLED_BACK,
@@ -394,7 +399,8 @@ final class BrokerModel {
         QueueModel queue = copy.queue;
         boolean mayBeElsewhere = copy.gone || copy.mayBeGone || copy.rejected || copy.holder != null
                 || copy.ending != null
-                || copy.acceptedIn == generation || copy.deadLetter || queue.takers > 0 || queue.dropsHead || queue.temporary
+                || copy.acceptedIn == generation || copy.deadLetter || queue.takers > 0 || queue.dropsHead
+                || queue.temporary
                 || queue.isForDeadLetters;
         return copy.certain && !mayBeElsewhere && copy.expiresNanos == Long.MAX_VALUE && copy.sent.notBeforeMillis == 0
                 && !mayBeLimited(copy);
@@ -435,7 +441,8 @@ final class BrokerModel {
         long max = 0;
         for (QueuedMessageModel copy : queue.copies.values()) {
             boolean mayBeThere =
-                    (!copy.gone || copy.deletedIn == generation) && (copy.acceptedIn != generation || copy.ending != null);
+                    (!copy.gone || copy.deletedIn == generation)
+                            && (copy.acceptedIn != generation || copy.ending != null);
             if (mayBeThere) {
                 max++;
                 boolean mayHaveLeft = copy.mayBeGone || copy.rejected || queue.dropsHead || queue.temporary
@@ -472,7 +479,8 @@ final class BrokerModel {
             return false;
         }
         QueuedMessageModel deadLetter = copy.queue.deadLetters.copies.get(copy.sent.id);
-        return deadLetter.mayBeGone || deadLetter.ending != null || contents.has(deadLetter) || mayBeLimited(deadLetter);
+        return deadLetter.mayBeGone || deadLetter.ending != null || contents.has(deadLetter)
+                || mayBeLimited(deadLetter);
     }
 
     /**
@@ -497,7 +505,8 @@ final class BrokerModel {
             for (QueuedMessageModel copy : queue.copies.values()) {
                 boolean there = !onDisk || copy.isDurable();
                 if (there && mustBe(copy, quiet) && !isThere(copy, contents)) {
-                    throw new InvariantViolationError(copy + " was not found" + (copy.rejected ? " and was not dead-lettered" : ""));
+                    throw new InvariantViolationError(
+                            copy + " was not found" + (copy.rejected ? " and was not dead-lettered" : ""));
                 }
             }
         }
@@ -515,10 +524,13 @@ final class BrokerModel {
             QueuedMessageModel copy = queue.copies.get(id);
             InvariantViolationError.unless(copy != null, "message %d is in %s, to which nobody sent it", id, queue);
             InvariantViolationError.unless(!onDisk || copy.sent.durable, "%s survived a restart", copy);
-            InvariantViolationError.unless(!copy.gone || copy.mayReturn && onDisk, "%s is there, but %s", copy, copy.goneWhy);
+            InvariantViolationError.unless(!copy.gone || copy.mayReturn && onDisk, "%s is there, but %s", copy,
+                    copy.goneWhy);
             if (copy.sent.tx != null && !copy.deadLetter) {
                 TransactionModel.State state = copy.sent.tx.state;
-                InvariantViolationError.unless(state != TransactionModel.State.OPEN && state != TransactionModel.State.ROLLED_BACK, "%s is there", copy);
+                InvariantViolationError.unless(
+                        state != TransactionModel.State.OPEN && state != TransactionModel.State.ROLLED_BACK,
+                        "%s is there", copy);
             }
             if (queue.isForDeadLetters) {
                 continue;
@@ -645,7 +657,8 @@ final class BrokerModel {
         }
         boolean mayBeDropped = limits.mayEvict(limits.end() - 1, copy.queue.name);
         boolean onlyLater = copy.queue.hasDelayed() || limits.mayCycle(limits.end() - 1, copy.queue.name);
-        if (copy.deadLetter || copy.queue.isForDeadLetters || contents.waitedUntilNanos > 0 && copy.mayBeExpired(latest())
+        if (copy.deadLetter || copy.queue.isForDeadLetters
+                || contents.waitedUntilNanos > 0 && copy.mayBeExpired(latest())
                 || mayBeDropped && onlyLater) {
             // A ring also drops when scheduled messages fall due, and the cycle policy applies a few iterations after
             // start-up. Until then a consumer may take a message that the audit saw dropped.

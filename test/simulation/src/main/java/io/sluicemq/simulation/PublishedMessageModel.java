@@ -29,7 +29,8 @@ final class PublishedMessageModel {
     boolean confirmed = true;
 
     PublishedMessageModel(
-            long id, String producer, boolean durable, int priority, long ttlMillis, TransactionModel tx, String exchange,
+            long id, String producer, boolean durable, int priority, long ttlMillis, TransactionModel tx,
+            String exchange,
             int limitsFrom) {
         this.exchange = exchange;
         this.limitsFrom = limitsFrom;

@@ -1,14 +1,14 @@
 package io.sluicemq.simulation;
 
-import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.Broker.SessionSpec;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.BrokerSession.QueueStatus;
-import io.sluicemq.api.SessionListener;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.SessionListener;
+import io.sluicemq.api.UserAccess;
+import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.engine.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerCounters;
@@ -106,7 +106,8 @@ final class SimulatedBroker {
                 stepLoop();
             }
         }
-        throw new InvariantViolationError("the broker is still busy after " + MAX_STEPS + " steps, though time stands still; " + this);
+        throw new InvariantViolationError(
+                "the broker is still busy after " + MAX_STEPS + " steps, though time stands still; " + this);
     }
 
     /** Advances time until {@code done}, for at most {@code nanos}. */
@@ -167,7 +168,8 @@ final class SimulatedBroker {
         BrokerCounters before = counters();
         DrainedQueueContents contents = takeAll(client, queues);
         long there = before.readyMessages() + before.parkedMessages() + before.delayedMessages();
-        InvariantViolationError.unless(contents.size() <= there, "queues held %d messages, but the broker has counted %d",
+        InvariantViolationError.unless(contents.size() <= there,
+                "queues held %d messages, but the broker has counted %d",
                 contents.size(), there);
         clear(client, queues, contents);
         return contents;
@@ -233,7 +235,8 @@ final class SimulatedBroker {
         }
         this.<Void>call("a close", client::close);
         BrokerCounters after = counters();
-        InvariantViolationError.unless(after.messageBytes() == 0, "%d bytes of messages without queues", after.messageBytes());
+        InvariantViolationError.unless(after.messageBytes() == 0, "%d bytes of messages without queues",
+                after.messageBytes());
         InvariantViolationError.unless(after.queues() == 0 && after.bindings() == 0 && after.connections() == 0,
                 "something is left that was deleted: %s", after);
     }
@@ -246,7 +249,8 @@ final class SimulatedBroker {
     void checkEmpty() {
         driveUntil(() -> retained() == 0, 1_000_000_000L);
         BrokerCounters counters = counters();
-        InvariantViolationError.unless(counters.readyMessages() == 0, "%d ready messages in empty queues", counters.readyMessages());
+        InvariantViolationError.unless(counters.readyMessages() == 0, "%d ready messages in empty queues",
+                counters.readyMessages());
         InvariantViolationError.unless(
                 counters.unsettledMessages() == 0, "%d unsettled messages that nobody holds",
                 counters.unsettledMessages());
@@ -258,7 +262,8 @@ final class SimulatedBroker {
 
     @Override
     public String toString() {
-        return "journal " + store.journal().state() + ", durable " + store.journal().durable() + " of " + store.journal().end();
+        return "journal " + store.journal().state() + ", durable " + store.journal().durable() + " of "
+                + store.journal().end();
     }
 
     private static final class ReaderListener implements SessionListener {

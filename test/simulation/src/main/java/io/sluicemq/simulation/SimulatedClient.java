@@ -1,10 +1,9 @@
 package io.sluicemq.simulation;
 
-import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.Broker.SessionSpec;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.SessionListener;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.ConsumerHandle;
 import io.sluicemq.api.ConsumerSpec;
@@ -12,9 +11,10 @@ import io.sluicemq.api.ConsumerSpec.CreditMode;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.Message;
-import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.Producer;
-import io.sluicemq.api.Callback;
+import io.sluicemq.api.SessionListener;
+import io.sluicemq.api.UserAccess;
+import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.broker.flow.CapacityRequest;
 import io.sluicemq.testkit.ManualLoop;
 import java.util.ArrayList;
@@ -65,7 +65,8 @@ final class SimulatedClient implements SessionListener {
         this.channels = new SimulatedProducerSet(simulation, this.loop, name);
         PendingCommand connect = simulation.command("the connection of " + name);
         this.loop.execute(() -> broker.engine.connect(
-                new SessionSpec("/", UserPrincipal.named("guest", UserAccess.ALL), name, "test", "test", this), this.loop,
+                new SessionSpec("/", UserPrincipal.named("guest", UserAccess.ALL), name, "test", "test", this),
+                this.loop,
                 new Callback<>() {
                     @Override
                     public void onSuccess(BrokerSession result) {
@@ -140,7 +141,8 @@ final class SimulatedClient implements SessionListener {
         @Override
         public void onFailure(BrokerError error) {
             // A failed journal rejects requests and leaves their outcome undetermined.
-            InvariantViolationError.unless(error instanceof BrokerError.Unavailable && broker.hasFailed(), "%s was refused: %s",
+            InvariantViolationError.unless(error instanceof BrokerError.Unavailable && broker.hasFailed(),
+                    "%s was refused: %s",
                     command, error);
             command.onResponse();
         }
@@ -230,7 +232,8 @@ final class SimulatedClient implements SessionListener {
         int max = simulation.plan.maxBodyBytes();
         int size = random.nextInt(30) == 0 ? random.nextInt(12_000) : random.nextInt(max);
         return new Message(
-                SimulatedMessageFormat.FORMAT, target.exchange(), target.key(), List.of(), SimulatedMessageFormat.header(sent.id, sent.group),
+                SimulatedMessageFormat.FORMAT, target.exchange(), target.key(), List.of(),
+                SimulatedMessageFormat.header(sent.id, sent.group),
                 SimulatedMessageFormat.body(sent.id, size), sent.durable, sent.priority, sent.ttlMillis, client)
                 .notBefore(sent.notBeforeMillis)
                 .group(sent.group < 0 ? null : "group " + sent.group);
@@ -403,7 +406,8 @@ final class SimulatedClient implements SessionListener {
                         ? ledger.mayRefuse(tx)
                         : tx.publishes.stream().flatMap(sent -> sent.copies.stream())
                                 .anyMatch(copy -> copy.queue.refuses);
-                InvariantViolationError.unless(mayBeRefused || closing && error instanceof BrokerError.Unavailable, "%s was refused: %s",
+                InvariantViolationError.unless(mayBeRefused || closing && error instanceof BrokerError.Unavailable,
+                        "%s was refused: %s",
                         tx, error);
                 rolledBack(tx, accepted);
             }
@@ -480,7 +484,8 @@ final class SimulatedClient implements SessionListener {
             client.subscribe(
                     new ConsumerSpec(
                             queue.name, "tag", settles, false, false, prefetch,
-                            receiver.limited ? CreditMode.LIMIT : shared ? CreditMode.SHARED : CreditMode.NONE, priority,
+                            receiver.limited ? CreditMode.LIMIT : shared ? CreditMode.SHARED : CreditMode.NONE,
+                            priority,
                             receiver.browses, receiver.filter, Map.of()),
                     receiver,
                     new Callback<>() {
@@ -507,7 +512,8 @@ final class SimulatedClient implements SessionListener {
     void changesCredit() {
         later(() -> {
             List<SimulatedConsumer> some = receivers.stream()
-                    .filter(receiver -> receiver.limited && receiver.consumer != null && !receiver.cancelling && !receiver.ended)
+                    .filter(receiver -> receiver.limited && receiver.consumer != null && !receiver.cancelling
+                            && !receiver.ended)
                     .toList();
             if (!some.isEmpty()) {
                 SimulatedConsumer receiver = some.get(simulation.credit.nextInt(some.size()));
@@ -532,7 +538,8 @@ final class SimulatedClient implements SessionListener {
     void cancel(SimulatedConsumer receiver) {
         if (receiver.consumer != null && !receiver.cancelling && !receiver.ended) {
             receiver.cancelling = true;
-            receiver.consumer.cancel(new ExpectedResponse<>("the end of a consumer of " + receiver.queue, result -> receiver.ends()));
+            receiver.consumer.cancel(
+                    new ExpectedResponse<>("the end of a consumer of " + receiver.queue, result -> receiver.ends()));
         }
     }
 
@@ -666,10 +673,12 @@ final class SimulatedClient implements SessionListener {
         String description = "the settlement of " + some.size() + " by " + name;
         List<QueueModel> dying = accepts || !simulation.limits.isOn()
                 ? List.of()
-                : some.stream().map(each -> each.receiver.queue).filter(QueueModel::sendsDeadLetters).distinct().toList();
+                : some.stream().map(each -> each.receiver.queue).filter(QueueModel::sendsDeadLetters).distinct()
+                        .toList();
         return dying.isEmpty()
                 ? simulation.command(description)
-                : simulation.command(description, () -> dying.stream().anyMatch(simulation.checker()::deadLettersBlocked));
+                : simulation.command(description,
+                        () -> dying.stream().anyMatch(simulation.checker()::deadLettersBlocked));
     }
 
     void rejects() {
@@ -736,7 +745,8 @@ final class SimulatedClient implements SessionListener {
             if (simulation.filters != null) {
                 for (QueuedMessageModel copy : receiver.queue.copies.values()) {
                     if (receiver.canReceive() && receiver.wants(copy) && ledger.isReady(copy)) {
-                        return "a consumer of " + name + " with credit on " + receiver.queue + " did not receive " + copy;
+                        return "a consumer of " + name + " with credit on " + receiver.queue + " did not receive "
+                                + copy;
                     }
                 }
             } else if (receiver.canReceive() && ready.getOrDefault(receiver.queue.name, 0L) > 0) {

@@ -1,11 +1,11 @@
 package io.sluicemq.simulation;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.ConsumerHandle;
 import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
-import io.sluicemq.api.Callback;
 import io.sluicemq.broker.queue.QueueConsumer;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -80,20 +80,23 @@ final class SimulatedConsumer implements ConsumerTarget {
         QueuedMessageModel copy = browses
                 ? ledger.shown(delivery.queue(), id)
                 : ledger.delivered(delivery.queue(), id, peer, settles);
-        InvariantViolationError.unless(!refused.contains(id) || queue.isForDeadLetters, "%s was delivered to one who had refused it",
+        InvariantViolationError.unless(!refused.contains(id) || queue.isForDeadLetters,
+                "%s was delivered to one who had refused it",
                 copy);
         InvariantViolationError.unless(copy.queue == queue, "%s was delivered to a consumer of %s", copy, queue);
         InvariantViolationError.unless(!ended, "%s was delivered after the end of its consumer", copy);
         given++;
         InvariantViolationError.unless(!limited || given <= highestLimit, "%s was delivered beyond the limit %d", copy,
                 highestLimit);
-        InvariantViolationError.unless(peer.loop.currentTimeMillis() >= copy.sent.notBeforeMillis || queue.isForDeadLetters,
+        InvariantViolationError.unless(
+                peer.loop.currentTimeMillis() >= copy.sent.notBeforeMillis || queue.isForDeadLetters,
                 "%s was delivered before its time", copy);
         if (!delivery.redelivered() && !queue.isForDeadLetters && copy.sent.notBeforeMillis == 0) {
             // A group's messages may arrive after its owner leaves, when others have consumed the rest.
             String group = copy.sent.group < 0 ? "" : "/" + copy.sent.group + '/' + id % ModuloFilter.MODULUS;
             Long before = last.put(copy.sent.producer + '/' + queue.level(copy.sent) + group, id);
-            InvariantViolationError.unless(before == null || before < id, "%s was delivered behind message %d to %s", copy, before,
+            InvariantViolationError.unless(before == null || before < id, "%s was delivered behind message %d to %s",
+                    copy, before,
                     this);
         }
         if (consumer != null) {
@@ -136,7 +139,8 @@ final class SimulatedConsumer implements ConsumerTarget {
         }
         peer.simulation.statistics.disconnected();
         peer.cancel(this);
-        List<SimulatedClient.UnackedDelivery> own = peer.unacked.stream().filter(each -> each.receiver() == this).toList();
+        List<SimulatedClient.UnackedDelivery> own =
+                peer.unacked.stream().filter(each -> each.receiver() == this).toList();
         peer.unacked.removeAll(own);
         own.forEach(peer::requeue);
     }

@@ -60,9 +60,11 @@ final class SimulatedProducer extends Producer {
         Map<PublishedMessageModel, BlockedRequestView> found = new HashMap<>();
         parked.forEach((sent, holder) -> {
             BlockedRequestView each = left.remove(holder);
-            InvariantViolationError.unless(each != null || !sent.confirmed, "%s was parked and not answered, but does not wait", sent);
+            InvariantViolationError.unless(each != null || !sent.confirmed,
+                    "%s was parked and not answered, but does not wait", sent);
             if (each != null) {
-                InvariantViolationError.unless(each.bytes() == sent.bytes && sent.addresses().containsAll(each.queues()),
+                InvariantViolationError.unless(
+                        each.bytes() == sent.bytes && sent.addresses().containsAll(each.queues()),
                         "%s of %d bytes waits for %s with %d bytes", sent, sent.bytes, each.queues(), each.bytes());
                 found.put(sent, each);
             }
@@ -88,10 +90,13 @@ final class SimulatedProducer extends Producer {
 
     @Override
     protected void onParkedChanged() {
-        InvariantViolationError.unless(loop().isCurrent(), "%s was notified of parked publishes on the wrong loop", name);
-        InvariantViolationError.unless(parkedMessages() >= 0 && parkedBytes() >= 0, "%s has %d parked messages of %d bytes", name,
+        InvariantViolationError.unless(loop().isCurrent(), "%s was notified of parked publishes on the wrong loop",
+                name);
+        InvariantViolationError.unless(parkedMessages() >= 0 && parkedBytes() >= 0,
+                "%s has %d parked messages of %d bytes", name,
                 parkedMessages(), parkedBytes());
-        InvariantViolationError.unless(parkedMessages() > 0 == (blockedReason() != null), "%s has %d parked messages, and %s", name,
+        InvariantViolationError.unless(parkedMessages() > 0 == (blockedReason() != null),
+                "%s has %d parked messages, and %s", name,
                 parkedMessages(), blockedReason());
         if (parkedMessages() > seenParked) {
             statistics.waits();
@@ -106,7 +111,8 @@ final class SimulatedProducer extends Producer {
 
     @Override
     public void onRejected(BrokerError error) {
-        InvariantViolationError.unless(mayBeRefused && error instanceof BrokerError.AddressFull, "a publish was refused: %s", error);
+        InvariantViolationError.unless(mayBeRefused && error instanceof BrokerError.AddressFull,
+                "a publish was refused: %s", error);
         InvariantViolationError.unless(loop().isCurrent(), "%s was notified of a rejection on the wrong loop", name);
         refusedUnconfirmed++;
         statistics.refused();

@@ -15,7 +15,8 @@ final class SimulatedProducerLink implements ProducerCredits.Listener {
     /** Messages sent without credit. */
     private long without;
 
-    SimulatedProducerLink(ManualLoop loop, BrokerSession client, String exchange, String key, SimulatedProducer channel) {
+    SimulatedProducerLink(ManualLoop loop, BrokerSession client, String exchange, String key,
+            SimulatedProducer channel) {
         this.loop = loop;
         this.name = channel + " to '" + exchange + "' '" + key + "'";
         this.credits = client.openCredit(exchange, key, channel, this);
@@ -61,7 +62,8 @@ final class SimulatedProducerLink implements ProducerCredits.Listener {
 
     @Override
     public void onRevoked(int messages) {
-        InvariantViolationError.unless(loop.isCurrent() && messages > 0, "%d messages of %s were revoked", messages, name);
+        InvariantViolationError.unless(loop.isCurrent() && messages > 0, "%d messages of %s were revoked", messages,
+                name);
         credit -= messages;
     }
 }

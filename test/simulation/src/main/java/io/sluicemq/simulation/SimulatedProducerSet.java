@@ -166,7 +166,8 @@ final class SimulatedProducerSet {
     // ---- blocked requests
 
     long parkedCount() {
-        return named.stream().mapToLong(Producer::parkedMessages).sum() + nameless.parked().size() + parkedCommits.size();
+        return named.stream().mapToLong(Producer::parkedMessages).sum() + nameless.parked().size()
+                + parkedCommits.size();
     }
 
     /** Call at quiescence. */
@@ -174,13 +175,15 @@ final class SimulatedProducerSet {
         named.forEach(this::check);
         check(nameless);
         long commits = simulation.checker().waiting(client, TRANSACTION).size();
-        InvariantViolationError.unless(commits == parkedCommits.size(), "%d commits of %s wait, but it knows of %s", commits, client,
+        InvariantViolationError.unless(commits == parkedCommits.size(), "%d commits of %s wait, but it knows of %s",
+                commits, client,
                 parkedCommits.keySet());
     }
 
     /** Checks that each blocked publish waits for its own addresses or for an earlier publish to one of its queues. */
     private void check(SimulatedProducer channel) {
-        Map<PublishedMessageModel, BlockedRequestView> waiting = channel.found(simulation.checker().waiting(client, channel.description()));
+        Map<PublishedMessageModel, BlockedRequestView> waiting =
+                channel.found(simulation.checker().waiting(client, channel.description()));
         Set<QueueModel> before = new HashSet<>();
         long bytes = 0;
         for (PublishedMessageModel sent : channel.parked()) {

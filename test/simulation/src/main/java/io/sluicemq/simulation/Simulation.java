@@ -212,7 +212,8 @@ final class Simulation {
         // Let parked publishes that requested no confirm reach the journal.
         broker.driveUntil(() -> false, QUIET_NANOS);
         CompletableFuture<Void> rest = broker.engine.finalCheckpoint();
-        InvariantViolationError.unless(broker.driveUntil(rest::isDone, TIMEOUT_NANOS), "the final checkpoint timed out");
+        InvariantViolationError.unless(broker.driveUntil(rest::isDone, TIMEOUT_NANOS),
+                "the final checkpoint timed out");
         broker.store.close();
         end(Loss.ALL, true);
     }
@@ -371,7 +372,8 @@ final class Simulation {
 
     private void waitForAll(String description) {
         broker.driveUntil(() -> isAllAnswered() || broker.hasFailed(), TIMEOUT_NANOS);
-        InvariantViolationError.unless(isAllAnswered(), "%s: no response from a healthy broker: %s; %s", description, open, broker);
+        InvariantViolationError.unless(isAllAnswered(), "%s: no response from a healthy broker: %s; %s", description,
+                open, broker);
     }
 
     /** Whether all pending commands are of a kind that may block. */
@@ -415,12 +417,14 @@ final class Simulation {
             InvariantViolationError.unless(!peer.isThrottled(), "%s is throttled although the broker is idle", peer);
         }
         long parked = peers.stream().mapToLong(SimulatedClient::parkedCount).sum();
-        InvariantViolationError.unless(parked == checker.parkedByClients(), "%d publishes of clients wait, but they know of %d",
+        InvariantViolationError.unless(parked == checker.parkedByClients(),
+                "%d publishes of clients wait, but they know of %d",
                 checker.parkedByClients(), parked);
         checker.checkAgainstModel();
         BrokerCounters counters = broker.counters();
         long held = peers.stream().mapToLong(SimulatedClient::unackedCount).sum();
-        InvariantViolationError.unless(counters.unsettledMessages() == held, "%d messages are unsettled, but clients hold %d",
+        InvariantViolationError.unless(counters.unsettledMessages() == held,
+                "%d messages are unsettled, but clients hold %d",
                 counters.unsettledMessages(), held);
         Map<String, Long> ready = new HashMap<>();
         peers.forEach(peer -> peer.counts(ready));
@@ -452,7 +456,8 @@ final class Simulation {
         InvariantViolationError.unless(before.connections() == (reader == null ? 0 : 1), "%d connections are left",
                 before.connections());
         InvariantViolationError.unless(before.consumers() == 0, "%d consumers are left", before.consumers());
-        InvariantViolationError.unless(before.unsettledMessages() == 0, "%d unsettled are left", before.unsettledMessages());
+        InvariantViolationError.unless(before.unsettledMessages() == 0, "%d unsettled are left",
+                before.unsettledMessages());
         if (reader == null) {
             reader = broker.reader();
             contents = broker.takeAll(reader, ledger.queues.values());

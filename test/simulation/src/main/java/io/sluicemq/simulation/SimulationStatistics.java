@@ -95,7 +95,8 @@ final class SimulationStatistics {
     @Override
     public String toString() {
         return "limits: " + limitChanges + " changes; publishes: " + waited + " blocked, " + granted + " unblocked, "
-                + refused + " rejected, " + dropped + " dropped, " + vanished + " abandoned; samples: " + deadLetterCount
+                + refused + " rejected, " + dropped + " dropped, " + vanished + " abandoned; samples: "
+                + deadLetterCount
                 + " blocked dead-lettering, " + backingOff + " backing off, " + creditWaited + " links without credit, "
                 + creditHeld + " credits, " + heldFor + " queues blocked by a slow consumer; " + idleLooks
                 + " account comparisons; " + disconnects + " slow consumers disconnected";

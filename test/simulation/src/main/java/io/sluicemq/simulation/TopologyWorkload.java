@@ -20,7 +20,8 @@ final class TopologyWorkload {
                 return;
             }
             queue.takerBegins();
-            peer.client().purgeQueue(queue.name, peer.new ExpectedResponse<>("the purge of " + queue, count -> queue.takers--));
+            peer.client().purgeQueue(queue.name,
+                    peer.new ExpectedResponse<>("the purge of " + queue, count -> queue.takers--));
         });
     }
 
@@ -31,7 +32,8 @@ final class TopologyWorkload {
                     new BrokerSession.ExchangeSpec(BrokerModel.EXCHANGE, "fanout", true, false, false, Map.of()),
                     peer.new ExpectedResponse<>("an exchange", result -> {}));
             peer.client().declareExchange(
-                    new BrokerSession.ExchangeSpec(BrokerModel.TEMPORARY_EXCHANGE, "topic", true, false, false, Map.of()),
+                    new BrokerSession.ExchangeSpec(BrokerModel.TEMPORARY_EXCHANGE, "topic", true, false, false,
+                            Map.of()),
                     peer.new ExpectedResponse<>("an exchange", result -> {}));
             for (QueueModel queue : peer.ledger.queues.values()) {
                 if (!queue.temporary) {
@@ -47,7 +49,8 @@ final class TopologyWorkload {
     private void declare(QueueModel queue) {
         peer.client().declareQueue(
                 new BrokerSession.QueueSpec(queue.name, queue.durable, false, false, queue.arguments),
-                peer.new ExpectedResponse<>("the declaration of " + queue, status -> queue.existence = QueueModel.Existence.YES));
+                peer.new ExpectedResponse<>("the declaration of " + queue,
+                        status -> queue.existence = QueueModel.Existence.YES));
     }
 
     private void bind(QueueModel queue, String exchange, String key) {

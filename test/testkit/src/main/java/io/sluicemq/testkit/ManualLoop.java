@@ -1,8 +1,8 @@
 package io.sluicemq.testkit;
 
 import io.sluicemq.base.Loop;
-import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.LoopIteration;
+import io.sluicemq.base.LoopOwned;
 import java.util.ArrayDeque;
 import java.util.Comparator;
 import java.util.PriorityQueue;

@@ -129,7 +129,8 @@ public final class TestCertificates {
 
     /** Like {@link #client}, but presents the certificate even if the server does not accept its issuer. */
     public SSLContext clientIgnoringIssuers(String alias) {
-        return client(alias, managers -> new KeyManager[] {new FixedAliasKeyManager(alias, (X509KeyManager) managers[0])});
+        return client(alias,
+                managers -> new KeyManager[] {new FixedAliasKeyManager(alias, (X509KeyManager) managers[0])});
     }
 
     private SSLContext client(String alias, UnaryOperator<KeyManager[]> change) {

@@ -1,8 +1,8 @@
 package io.sluicemq.testkit;
 
 import io.sluicemq.base.Loop;
-import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.base.LoopIteration;
+import io.sluicemq.base.TaskFailureHandler;
 import java.util.concurrent.LinkedBlockingQueue;
 
 /** An event loop on a real thread, for concurrency tests. Timers are not supported. */

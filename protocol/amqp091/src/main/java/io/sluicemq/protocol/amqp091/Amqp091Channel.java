@@ -1,12 +1,12 @@
 package io.sluicemq.protocol.amqp091;
 
 import io.netty.buffer.ByteBuf;
+import io.sluicemq.api.BlockedReason;
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.ConnectionDetails;
 import io.sluicemq.api.ConsumerTarget;
-import io.sluicemq.api.BlockedReason;
 import io.sluicemq.api.Producer;
-import io.sluicemq.api.Callback;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.ChannelMethod;

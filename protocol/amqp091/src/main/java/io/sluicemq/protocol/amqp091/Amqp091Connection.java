@@ -5,12 +5,12 @@ import io.sluicemq.api.Authenticator;
 import io.sluicemq.api.Broker;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.ChunkedOutput;
 import io.sluicemq.api.ConnectionDetails;
-import io.sluicemq.api.SessionListener;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
-import io.sluicemq.api.ChunkedOutput;
 import io.sluicemq.api.ProtocolEngine;
+import io.sluicemq.api.SessionListener;
 import io.sluicemq.api.TransportConnection;
 import io.sluicemq.api.connection.ConnectionLogger;
 import io.sluicemq.api.connection.DeferredSettlementQueue;
@@ -317,7 +317,8 @@ final class Amqp091Connection implements ProtocolEngine, SessionListener, FrameH
     @Override
     public ConnectionDetails details() {
         List<ConnectionDetails.Channel> all = new ArrayList<>();
-        ConnectionDetails.State state = phase == Phase.RUNNING ? ConnectionDetails.State.RUNNING : ConnectionDetails.State.CLOSING;
+        ConnectionDetails.State state =
+                phase == Phase.RUNNING ? ConnectionDetails.State.RUNNING : ConnectionDetails.State.CLOSING;
         String reason = backpressure.reason();
         if (!reason.isEmpty()) {
             state = state.mostSevere(ConnectionDetails.State.BLOCKED);
@@ -340,7 +341,8 @@ final class Amqp091Connection implements ProtocolEngine, SessionListener, FrameH
             reason = reason.isEmpty() ? pause : reason;
         }
         return new ConnectionDetails(
-                transport.peer().address(), state, reason, transport.receivedBytes(), transport.sentBytes(), handshake.clientProperties(),
+                transport.peer().address(), state, reason, transport.receivedBytes(), transport.sentBytes(),
+                handshake.clientProperties(),
                 channelMax, frameMax, heartbeats == null ? 0 : heartbeats.seconds(), all);
     }
 
@@ -738,7 +740,8 @@ final class Amqp091Connection implements ProtocolEngine, SessionListener, FrameH
     private void closeWith(ProtocolFault fault) {
         timeout.cancel();
         FrameEncoder.connectionClose(
-                out(), fault.code().code(), Amqp091ErrorMapper.replyText(fault), fault.classId() << 16 | fault.methodId());
+                out(), fault.code().code(), Amqp091ErrorMapper.replyText(fault),
+                fault.classId() << 16 | fault.methodId());
         if (fault.streamLost() || handshake.user() == null) {
             close();
             return;

@@ -5,11 +5,11 @@ import io.sluicemq.api.Authenticator;
 import io.sluicemq.api.Broker;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.SaslExchange;
 import io.sluicemq.api.SaslStep;
 import io.sluicemq.api.TransportConnection;
+import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp091.ReadPauseTracker.Reason;
 import io.sluicemq.protocol.amqp091.codec.ConnectionMethod;
@@ -186,7 +186,8 @@ final class Amqp091Handshake {
     }
 
     private void tuneOk(ConnectionMethod.TuneOk method) {
-        String error = ConnectionTuneValidator.validate("frame_max", method.frameMax(), FrameFormat.MIN_FRAME_MAX, options.frameMax());
+        String error = ConnectionTuneValidator.validate("frame_max", method.frameMax(), FrameFormat.MIN_FRAME_MAX,
+                options.frameMax());
         if (error == null) {
             error = ConnectionTuneValidator.validate("channel_max", method.channelMax(), 1, options.channelMax());
         }
@@ -204,7 +205,8 @@ final class Amqp091Handshake {
     private void open(ConnectionMethod.Open method) {
         step = Step.CONNECTING;
         pauses.add(Reason.HANDSHAKE);
-        String name = peer.connectionName().isEmpty() ? transport.name() : transport.name() + " " + peer.connectionName();
+        String name =
+                peer.connectionName().isEmpty() ? transport.name() : transport.name() + " " + peer.connectionName();
         Broker.SessionSpec spec = new Broker.SessionSpec(
                 method.virtualHost(), user, name, Amqp091Protocol.NAME, peer.product(), connection);
         broker.connect(

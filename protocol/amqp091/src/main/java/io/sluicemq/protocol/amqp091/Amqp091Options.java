@@ -67,12 +67,14 @@ public record Amqp091Options(
     }
 
     public Amqp091Options withHeartbeatSeconds(int seconds) {
-        return new Amqp091Options(version, channelMax, frameMax, seconds, handshakeTimeout, closeTimeout, maxMessageBytes,
+        return new Amqp091Options(version, channelMax, frameMax, seconds, handshakeTimeout, closeTimeout,
+                maxMessageBytes,
                 maxConsumersPerChannel, maxParkedBytes, handshakeFrameMax);
     }
 
     public Amqp091Options withMaxMessageBytes(long bytes) {
-        return new Amqp091Options(version, channelMax, frameMax, heartbeatSeconds, handshakeTimeout, closeTimeout, bytes,
+        return new Amqp091Options(version, channelMax, frameMax, heartbeatSeconds, handshakeTimeout, closeTimeout,
+                bytes,
                 maxConsumersPerChannel, maxParkedBytes, handshakeFrameMax);
     }
 }

@@ -46,7 +46,8 @@ public final class Amqp091Protocol implements Protocol {
 
     @Override
     public ProtocolEngine open(TransportConnection transport) {
-        return new Amqp091Connection(transport, broker, authenticator, options, preLoginLogLimiter, fullAddressLogLimiter);
+        return new Amqp091Connection(transport, broker, authenticator, options, preLoginLogLimiter,
+                fullAddressLogLimiter);
     }
 
     @Override

@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.amqp091;
 
 import io.sluicemq.api.ConsumerHandle;
-import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.ConsumerSpec;
+import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.Message;

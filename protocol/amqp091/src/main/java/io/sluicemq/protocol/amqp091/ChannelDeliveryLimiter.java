@@ -159,7 +159,9 @@ final class ChannelDeliveryLimiter {
         for (ChannelConsumer consumer : consumers) {
             consumer.pause(!flowing
                     ? ConsumerHandle.PauseReason.REQUESTED
-                    : full && !consumer.sharedCredit() ? ConsumerHandle.PauseReason.FULL : ConsumerHandle.PauseReason.NONE);
+                    : full && !consumer.sharedCredit()
+                            ? ConsumerHandle.PauseReason.FULL
+                            : ConsumerHandle.PauseReason.NONE);
         }
     }
 

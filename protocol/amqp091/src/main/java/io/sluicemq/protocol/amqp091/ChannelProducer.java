@@ -60,7 +60,8 @@ final class ChannelProducer extends Producer {
 
     /** @param nearLimit whether the connection as a whole is close to its limit on parked bytes */
     void updateFlow(boolean nearLimit) {
-        boolean over = nearLimit || parkedBytes() >= BLOCK_THRESHOLD_BYTES || parkedMessages() >= BLOCK_THRESHOLD_MESSAGES;
+        boolean over =
+                nearLimit || parkedBytes() >= BLOCK_THRESHOLD_BYTES || parkedMessages() >= BLOCK_THRESHOLD_MESSAGES;
         blocked = parkedMessages() > 0 && (blocked || over);
         if (connection.peer().supportsFlow()) {
             flow.setBlocked(blocked);

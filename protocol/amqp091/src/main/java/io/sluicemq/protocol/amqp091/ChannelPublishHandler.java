@@ -4,8 +4,8 @@ import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.ConnectionDetails;
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.ConnectionDetails;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.Producer;
 import io.sluicemq.base.Loop;
@@ -216,7 +216,8 @@ final class ChannelPublishHandler {
         }
         int needed = receivedBytes + length;
         if (needed > body.length) {
-            int larger = (int) Math.min(bodyLength, Math.max(needed, Math.max(MAX_PREALLOCATED_BYTES, body.length * 2L)));
+            int larger =
+                    (int) Math.min(bodyLength, Math.max(needed, Math.max(MAX_PREALLOCATED_BYTES, body.length * 2L)));
             if (reservation != null && needed > bodyLength / FULL_ALLOCATION_DIVISOR) {
                 larger = bodyLength;
             }
@@ -337,7 +338,8 @@ final class ChannelPublishHandler {
                     ReplyCode.ACCESS_REFUSED,
                     "cannot publish to internal "
                             + Amqp091ErrorMapper.describe(Kind.EXCHANGE, message.exchange(), connection.virtualHost()));
-            case BrokerSession.NO_ACCESS -> channel.fail(Amqp091ErrorMapper.of(accessError(message), MethodId.BASIC_PUBLISH));
+            case BrokerSession.NO_ACCESS ->
+                channel.fail(Amqp091ErrorMapper.of(accessError(message), MethodId.BASIC_PUBLISH));
             default -> unroutable(message, transaction);
         }
     }

@@ -153,7 +153,8 @@ final class ChannelTopologyHandler {
             case KEY_NOT_BOUND ->
                 "no queue is bound to exchange '" + method.exchange() + "' with key '" + method.routingKey() + "'";
             case QUEUE_NOT_BOUND_WITH_KEY ->
-                describe(Kind.QUEUE, method.queue()) + " is not bound to exchange '" + method.exchange() + "' with key '"
+                describe(Kind.QUEUE, method.queue()) + " is not bound to exchange '" + method.exchange()
+                        + "' with key '"
                         + method.routingKey() + "'";
         };
         FrameEncoder.exchangeBoundOk(connection.out(), channel.number(), code, text);

@@ -26,10 +26,11 @@ record ConsumerArguments(int priority, boolean noLocal) {
         }
         if (arguments.get(SELECTOR) instanceof String selector && !selector.isBlank()) {
             throw new InvalidArgumentException(
-            ReplyCode.NOT_IMPLEMENTED, SELECTOR + " '" + selector + "': selectors require AMQP 1.0");
+                    ReplyCode.NOT_IMPLEMENTED, SELECTOR + " '" + selector + "': selectors require AMQP 1.0");
         }
         if (isSet(arguments, BROWSE)) {
-            throw new InvalidArgumentException(ReplyCode.NOT_IMPLEMENTED, BROWSE + ": browsing a queue requires AMQP 1.0");
+            throw new InvalidArgumentException(ReplyCode.NOT_IMPLEMENTED,
+                    BROWSE + ": browsing a queue requires AMQP 1.0");
         }
         return new ConsumerArguments(priority(arguments), isSet(arguments, NO_LOCAL));
     }

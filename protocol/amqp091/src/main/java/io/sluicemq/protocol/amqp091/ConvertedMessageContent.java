@@ -14,7 +14,8 @@ record ConvertedMessageContent(byte[] header, PortableMessage.Body.Data body) {
     static ConvertedMessageContent of(Delivery delivery, boolean absoluteExpiry) {
         Message message = delivery.message();
         PortableMessage portable = message.format().toPortable(message);
-        PortableToAmqp091Converter.Content content = PortableToAmqp091Converter.of(portable, message.durable(), expiration(delivery, absoluteExpiry));
+        PortableToAmqp091Converter.Content content =
+                PortableToAmqp091Converter.of(portable, message.durable(), expiration(delivery, absoluteExpiry));
         return new ConvertedMessageContent(
                 DeliveryHeaderEncoder.of(content.properties(), portable.deaths(), delivery), content.body());
     }

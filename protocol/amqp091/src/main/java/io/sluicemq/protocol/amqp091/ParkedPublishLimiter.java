@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.amqp091;
 
-import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BlockedReason;
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
@@ -72,7 +72,8 @@ final class ParkedPublishLimiter {
     private boolean ended;
 
     /** @param logLimiter shared by all connections */
-    ParkedPublishLimiter(Amqp091Connection connection, ReadPauseTracker pauses, ConnectionBlockedNotifier notifier, LogRateLimiter logLimiter) {
+    ParkedPublishLimiter(Amqp091Connection connection, ReadPauseTracker pauses, ConnectionBlockedNotifier notifier,
+            LogRateLimiter logLimiter) {
         this.connection = connection;
         this.pauses = pauses;
         this.notifier = notifier;
@@ -135,7 +136,8 @@ final class ParkedPublishLimiter {
             hardLimit = reason.closesChannel() ? bytes : bytes + (HARD_LIMIT_FACTOR - 1) * limit;
             stopReading();
             notifier.add(Cause.FULL_ADDRESS, describe(reason));
-            report(LogEvent.PRODUCER_READS_PAUSED, "Paused reading because of blocked " + producer.description(), reason);
+            report(LogEvent.PRODUCER_READS_PAUSED, "Paused reading because of blocked " + producer.description(),
+                    reason);
         }
         if (readState == ReadState.SLICE) {
             sliceLeft -= addedBytes;
@@ -253,7 +255,8 @@ final class ParkedPublishLimiter {
     }
 
     private static String describe(BlockedReason reason) {
-        return Amqp091ErrorMapper.of(new BrokerError.AddressFull(reason.address(), reason.virtualHost(), reason.limit()), 0)
+        return Amqp091ErrorMapper
+                .of(new BrokerError.AddressFull(reason.address(), reason.virtualHost(), reason.limit()), 0)
                 .text();
     }
 

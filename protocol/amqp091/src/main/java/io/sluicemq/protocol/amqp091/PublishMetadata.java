@@ -77,8 +77,9 @@ record PublishMetadata(
         if (properties.has(BasicProperty.USER_ID) && !user.anonymous()) {
             String claimed = properties.userId();
             if (!claimed.equals(user.name())) {
-                throw new InvalidPropertyException("user_id property set to '" + claimed + "' but authenticated user was '" + user.name()
-                        + "'");
+                throw new InvalidPropertyException(
+                        "user_id property set to '" + claimed + "' but authenticated user was '" + user.name()
+                                + "'");
             }
         }
     }

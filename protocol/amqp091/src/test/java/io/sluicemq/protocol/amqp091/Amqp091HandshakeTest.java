@@ -19,7 +19,8 @@ class Amqp091HandshakeTest {
 
     private final ManualLoop loop = ManualLoop.single();
     private final StubBrokerSession broker = new StubBrokerSession(loop);
-    private final Amqp091TestPeer peer = new Amqp091TestPeer(loop, broker, new Amqp091TestPeer.PlainAuthenticator(), Amqp091TestPeer.OPTIONS);
+    private final Amqp091TestPeer peer =
+            new Amqp091TestPeer(loop, broker, new Amqp091TestPeer.PlainAuthenticator(), Amqp091TestPeer.OPTIONS);
 
     private void start() {
         peer.send(RawFrames.protocolHeader());
@@ -89,7 +90,8 @@ class Amqp091HandshakeTest {
     void shouldOpenByteByByte() {
         byte[] all = RawFrames.join(
                 RawFrames.protocolHeader(),
-                RawFrames.startOk(Amqp091TestPeer.product("test"), "PLAIN", Amqp091TestPeer.plain("guest", "guest"), "en_US"));
+                RawFrames.startOk(Amqp091TestPeer.product("test"), "PLAIN", Amqp091TestPeer.plain("guest", "guest"),
+                        "en_US"));
         for (byte each : all) {
             peer.send(new byte[] {each});
         }
@@ -112,10 +114,12 @@ class Amqp091HandshakeTest {
         peer.expectNothing();
         assertThat(peer.wire.closed).isTrue();
 
-        Amqp091TestPeer asking = new Amqp091TestPeer(loop, broker, new Amqp091TestPeer.PlainAuthenticator(), Amqp091TestPeer.OPTIONS);
+        Amqp091TestPeer asking =
+                new Amqp091TestPeer(loop, broker, new Amqp091TestPeer.PlainAuthenticator(), Amqp091TestPeer.OPTIONS);
         asking.send(
                 RawFrames.protocolHeader(),
-                RawFrames.startOk(Amqp091TestPeer.capabilities(), "PLAIN", Amqp091TestPeer.plain("guest", "wrong"), "en_US"));
+                RawFrames.startOk(Amqp091TestPeer.capabilities(), "PLAIN", Amqp091TestPeer.plain("guest", "wrong"),
+                        "en_US"));
         asking.expect(MethodId.CONNECTION_START);
         asking.expectConnectionClose(403, "ACCESS_REFUSED - Login was refused using authentication mechanism PLAIN");
         assertThat(asking.wire.closed).isTrue();
@@ -180,7 +184,8 @@ class Amqp091HandshakeTest {
     }
 
     private void assertTuneRefused(int channelMax, long frameMax, String text) {
-        Amqp091TestPeer refused = new Amqp091TestPeer(loop, broker, new Amqp091TestPeer.PlainAuthenticator(), Amqp091TestPeer.OPTIONS);
+        Amqp091TestPeer refused =
+                new Amqp091TestPeer(loop, broker, new Amqp091TestPeer.PlainAuthenticator(), Amqp091TestPeer.OPTIONS);
         refused.send(RawFrames.protocolHeader(), RawFrames.startOkPlain("guest", "guest"));
         refused.send(RawFrames.tuneOk(channelMax, frameMax, 0));
         refused.expect(MethodId.CONNECTION_START);
@@ -197,7 +202,8 @@ class Amqp091HandshakeTest {
         peer.send(RawFrames.channelOpen(3));
         peer.expectConnectionClose(530, "channel 3 is above the negotiated channel_max (2)");
 
-        Amqp091TestPeer unlimited = new Amqp091TestPeer(loop, new StubBrokerSession(loop), new Amqp091TestPeer.PlainAuthenticator(), Amqp091TestPeer.OPTIONS);
+        Amqp091TestPeer unlimited = new Amqp091TestPeer(loop, new StubBrokerSession(loop),
+                new Amqp091TestPeer.PlainAuthenticator(), Amqp091TestPeer.OPTIONS);
         unlimited.handshake(out -> {}, 0, 0, 0);
         for (int channel = 1; channel <= 100; channel++) {
             unlimited.openChannel(channel);
@@ -233,7 +239,8 @@ class Amqp091HandshakeTest {
         peer.send(RawFrames.channelOpen(1));
         peer.expectConnectionClose(505, "in connection state tuning");
 
-        Amqp091TestPeer early = new Amqp091TestPeer(loop, broker, new Amqp091TestPeer.PlainAuthenticator(), Amqp091TestPeer.OPTIONS);
+        Amqp091TestPeer early =
+                new Amqp091TestPeer(loop, broker, new Amqp091TestPeer.PlainAuthenticator(), Amqp091TestPeer.OPTIONS);
         early.send(RawFrames.protocolHeader(), Amqp091TestPeer.message(1, "", "q", "x"));
         early.expect(MethodId.CONNECTION_START);
         early.expectConnectionClose(505, "UNEXPECTED_FRAME");
@@ -348,7 +355,8 @@ class Amqp091HandshakeTest {
         peer.send(RawFrames.connectionCloseOk());
         assertThat(peer.wire.closed).isTrue();
 
-        Amqp091TestPeer second = new Amqp091TestPeer(loop, new StubBrokerSession(loop), new Amqp091TestPeer.PlainAuthenticator(), Amqp091TestPeer.OPTIONS);
+        Amqp091TestPeer second = new Amqp091TestPeer(loop, new StubBrokerSession(loop),
+                new Amqp091TestPeer.PlainAuthenticator(), Amqp091TestPeer.OPTIONS);
         second.handshake(out -> {}, 0, 0, 0);
         loop.run(() -> second.session.shutdown("broker shut down"));
         second.expectConnectionClose(320, "broker shut down");

@@ -71,7 +71,8 @@ class Amqp091HostileClientTest {
     @Property(tries = 300)
     void shouldSurviveFramesInAnyOrder(@ForAll long seed) {
         Random random = new Random(seed);
-        Amqp091TestPeer peer = new Amqp091TestPeer(loop, broker, new Amqp091TestPeer.PlainAuthenticator(), Amqp091TestPeer.OPTIONS);
+        Amqp091TestPeer peer =
+                new Amqp091TestPeer(loop, broker, new Amqp091TestPeer.PlainAuthenticator(), Amqp091TestPeer.OPTIONS);
         if (random.nextInt(10) > 0) {
             peer.handshake(NONE, 0, 0, 0);
             peer.openChannel(1);

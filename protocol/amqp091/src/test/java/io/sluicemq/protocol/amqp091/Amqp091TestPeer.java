@@ -4,14 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
-import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.Authenticator;
 import io.sluicemq.api.Broker;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.SaslExchange;
 import io.sluicemq.api.SaslStep;
+import io.sluicemq.api.UserAccess;
+import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.base.Loop;
 import io.sluicemq.protocol.amqp091.codec.MethodId;
 import io.sluicemq.protocol.amqp091.codec.RawArguments;

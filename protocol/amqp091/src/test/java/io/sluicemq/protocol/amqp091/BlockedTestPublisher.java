@@ -16,11 +16,14 @@ import java.util.function.Consumer;
 final class BlockedTestPublisher {
 
     enum Kind {
-        RABBITMQ_JAVA(Amqp091TestPeer.product("RabbitMQ").andThen(Amqp091TestPeer.platform("Java")).andThen(Amqp091TestPeer.capabilities())),
-        RABBITMQ_DOTNET(Amqp091TestPeer.product("RabbitMQ").andThen(Amqp091TestPeer.platform(".NET")).andThen(Amqp091TestPeer.capabilities())),
+        RABBITMQ_JAVA(Amqp091TestPeer.product("RabbitMQ").andThen(Amqp091TestPeer.platform("Java"))
+                .andThen(Amqp091TestPeer.capabilities())),
+        RABBITMQ_DOTNET(Amqp091TestPeer.product("RabbitMQ").andThen(Amqp091TestPeer.platform(".NET"))
+                .andThen(Amqp091TestPeer.capabilities())),
         QPID_JMS(Amqp091TestPeer.product("qpid")),
         PIKA(Amqp091TestPeer.product("Pika Python Client Library").andThen(Amqp091TestPeer.capabilities())),
-        AMQPLIB(Amqp091TestPeer.product("amqplib").andThen(Amqp091TestPeer.platform("Node.JS")).andThen(Amqp091TestPeer.capabilities())),
+        AMQPLIB(Amqp091TestPeer.product("amqplib").andThen(Amqp091TestPeer.platform("Node.JS"))
+                .andThen(Amqp091TestPeer.capabilities())),
         UNKNOWN(out -> {});
 
         final Consumer<RawArguments> properties;

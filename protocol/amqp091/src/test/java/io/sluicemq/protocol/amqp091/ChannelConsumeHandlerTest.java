@@ -3,8 +3,8 @@ package io.sluicemq.protocol.amqp091;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.ConsumerSpec;
+import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.Message;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
@@ -107,7 +107,8 @@ class ChannelConsumeHandlerTest {
     @Test
     void shouldLimitTheConsumersOfAChannel() {
         Amqp091Options few = new Amqp091Options(
-                "1", 2047, 131072, 60, Amqp091TestPeer.OPTIONS.handshakeTimeout(), Amqp091TestPeer.OPTIONS.closeTimeout(), 1000, 2, 1000, 4096);
+                "1", 2047, 131072, 60, Amqp091TestPeer.OPTIONS.handshakeTimeout(),
+                Amqp091TestPeer.OPTIONS.closeTimeout(), 1000, 2, 1000, 4096);
         peer = Amqp091TestPeer.connected(loop, broker, few, Amqp091TestPeer.capabilities());
         consume("a");
         consume("b");
@@ -355,7 +356,8 @@ class ChannelConsumeHandlerTest {
         assertThat(fits.outcome).isEqualTo(Outcome.ACCEPTED);
 
         peer.send(RawFrames.get(1, "q", false));
-        RecordingDelivery got = new RecordingDelivery(StubBrokerSession.message("x", header(4096)), false, broker.settled);
+        RecordingDelivery got =
+                new RecordingDelivery(StubBrokerSession.message("x", header(4096)), false, broker.settled);
         broker.complete(got);
         loop.runAll();
         assertThat(got.outcome).isEqualTo(Outcome.UNDELIVERABLE);

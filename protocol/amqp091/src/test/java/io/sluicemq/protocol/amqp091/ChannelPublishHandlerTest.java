@@ -2,9 +2,9 @@ package io.sluicemq.protocol.amqp091;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Message;
+import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
@@ -139,7 +139,8 @@ class ChannelPublishHandlerTest {
 
     @Test
     void shouldRefuseAMessageThatIsTooLargeByItsHeader() {
-        peer = Amqp091TestPeer.connected(loop, broker, Amqp091TestPeer.OPTIONS.withMaxMessageBytes(1000), Amqp091TestPeer.capabilities());
+        peer = Amqp091TestPeer.connected(loop, broker, Amqp091TestPeer.OPTIONS.withMaxMessageBytes(1000),
+                Amqp091TestPeer.capabilities());
         peer.send(RawFrames.message(1, "", "q", new byte[1000], 300));
         assertThat(broker.published).hasSize(1);
         peer.send(RawFrames.publish(1, "", "q", false, false), RawFrames.header(1, 1001, new byte[2]));
@@ -163,7 +164,8 @@ class ChannelPublishHandlerTest {
 
     @Test
     void shouldBoundIncompleteMessagesOfAConnection() {
-        peer = Amqp091TestPeer.connected(loop, broker, Amqp091TestPeer.OPTIONS.withMaxMessageBytes(10 << 20), Amqp091TestPeer.capabilities());
+        peer = Amqp091TestPeer.connected(loop, broker, Amqp091TestPeer.OPTIONS.withMaxMessageBytes(10 << 20),
+                Amqp091TestPeer.capabilities());
         byte[] piece = RawFrames.body(1, new byte[100_000]);
         for (int channel = 1; channel <= 300 && !peer.wire.ended(); channel++) {
             if (channel > 1) {
@@ -294,7 +296,8 @@ class ChannelPublishHandlerTest {
     void shouldNotCheckTheUserIdOfAnonymousUsers() {
         peer = new Amqp091TestPeer(
                 loop, broker,
-                new Amqp091TestPeer.PlainAuthenticator(new UserPrincipal("anonymous", true, new SnapshotRef<>(UserAccess.ALL))),
+                new Amqp091TestPeer.PlainAuthenticator(
+                        new UserPrincipal("anonymous", true, new SnapshotRef<>(UserAccess.ALL))),
                 Amqp091TestPeer.OPTIONS);
         peer.handshake(out -> {}, 0, 0, 0);
         peer.openChannel(1);

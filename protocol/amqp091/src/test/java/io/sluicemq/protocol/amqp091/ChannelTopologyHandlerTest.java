@@ -173,7 +173,8 @@ class ChannelTopologyHandlerTest {
     /** Qpid JMS durable subscriptions are durable, exclusive queues that must outlive their connection. */
     @Test
     void shouldKeepQpidJmsDurableSubscriptions() {
-        Amqp091TestPeer qpid = Amqp091TestPeer.connected(loop, broker, Amqp091TestPeer.OPTIONS, Amqp091TestPeer.product("qpid"));
+        Amqp091TestPeer qpid =
+                Amqp091TestPeer.connected(loop, broker, Amqp091TestPeer.OPTIONS, Amqp091TestPeer.product("qpid"));
         qpid.send(RawFrames.queueDeclare(1, "id:sub", NONE, false, true, true));
         assertThat(broker.request()).isEqualTo(new QueueSpec("id:sub", true, false, false, Map.of()));
         broker.complete(new QueueStatus("id:sub", 0, 0));

@@ -52,7 +52,8 @@ class ChannelTransactionTest {
 
     @Test
     void shouldDiscardPublishesOnRollback() {
-        peer.send(Amqp091TestPeer.message(1, "", "q", "one"), RawFrames.txRollback(1), Amqp091TestPeer.message(1, "", "q", "two"));
+        peer.send(Amqp091TestPeer.message(1, "", "q", "one"), RawFrames.txRollback(1),
+                Amqp091TestPeer.message(1, "", "q", "two"));
         peer.expect(1, MethodId.TX_ROLLBACK_OK);
         commit();
         assertThat(broker.publishedBodies()).containsExactly("two");
@@ -208,7 +209,8 @@ class ChannelTransactionTest {
     /** Qpid JMS rejects prefetched messages, rolls back, and expects all of them to be redelivered. */
     @Test
     void shouldRollBackAsQpidJmsExpects() {
-        Amqp091TestPeer qpid = Amqp091TestPeer.connected(loop, broker, Amqp091TestPeer.OPTIONS, Amqp091TestPeer.product("qpid"));
+        Amqp091TestPeer qpid =
+                Amqp091TestPeer.connected(loop, broker, Amqp091TestPeer.OPTIONS, Amqp091TestPeer.product("qpid"));
         qpid.send(RawFrames.txSelect(1), RawFrames.consume(1, "q", "x", out -> {}));
         StubBrokerSession.FakeConsumer session = broker.accept();
         session.deliver("1");

@@ -57,7 +57,8 @@ class CrossProtocolDeliveryTest {
 
     private static Message message(String routingKey, PortableMessage content) {
         return new Message(
-                new FixedFormat(content), "ex", routingKey, List.of(), new byte[] {9}, new byte[] {8}, true, 4, 7000, null);
+                new FixedFormat(content), "ex", routingKey, List.of(), new byte[] {9}, new byte[] {8}, true, 4, 7000,
+                null);
     }
 
     private static PortableMessage content(Body body, List<DeadLetterEvent> deaths) {
@@ -79,7 +80,8 @@ class CrossProtocolDeliveryTest {
     @Test
     void shouldConvertPropertiesAndBody() {
         byte[] bytes = "..body..".getBytes(StandardCharsets.UTF_8);
-        DeadLetterEvent death = new DeadLetterEvent("dead", DeadLetterEvent.Reason.REJECTED, 1, 5000, "e", List.of("k"), null);
+        DeadLetterEvent death =
+                new DeadLetterEvent("dead", DeadLetterEvent.Reason.REJECTED, 1, 5000, "e", List.of("k"), null);
 
         consume().deliver(message("key", content(new Body.Data(bytes, 2, 4), List.of(death))));
 

@@ -52,7 +52,8 @@ class DeliveryHeaderEncoderTest {
     void shouldAddDeadLetterHeaders() {
         List<DeadLetterEvent> deaths = List.of(
                 new DeadLetterEvent("retry", DeadLetterEvent.Reason.EXPIRED, 2, 5_000, "dlx", List.of("work"), null),
-                new DeadLetterEvent("work", DeadLetterEvent.Reason.REJECTED, 3, 1_999, "ex", List.of("key", "cc"), "100"));
+                new DeadLetterEvent("work", DeadLetterEvent.Reason.REJECTED, 3, 1_999, "ex", List.of("key", "cc"),
+                        "100"));
         Message message = StubBrokerSession.message("x", SENT).deadLettered("", "work", List.of(), deaths);
         BasicProperties properties = BasicProperties.of(DeliveryHeaderEncoder.of(delivery(message)));
 
@@ -84,7 +85,8 @@ class DeliveryHeaderEncoderTest {
                 .setHeader("x-delivery-count", 7L)
                 .build()
                 .bytes();
-        List<DeadLetterEvent> deaths = List.of(new DeadLetterEvent("q", DeadLetterEvent.Reason.MAX_LENGTH, 1, 0, "", List.of("q"), null));
+        List<DeadLetterEvent> deaths =
+                List.of(new DeadLetterEvent("q", DeadLetterEvent.Reason.MAX_LENGTH, 1, 0, "", List.of("q"), null));
         Message message = StubBrokerSession.message("x", copied).deadLettered("", "dlq", List.of(), deaths);
         Map<String, Object> headers = BasicProperties.of(DeliveryHeaderEncoder.of(delivery(message))).headers();
         assertThat(headers.get("x-death")).isInstanceOf(List.class);

@@ -15,7 +15,8 @@ class HeartbeatTest {
 
     private final ManualLoop loop = ManualLoop.single();
     private final StubBrokerSession broker = new StubBrokerSession(loop);
-    private final Amqp091TestPeer peer = new Amqp091TestPeer(loop, broker, new Amqp091TestPeer.PlainAuthenticator(), Amqp091TestPeer.OPTIONS);
+    private final Amqp091TestPeer peer =
+            new Amqp091TestPeer(loop, broker, new Amqp091TestPeer.PlainAuthenticator(), Amqp091TestPeer.OPTIONS);
 
     @BeforeEach
     void open() {
@@ -101,7 +102,8 @@ class HeartbeatTest {
 
     @Test
     void shouldHaveNoTimerWithoutHeartbeats() {
-        Amqp091TestPeer quiet = new Amqp091TestPeer(loop, new StubBrokerSession(loop), new Amqp091TestPeer.PlainAuthenticator(), Amqp091TestPeer.OPTIONS);
+        Amqp091TestPeer quiet = new Amqp091TestPeer(loop, new StubBrokerSession(loop),
+                new Amqp091TestPeer.PlainAuthenticator(), Amqp091TestPeer.OPTIONS);
         int before = loop.pendingTimers();
         quiet.handshake(out -> {}, 0, 0, 0);
         assertThat(loop.pendingTimers()).isEqualTo(before - 1);

@@ -1,19 +1,19 @@
 package io.sluicemq.protocol.amqp091;
 
+import io.sluicemq.api.BlockedReason;
 import io.sluicemq.api.Broker;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.SessionListener;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.ConsumerHandle;
-import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.ConsumerSpec;
-import io.sluicemq.api.ProducerCredits;
+import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Delivery;
-import io.sluicemq.api.BlockedReason;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.Producer;
-import io.sluicemq.api.Callback;
+import io.sluicemq.api.ProducerCredits;
+import io.sluicemq.api.SessionListener;
 import io.sluicemq.base.Loop;
 import io.sluicemq.testkit.ManualLoop;
 import java.nio.charset.StandardCharsets;
@@ -166,7 +166,8 @@ final class StubBrokerSession implements Broker, BrokerSession {
     }
 
     @Override
-    public ProducerCredits openCredit(String exchange, String routingKey, Producer producer, ProducerCredits.Listener sink) {
+    public ProducerCredits openCredit(String exchange, String routingKey, Producer producer,
+            ProducerCredits.Listener sink) {
         throw unexpectedCall();
     }
 

@@ -5,14 +5,14 @@ import io.sluicemq.api.Authenticator;
 import io.sluicemq.api.Broker;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.ConnectionDetails;
-import io.sluicemq.api.SessionListener;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
-import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.ProtocolEngine;
-import io.sluicemq.api.Callback;
+import io.sluicemq.api.SessionListener;
 import io.sluicemq.api.TransportConnection;
+import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.connection.ConnectionLogger;
 import io.sluicemq.api.connection.DeferredSettlementQueue;
 import io.sluicemq.api.connection.OutputFlushListener;
@@ -24,11 +24,11 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.codec.Amqp10FrameReader;
 import io.sluicemq.protocol.amqp10.codec.Amqp10FrameWriter;
-import io.sluicemq.protocol.amqp10.codec.PerformativeCodec;
 import io.sluicemq.protocol.amqp10.codec.ErrorDescriptionTruncator;
+import io.sluicemq.protocol.amqp10.codec.PerformativeCodec;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageParser;
-import io.sluicemq.protocol.amqp10.terminus.TerminusResolver;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
+import io.sluicemq.protocol.amqp10.terminus.TerminusResolver;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
@@ -120,7 +120,8 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
     private record PostponedBegin(int channel, Begin begin) {}
 
     Amqp10Connection(
-            TransportConnection transport, Broker broker, Authenticator authenticator, Amqp10Options options, ResumableLinkRegistry links,
+            TransportConnection transport, Broker broker, Authenticator authenticator, Amqp10Options options,
+            ResumableLinkRegistry links,
             LogRateLimiter handshakeLogLimiter) {
         this.transport = transport;
         this.loop = transport.loop();
@@ -263,7 +264,8 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
     private boolean frame(int type, int channel, ProtonBuffer body) throws Amqp10Exception {
         if (handshake.inSasl()) {
             if (type != Amqp10FrameReader.TYPE_SASL) {
-                throw Amqp10Exception.connection(ConnectionError.FRAMING_ERROR, "unexpected frame type " + type + " during SASL");
+                throw Amqp10Exception.connection(ConnectionError.FRAMING_ERROR,
+                        "unexpected frame type " + type + " during SASL");
             }
             handshake.sasl(performatives.readSasl(body));
             // After the SASL outcome, the stream restarts with a protocol header.
@@ -295,7 +297,8 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
                 switch (performative) {
                     case Close close -> {
                         if (close.getError() != null) {
-                            log.log(LogEvent.CLIENT_CLOSED_WITH_ERROR, "Client closed the connection with error {}", close.getError());
+                            log.log(LogEvent.CLIENT_CLOSED_WITH_ERROR, "Client closed the connection with error {}",
+                                    close.getError());
                         }
                         onRemoteClose();
                     }
@@ -352,7 +355,8 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
         }
         peerChannelMax = remoteOpen.hasChannelMax() ? remoteOpen.getChannelMax() : options.channelMax();
         long remoteIdleMillis = remoteOpen.hasIdleTimeout() ? remoteOpen.getIdleTimeout() : 0;
-        idleMonitor = new IdleTimeoutMonitor(loop, options.idleTimeout().toMillis(), remoteIdleMillis, new IdleListener());
+        idleMonitor =
+                new IdleTimeoutMonitor(loop, options.idleTimeout().toMillis(), remoteIdleMillis, new IdleListener());
     }
 
     private static Map<String, Object> clientProperties(Open open) {
@@ -367,7 +371,8 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
     @Override
     public ConnectionDetails details() {
         List<ConnectionDetails.Channel> all = new ArrayList<>();
-        ConnectionDetails.State state = phase == Phase.RUNNING ? ConnectionDetails.State.RUNNING : ConnectionDetails.State.CLOSING;
+        ConnectionDetails.State state =
+                phase == Phase.RUNNING ? ConnectionDetails.State.RUNNING : ConnectionDetails.State.CLOSING;
         String reason = "";
         for (Amqp10Session session : sessions) {
             if (session != null) {
@@ -385,7 +390,8 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
         }
         int idleSeconds = (int) options.idleTimeout().toSeconds();
         return new ConnectionDetails(
-                transport.peer().address(), state, reason, transport.receivedBytes(), transport.sentBytes(), remoteProperties,
+                transport.peer().address(), state, reason, transport.receivedBytes(), transport.sentBytes(),
+                remoteProperties,
                 Math.min(peerChannelMax, options.channelMax()), peerFrameMax(), idleSeconds, all);
     }
 
@@ -414,7 +420,8 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
         Amqp10Session previous = session(channel);
         if (previous != null) {
             if (!previous.isEndedByPeer()) {
-                throw Amqp10Exception.connection(AmqpError.ILLEGAL_STATE, "duplicate begin frame on channel " + channel);
+                throw Amqp10Exception.connection(AmqpError.ILLEGAL_STATE,
+                        "duplicate begin frame on channel " + channel);
             }
             // The peer's end freed the channel (§2.5.5), but the broker must send its own end first.
             postponed = new PostponedBegin(channel, begin);
@@ -606,7 +613,8 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
 
         @Override
         public void onIdleTimeout() {
-            log.log(LogEvent.IDLE_TIMEOUT, "Idle timeout: no data from the client for {} ms", options.idleTimeout().toMillis());
+            log.log(LogEvent.IDLE_TIMEOUT, "Idle timeout: no data from the client for {} ms",
+                    options.idleTimeout().toMillis());
             fail(Amqp10Exception.connection(AmqpError.RESOURCE_LIMIT_EXCEEDED, "connection idle timeout expired"));
         }
 
@@ -643,7 +651,8 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
             case CLOSE_RECEIVED -> {
                 // The peer has already sent its close, so there is no response to wait for.
                 log.log(LogEvent.CONNECTION_ERROR,
-                        "Connection error {} after the client's close frame: {}", fault.condition(), fault.getMessage());
+                        "Connection error {} after the client's close frame: {}", fault.condition(),
+                        fault.getMessage());
                 write(0, new Close().setError(fault.error()));
                 close();
             }

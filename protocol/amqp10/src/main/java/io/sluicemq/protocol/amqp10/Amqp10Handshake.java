@@ -5,16 +5,16 @@ import io.sluicemq.api.Authenticator;
 import io.sluicemq.api.Broker;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.SaslExchange;
 import io.sluicemq.api.SaslStep;
 import io.sluicemq.api.TransportConnection;
+import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.codec.Amqp10FrameReader;
-import io.sluicemq.protocol.amqp10.terminus.TerminusResolver;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
+import io.sluicemq.protocol.amqp10.terminus.TerminusResolver;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
@@ -134,16 +134,19 @@ final class Amqp10Handshake {
             in.skipBytes(Amqp10ProtocolHeader.LENGTH);
             sendHeader();
             step = Step.OPENING;
-        } else if (found == Amqp10ProtocolHeader.AMQP && authenticator.mechanisms(transport.peer()).contains("ANONYMOUS")) {
-            in.skipBytes(Amqp10ProtocolHeader.LENGTH);
-            sendHeader();
-            exchange = authenticator.begin("ANONYMOUS", transport.peer(), transport.loop());
-            authenticate(new byte[0], Step.OPENING, error -> refuse(Amqp10Error.of(error)));
-        } else {
-            in.skipBytes(in.readableBytes());
-            connection.out().writeBytes(first ? Amqp10ProtocolHeader.SASL_BYTES : Amqp10ProtocolHeader.AMQP_BYTES);
-            connection.close();
-        }
+        } else
+            if (found == Amqp10ProtocolHeader.AMQP
+                    && authenticator.mechanisms(transport.peer()).contains("ANONYMOUS")) {
+                        in.skipBytes(Amqp10ProtocolHeader.LENGTH);
+                        sendHeader();
+                        exchange = authenticator.begin("ANONYMOUS", transport.peer(), transport.loop());
+                        authenticate(new byte[0], Step.OPENING, error -> refuse(Amqp10Error.of(error)));
+                    } else {
+                        in.skipBytes(in.readableBytes());
+                        connection.out()
+                                .writeBytes(first ? Amqp10ProtocolHeader.SASL_BYTES : Amqp10ProtocolHeader.AMQP_BYTES);
+                        connection.close();
+                    }
     }
 
     private void sendHeader() {
@@ -165,7 +168,8 @@ final class Amqp10Handshake {
         switch (performative) {
             case SaslInit init when step == Step.SASL_INIT -> {
                 exchange = authenticator.begin(init.getMechanism().toString(), transport.peer(), transport.loop());
-                authenticate(init.getInitialResponse() == null ? null : bytes(init.getInitialResponse()), Step.AMQP_HEADER,
+                authenticate(init.getInitialResponse() == null ? null : bytes(init.getInitialResponse()),
+                        Step.AMQP_HEADER,
                         error -> onLoginFailed());
             }
             case SaslResponse response when step == Step.SASL_RESPONSE ->
@@ -247,7 +251,8 @@ final class Amqp10Handshake {
         step = Step.CONNECTING;
         boolean sole = has(open.getDesiredCapabilities(), SOLE_CONNECTION);
         Broker.SessionSpec spec = new Broker.SessionSpec(
-                virtualHost(open.getHostname()), user, transport.name() + " " + open.getContainerId(), Amqp10Protocol.NAME,
+                virtualHost(open.getHostname()), user, transport.name() + " " + open.getContainerId(),
+                Amqp10Protocol.NAME,
                 product(open), open.getContainerId(), sole, connection);
         broker.connect(
                 spec,
@@ -258,7 +263,8 @@ final class Amqp10Handshake {
                             step = Step.DONE;
                             sendOpen(open, null);
                             connection.opened(
-                                    client, open, new TerminusResolver(client, open.getContainerId(), options.termini()));
+                                    client, open,
+                                    new TerminusResolver(client, open.getContainerId(), options.termini()));
                         },
                         client -> client.close(ignored()),
                         this::connectRefused));
@@ -272,8 +278,7 @@ final class Amqp10Handshake {
             }
 
             @Override
-            public void onFailure(BrokerError error) {
-            }
+            public void onFailure(BrokerError error) {}
         };
     }
 
@@ -362,7 +367,8 @@ final class Amqp10Handshake {
     }
 
     /** Pauses reading until the callback fires. The result goes to {@code late} if the step has changed by then. */
-    private <T> Callback<T> pausingCallback(Step expected, Consumer<T> done, Consumer<T> late, Consumer<BrokerError> failed) {
+    private <T> Callback<T> pausingCallback(Step expected, Consumer<T> done, Consumer<T> late,
+            Consumer<BrokerError> failed) {
         connection.pauseReading();
         return new Callback<>() {
             @Override

@@ -4,9 +4,9 @@ import io.sluicemq.api.ConnectionDetails;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
-import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
-import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
+import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
+import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.transport.Attach;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
@@ -217,7 +217,8 @@ abstract sealed class Amqp10Link permits ProducerLink, ConsumerLink, Transaction
      */
     final void claim() {
         claim = new LinkNameClaim(
-                connection().key(this), connection().loop(), connection().user().usage().suspendedLinks(), new ClaimListener());
+                connection().key(this), connection().loop(), connection().user().usage().suspendedLinks(),
+                new ClaimListener());
         connection().links().claim(connection().loop(), claim);
     }
 
@@ -336,7 +337,8 @@ abstract sealed class Amqp10Link permits ProducerLink, ConsumerLink, Transaction
             @Override
             public void onFailure(Amqp10Error error) {
                 connection().log().log(LogEvent.LINK_CLEANUP_FAILED,
-                        "Failed to delete the subscription or temporary destination of link '{}': {}", name, error.description());
+                        "Failed to delete the subscription or temporary destination of link '{}': {}", name,
+                        error.description());
                 cleanupError = new ErrorCondition(error.condition(), error.description());
                 done.run();
             }

@@ -199,7 +199,8 @@ final class Amqp10Session {
         Amqp10Link link = links.get(remoteHandle);
         if (link == null) {
             throw Amqp10Exception.session(
-                    SessionError.UNATTACHED_HANDLE, performative + " frame refers to unattached link handle " + remoteHandle);
+                    SessionError.UNATTACHED_HANDLE,
+                    performative + " frame refers to unattached link handle " + remoteHandle);
         }
         return link;
     }
@@ -215,7 +216,8 @@ final class Amqp10Session {
             throw Amqp10Exception.session(AmqpError.INVALID_FIELD, "attach frame has no link name or role");
         }
         if (links.containsKey(attach.getHandle())) {
-            throw Amqp10Exception.session(SessionError.HANDLE_IN_USE, "link handle " + attach.getHandle() + " is in use");
+            throw Amqp10Exception.session(SessionError.HANDLE_IN_USE,
+                    "link handle " + attach.getHandle() + " is in use");
         }
         boolean fromPeer = attach.getRole() == Role.SENDER;
         if (fromPeer && !attach.hasInitialDeliveryCount()) {
@@ -278,7 +280,8 @@ final class Amqp10Session {
 
     private void deliver(Transfer transfer, ProtonBuffer payload, byte[] bytes) throws Amqp10Exception {
         if (incomingWindow == 0) {
-            throw Amqp10Exception.session(SessionError.WINDOW_VIOLATION, "transfer exceeds the session's incoming window");
+            throw Amqp10Exception.session(SessionError.WINDOW_VIOLATION,
+                    "transfer exceeds the session's incoming window");
         }
         incomingWindow--;
         nextIncomingId++;
@@ -293,7 +296,8 @@ final class Amqp10Session {
                         AmqpError.NOT_ALLOWED, "transfer received on consumer link '" + consumer.name() + "'");
                 case ProducerLink producer -> {
                     if (producer.pending()) {
-                        throw Amqp10Exception.session(AmqpError.ILLEGAL_STATE, "transfer received before the link was attached");
+                        throw Amqp10Exception.session(AmqpError.ILLEGAL_STATE,
+                                "transfer received before the link was attached");
                     }
                     onTransferIgnored(transfer, "link was detached");
                 }

@@ -2,15 +2,15 @@ package io.sluicemq.protocol.amqp10;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.Producer;
-import io.sluicemq.api.Callback;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
+import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -119,7 +119,8 @@ final class Amqp10TransactionRegistry {
     final class Transaction {
 
         /** @param number the order within the transaction */
-        private record Retired(long number, OutgoingDelivery sent, Outcome outcome, DeliveryState state, boolean settled) {}
+        private record Retired(long number, OutgoingDelivery sent, Outcome outcome, DeliveryState state,
+                boolean settled) {}
 
         private final long number;
         private final TransactionCoordinatorLink coordinator;

@@ -44,9 +44,11 @@ final class ConsumerDispositionHandler {
             return;
         }
         if (state instanceof TransactionalState transactional) {
-            Amqp10TransactionRegistry.Transaction transaction = link.connection().transactions().find(transactional.getTxnId());
+            Amqp10TransactionRegistry.Transaction transaction =
+                    link.connection().transactions().find(transactional.getTxnId());
             if (transaction == null) {
-                link.detach(Amqp10Exception.link(Amqp10TransactionRegistry.UNKNOWN_ID, "disposition refers to an unknown transaction"));
+                link.detach(Amqp10Exception.link(Amqp10TransactionRegistry.UNKNOWN_ID,
+                        "disposition refers to an unknown transaction"));
                 return;
             }
             if (link.isDisconnectedAsSlow()) {

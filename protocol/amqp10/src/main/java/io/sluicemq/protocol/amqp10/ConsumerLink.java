@@ -1,20 +1,20 @@
 package io.sluicemq.protocol.amqp10;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.ConsumerHandle;
 import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
-import io.sluicemq.api.Callback;
 import io.sluicemq.api.connection.OutputFlushListener;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10FrameReader;
-import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
-import io.sluicemq.protocol.amqp10.terminus.LinkRetention;
-import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
-import io.sluicemq.protocol.amqp10.terminus.ResolvedSource;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
+import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
+import io.sluicemq.protocol.amqp10.terminus.LinkRetention;
+import io.sluicemq.protocol.amqp10.terminus.ResolvedSource;
+import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -394,7 +394,8 @@ final class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFlu
     /** Requeues pending deliveries that exceed the peer's reduced credit (§2.6.7). */
     private void requeueSurplus() {
         int resumed = current.isResumed() ? 1 : 0;
-        long keep = (current.isInProgress() ? 1 - resumed : 0) + Math.max(0, limit - begun - (resuming.size() - resumed));
+        long keep =
+                (current.isInProgress() ? 1 - resumed : 0) + Math.max(0, limit - begun - (resuming.size() - resumed));
         long bytes = 0;
         while (pending.size() > keep && !pending.peekLast().settled()) {
             Delivery delivery = pending.pollLast();
@@ -474,11 +475,13 @@ final class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFlu
             }
             if (!current.isInProgress() && resuming.nextHasOutcome()) {
                 sendOutcome();
-            } else if (!current.isInProgress() && resuming.isEmpty() && maxMessageBytes != 0 && isTooLarge(pending.peek())) {
-                skipOversized(pending.poll());
-            } else {
-                slice += sendFrame();
-            }
+            } else
+                if (!current.isInProgress() && resuming.isEmpty() && maxMessageBytes != 0
+                        && isTooLarge(pending.peek())) {
+                            skipOversized(pending.poll());
+                        } else {
+                            slice += sendFrame();
+                        }
         }
         finishDrainIfDone();
         return false;
@@ -661,7 +664,8 @@ final class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFlu
     /** Returns whether unsettled deliveries are retained for a link that reattaches under this name. */
     private boolean retainsUnsettled() {
         return hasClaim()
-                && (endCause == LinkEndCause.DETACHED || endCause == LinkEndCause.SESSION_ENDED || endCause == LinkEndCause.FAILED && isStolen());
+                && (endCause == LinkEndCause.DETACHED || endCause == LinkEndCause.SESSION_ENDED
+                        || endCause == LinkEndCause.FAILED && isStolen());
     }
 
     private void releaseDeliveries() {
@@ -698,13 +702,15 @@ final class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFlu
                     retained.add(suspend(sent));
                 } else {
                     connection().settleLater(
-                            sent.delivery(), outcomes.outcomeAtLinkEnd(node.response().getExpiryPolicy(), endCause, orderlyEnd));
+                            sent.delivery(),
+                            outcomes.outcomeAtLinkEnd(node.response().getExpiryPolicy(), endCause, orderlyEnd));
                 }
             }
         });
         resuming.end(retainsUnsettled(), retained);
         if (!retained.isEmpty()) {
-            suspended = new SuspendedLinkState(List.of(), retained, resuming.epoch(), LinkRetention.seconds(remoteAttach.getSource()));
+            suspended = new SuspendedLinkState(List.of(), retained, resuming.epoch(),
+                    LinkRetention.seconds(remoteAttach.getSource()));
         }
     }
 
@@ -731,7 +737,8 @@ final class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFlu
             suspended = null;
         }
         releaseClaim(suspended);
-        if (node != null && node.lifetime() == ResolvedSource.QueueLifetime.LOOKED_UP && endCause == LinkEndCause.CLOSED) {
+        if (node != null && node.lifetime() == ResolvedSource.QueueLifetime.LOOKED_UP
+                && endCause == LinkEndCause.CLOSED) {
             connection().discardSuspended(this);
         }
         if (node == null) {

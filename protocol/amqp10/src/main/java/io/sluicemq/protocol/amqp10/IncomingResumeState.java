@@ -160,12 +160,15 @@ final class IncomingResumeState {
         int remaining = unsettled.size();
         for (IncomingDelivery each : unsettled) {
             // A transactional outcome cannot outlive the transaction's connection.
-            if (remaining-- > ResumableLinkRegistry.MAX_DELIVERIES_PER_LINK || each.outcome() instanceof TransactionalState) {
+            if (remaining-- > ResumableLinkRegistry.MAX_DELIVERIES_PER_LINK
+                    || each.outcome() instanceof TransactionalState) {
                 each.markSettled();
                 continue;
             }
             SuspendedLinkState.Incoming retained =
-                    each.suspended() == null ? new SuspendedLinkState.Incoming(each.tag(), each.outcome()) : each.suspended();
+                    each.suspended() == null
+                            ? new SuspendedLinkState.Incoming(each.tag(), each.outcome())
+                            : each.suspended();
             retained.outcome(each.outcome());
             each.setSuspended(retained);
             arrived.add(retained);

@@ -73,7 +73,8 @@ final class LargeTransferReservation {
     }
 
     private void pauseReadingIfFull() {
-        if (state != State.WAITING || pausedReading || connection.partialBytes() <= LargeTransferTracker.MAX_WAITING_BYTES) {
+        if (state != State.WAITING || pausedReading
+                || connection.partialBytes() <= LargeTransferTracker.MAX_WAITING_BYTES) {
             return;
         }
         if (tracker.mayPauseReading()) {

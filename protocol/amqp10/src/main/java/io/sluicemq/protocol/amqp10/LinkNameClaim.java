@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.amqp10;
 
-import io.sluicemq.base.MutableLimit;
 import io.sluicemq.base.Loop;
+import io.sluicemq.base.MutableLimit;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
 
 /**

@@ -1,25 +1,25 @@
 package io.sluicemq.protocol.amqp10;
 
+import io.sluicemq.api.BlockedReason;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.ConnectionDetails;
-import io.sluicemq.api.BlockedReason;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.Producer;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageParser;
-import io.sluicemq.protocol.amqp10.message.TransferAssembler;
 import io.sluicemq.protocol.amqp10.message.MalformedMessageException;
-import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
-import io.sluicemq.protocol.amqp10.terminus.PublishDestination;
-import io.sluicemq.protocol.amqp10.terminus.LinkRetention;
-import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
-import io.sluicemq.protocol.amqp10.terminus.DestinationKind;
-import io.sluicemq.protocol.amqp10.terminus.AnonymousRelay;
-import io.sluicemq.protocol.amqp10.terminus.ResolvedTarget;
+import io.sluicemq.protocol.amqp10.message.TransferAssembler;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
+import io.sluicemq.protocol.amqp10.terminus.AnonymousRelay;
+import io.sluicemq.protocol.amqp10.terminus.DestinationKind;
+import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
+import io.sluicemq.protocol.amqp10.terminus.LinkRetention;
+import io.sluicemq.protocol.amqp10.terminus.PublishDestination;
+import io.sluicemq.protocol.amqp10.terminus.ResolvedTarget;
+import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.HashSet;
@@ -420,7 +420,8 @@ final class ProducerLink extends Amqp10Link {
     }
 
     private static Amqp10Exception tooLarge(long max) {
-        return Amqp10Exception.link(LinkError.MESSAGE_SIZE_EXCEEDED, "message exceeds the size limit of " + max + " bytes");
+        return Amqp10Exception.link(LinkError.MESSAGE_SIZE_EXCEEDED,
+                "message exceeds the size limit of " + max + " bytes");
     }
 
     private void dropPartial() {
@@ -457,12 +458,14 @@ final class ProducerLink extends Amqp10Link {
                 if (received != null) {
                     removeUnsettled(received);
                 }
-                detach(Amqp10Exception.link(Amqp10TransactionRegistry.UNKNOWN_ID, "transfer refers to an unknown transaction"));
+                detach(Amqp10Exception.link(Amqp10TransactionRegistry.UNKNOWN_ID,
+                        "transfer refers to an unknown transaction"));
                 return;
             }
         }
         if (format != PartialDelivery.AMQP_MESSAGE) {
-            rejectUnpublished(received, transaction, AmqpError.NOT_IMPLEMENTED, PartialDelivery.unsupportedFormat(format));
+            rejectUnpublished(received, transaction, AmqpError.NOT_IMPLEMENTED,
+                    PartialDelivery.unsupportedFormat(format));
             return;
         }
         Amqp10MessageParser message = connection().reader();
@@ -491,7 +494,8 @@ final class ProducerLink extends Amqp10Link {
         }
     }
 
-    private void relay(IncomingDelivery received, Amqp10MessageParser message, AnonymousRelay relay, Amqp10TransactionRegistry.Transaction transaction) {
+    private void relay(IncomingDelivery received, Amqp10MessageParser message, AnonymousRelay relay,
+            Amqp10TransactionRegistry.Transaction transaction) {
         String to = message.to();
         DestinationKind kind = DestinationKind.ofAnnotation(message.jmsDestination());
         PublishDestination known = to == null ? null : relay.cached(to, kind);
@@ -504,7 +508,8 @@ final class ProducerLink extends Amqp10Link {
 
     /** @param retried whether this is a retry because the cached destination no longer exists */
     private void lookUp(
-            IncomingDelivery received, Amqp10MessageParser message, AnonymousRelay relay, Amqp10TransactionRegistry.Transaction transaction,
+            IncomingDelivery received, Amqp10MessageParser message, AnonymousRelay relay,
+            Amqp10TransactionRegistry.Transaction transaction,
             boolean retried) {
         String to = message.to();
         DestinationKind kind = DestinationKind.ofAnnotation(message.jmsDestination());
@@ -607,14 +612,16 @@ final class ProducerLink extends Amqp10Link {
     // ---- outcomes
 
     private void rejectUnpublished(
-            IncomingDelivery received, Amqp10TransactionRegistry.Transaction transaction, Symbol condition, String description) {
+            IncomingDelivery received, Amqp10TransactionRegistry.Transaction transaction, Symbol condition,
+            String description) {
         credit.releaseUnused();
         reject(received, transaction, condition, description);
     }
 
     /** Rejects a delivery and marks its transaction rollback-only. A pre-settled delivery is dropped and logged. */
     private void reject(
-            IncomingDelivery received, Amqp10TransactionRegistry.Transaction transaction, Symbol condition, String description) {
+            IncomingDelivery received, Amqp10TransactionRegistry.Transaction transaction, Symbol condition,
+            String description) {
         if (transaction != null) {
             transaction.setRollbackOnly(condition, description);
         }
@@ -628,7 +635,8 @@ final class ProducerLink extends Amqp10Link {
     }
 
     /** Releases an unroutable delivery and marks its transaction rollback-only. */
-    private void release(IncomingDelivery received, Amqp10TransactionRegistry.Transaction transaction, PublishDestination to) {
+    private void release(IncomingDelivery received, Amqp10TransactionRegistry.Transaction transaction,
+            PublishDestination to) {
         if (transaction != null) {
             transaction.setRollbackOnly(AmqpError.NOT_FOUND, "message is unroutable in " + describe(to));
         }
@@ -711,7 +719,8 @@ final class ProducerLink extends Amqp10Link {
                 }
             });
         }
-        resumeState.end(end, LinkRetention.seconds(remoteAttach.<Terminus>getTarget() instanceof Target target ? target : null));
+        resumeState.end(end,
+                LinkRetention.seconds(remoteAttach.<Terminus>getTarget() instanceof Target target ? target : null));
         credit.close();
         if (!resolving) {
             releaseTerminus();

@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.amqp10;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.ProducerCredits;
 import io.sluicemq.api.Producer;
+import io.sluicemq.api.ProducerCredits;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.terminus.PublishDestination;
 

@@ -149,7 +149,8 @@ final class ResumableLinkRegistry {
         }
         while (suspended.size() > MAX_LINKS || retainedDeliveries > MAX_DELIVERIES) {
             LinkNameClaim.Key eldest = suspended.keySet().iterator().next();
-            logEviction(eldest, "broker limit exceeded (" + suspended.size() + " links, " + retainedDeliveries + " deliveries)");
+            logEviction(eldest,
+                    "broker limit exceeded (" + suspended.size() + " links, " + retainedDeliveries + " deliveries)");
             drop(eldest);
         }
     }

@@ -49,7 +49,8 @@ final class SuspendedProducerLinks {
         while (links.size() > MAX_LINKS || deliveries > MAX_DELIVERIES) {
             String eldest = links.keySet().iterator().next();
             connection.log().log(LogEvent.UNSETTLED_STATE_DISCARDED,
-                    "Discarded the resume state of link '{}': connection limit exceeded ({} links, {} deliveries)", eldest,
+                    "Discarded the resume state of link '{}': connection limit exceeded ({} links, {} deliveries)",
+                    eldest,
                     links.size(), deliveries);
             drop(eldest);
         }

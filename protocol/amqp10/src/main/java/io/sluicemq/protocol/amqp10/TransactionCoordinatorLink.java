@@ -2,9 +2,9 @@ package io.sluicemq.protocol.amqp10;
 
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
-import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
-import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
+import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
+import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.messaging.Accepted;
 import org.apache.qpid.protonj2.types.messaging.AmqpValue;
@@ -174,7 +174,8 @@ final class TransactionCoordinatorLink extends Amqp10Link {
         if (transaction == null) {
             reject(
                     delivery, AmqpError.RESOURCE_LIMIT_EXCEEDED,
-                    "limit of " + Amqp10TransactionRegistry.MAX_TRANSACTIONS + " open transactions per connection reached");
+                    "limit of " + Amqp10TransactionRegistry.MAX_TRANSACTIONS
+                            + " open transactions per connection reached");
         } else {
             settle(delivery, new Declared().setTxnId(transaction.id()));
         }

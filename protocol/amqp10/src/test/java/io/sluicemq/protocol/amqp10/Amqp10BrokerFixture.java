@@ -1,14 +1,14 @@
 package io.sluicemq.protocol.amqp10;
 
-import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.Broker.SessionSpec;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.SessionListener;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.SessionListener;
+import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.UserPrincipal;
-import io.sluicemq.api.Callback;
 import io.sluicemq.broker.engine.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerCounters;
 import io.sluicemq.broker.engine.BrokerEngine;
@@ -57,7 +57,9 @@ final class Amqp10BrokerFixture {
     void deleteQueue(String name) {
         ManualLoop loop = loops.get(0);
         loop.run(() -> broker.connect(
-                new SessionSpec("/", UserPrincipal.named("admin", UserAccess.ALL), "admin", "test", "", new NoOpListener()), loop,
+                new SessionSpec("/", UserPrincipal.named("admin", UserAccess.ALL), "admin", "test", "",
+                        new NoOpListener()),
+                loop,
                 new Callback<>() {
                     @Override
                     public void onSuccess(BrokerSession client) {

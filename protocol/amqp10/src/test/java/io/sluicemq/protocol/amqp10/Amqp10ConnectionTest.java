@@ -35,7 +35,8 @@ class Amqp10ConnectionTest {
     private final Amqp10BrokerFixture lab = new Amqp10BrokerFixture();
 
     private Amqp10TestPeer fresh(String... mechanisms) {
-        return new Amqp10TestPeer(lab, 0, Amqp10BrokerFixture.OPTIONS, new Amqp10TestAuthenticator(mechanisms.length == 0 ? new String[] {"PLAIN"} : mechanisms));
+        return new Amqp10TestPeer(lab, 0, Amqp10BrokerFixture.OPTIONS,
+                new Amqp10TestAuthenticator(mechanisms.length == 0 ? new String[] {"PLAIN"} : mechanisms));
     }
 
     private Amqp10TestPeer opened(Open open) {
@@ -66,7 +67,8 @@ class Amqp10ConnectionTest {
     @Test
     void shouldAllowSkippingSaslWithAnonymousLogin() {
         Amqp10TestPeer peer = fresh("PLAIN", "ANONYMOUS");
-        peer.send(Amqp10TestFrames.AMQP, Amqp10TestFrames.frame(0, Amqp10TestPeer.open()), Amqp10TestFrames.frame(0, Amqp10TestPeer.begin()));
+        peer.send(Amqp10TestFrames.AMQP, Amqp10TestFrames.frame(0, Amqp10TestPeer.open()),
+                Amqp10TestFrames.frame(0, Amqp10TestPeer.begin()));
         peer.expectHeader(Amqp10TestFrames.AMQP);
         peer.expect(Open.class);
         peer.expect(Begin.class);
@@ -124,7 +126,8 @@ class Amqp10ConnectionTest {
     @Test
     void shouldRefuseAWrongPassword() {
         Amqp10TestPeer peer = fresh();
-        peer.send(Amqp10TestFrames.SASL, Amqp10TestFrames.plain("guest", "other"), Amqp10TestFrames.AMQP, Amqp10TestFrames.frame(0, Amqp10TestPeer.open()));
+        peer.send(Amqp10TestFrames.SASL, Amqp10TestFrames.plain("guest", "other"), Amqp10TestFrames.AMQP,
+                Amqp10TestFrames.frame(0, Amqp10TestPeer.open()));
         peer.expectHeader(Amqp10TestFrames.SASL);
         peer.expect(SaslMechanisms.class);
         assertThat(peer.expect(SaslOutcome.class).getCode()).isEqualTo(SaslCode.AUTH);
@@ -295,7 +298,8 @@ class Amqp10ConnectionTest {
     void shouldOfferRequestedCapabilities() {
         Amqp10TestPeer peer = fresh();
         peer.login();
-        peer.send(Amqp10TestPeer.open().setDesiredCapabilities(Symbol.valueOf("ANONYMOUS-RELAY"), Symbol.valueOf("FLYING")));
+        peer.send(Amqp10TestPeer.open().setDesiredCapabilities(Symbol.valueOf("ANONYMOUS-RELAY"),
+                Symbol.valueOf("FLYING")));
         assertThat(peer.expect(Open.class).getOfferedCapabilities()).containsExactly(Symbol.valueOf("ANONYMOUS-RELAY"));
     }
 
@@ -325,7 +329,8 @@ class Amqp10ConnectionTest {
 
     @Test
     void shouldCloseForAnythingBeforeTheOpen() {
-        for (Object early : List.of(Amqp10TestPeer.begin(), Amqp10TestPeer.sender(0, "s", "q"), new Close(), new End())) {
+        for (Object early : List.of(Amqp10TestPeer.begin(), Amqp10TestPeer.sender(0, "s", "q"), new Close(),
+                new End())) {
             Amqp10TestPeer peer = fresh();
             peer.login();
             peer.send(early);
@@ -446,7 +451,8 @@ class Amqp10ConnectionTest {
 
     @Test
     void shouldCloseForFramesWithoutSession() {
-        for (Object frame : List.of(new End(), Amqp10TestPeer.sender(0, "s", "q"), Amqp10TestPeer.flow(), new Detach().setHandle(0))) {
+        for (Object frame : List.of(new End(), Amqp10TestPeer.sender(0, "s", "q"), Amqp10TestPeer.flow(),
+                new Detach().setHandle(0))) {
             Amqp10TestPeer peer = opened(Amqp10TestPeer.open());
             peer.send(5, frame);
             peer.expectClose(AmqpError.ILLEGAL_STATE);
@@ -479,7 +485,8 @@ class Amqp10ConnectionTest {
     @Test
     void shouldIgnoreFramesAfterClose() {
         Amqp10TestPeer peer = Amqp10TestPeer.connected(lab);
-        peer.send(Amqp10TestFrames.frame(0, new Close()), Amqp10TestFrames.frame(3, Amqp10TestPeer.begin()), Amqp10TestFrames.frame(0, new Close()));
+        peer.send(Amqp10TestFrames.frame(0, new Close()), Amqp10TestFrames.frame(3, Amqp10TestPeer.begin()),
+                Amqp10TestFrames.frame(0, new Close()));
         peer.expect(Close.class);
         peer.expectNothing();
     }

@@ -157,7 +157,8 @@ public final class Amqp10SessionFuzzer {
         FuzzingPeer(int loop) {
             wire = new FakeTransportConnection(lab.loops.get(loop));
             session = lab.loops.get(loop).call(() -> (Amqp10Connection) new Amqp10Protocol(
-                    lab.broker, new Amqp10TestAuthenticator("PLAIN", "ANONYMOUS"), Amqp10BrokerFixture.OPTIONS, lab.links).open(wire));
+                    lab.broker, new Amqp10TestAuthenticator("PLAIN", "ANONYMOUS"), Amqp10BrokerFixture.OPTIONS,
+                    lab.links).open(wire));
             wire.engine(session);
             List<byte[]> greeting = new ArrayList<>(List.of(
                     Amqp10TestFrames.SASL,
@@ -286,7 +287,8 @@ public final class Amqp10SessionFuzzer {
         private byte[] frame(int channel) {
             return switch (random.nextInt(40)) {
                 case 0 -> Amqp10TestFrames.frame(channel, begin());
-                case 1 -> random.nextInt(6) == 0 ? Amqp10TestFrames.frame(channel, new End()) : Amqp10TestFrames.empty();
+                case 1 ->
+                    random.nextInt(6) == 0 ? Amqp10TestFrames.frame(channel, new End()) : Amqp10TestFrames.empty();
                 case 2 -> random.nextInt(8) == 0 ? Amqp10TestFrames.frame(0, new Close()) : Amqp10TestFrames.empty();
                 case 3, 4, 5, 6, 7 -> Amqp10TestFrames.frame(channel, receiver());
                 case 8, 9, 10, 11 -> Amqp10TestFrames.frame(channel, sender());
@@ -447,9 +449,11 @@ public final class Amqp10SessionFuzzer {
                     : Amqp10TestFrames.encode(new Data(body));
             return switch (random.nextInt(4)) {
                 case 0 -> Amqp10TestFrames.join(
-                        Amqp10TestFrames.encode(new Header().setDurable(random.nextBoolean()).setTimeToLive(random.nextInt(500))),
+                        Amqp10TestFrames.encode(
+                                new Header().setDurable(random.nextBoolean()).setTimeToLive(random.nextInt(500))),
                         data);
-                case 1 -> Amqp10TestFrames.join(Amqp10TestFrames.encode(new Properties().setTo(address()).setSubject("s")), data);
+                case 1 -> Amqp10TestFrames
+                        .join(Amqp10TestFrames.encode(new Properties().setTo(address()).setSubject("s")), data);
                 default -> data;
             };
         }

@@ -23,7 +23,8 @@ import org.junit.jupiter.api.Test;
 class Amqp10SessionTest {
 
     private final Amqp10BrokerFixture lab = new Amqp10BrokerFixture();
-    private final Amqp10TestPeer peer = Amqp10TestPeer.opened(lab, 0, Amqp10BrokerFixture.OPTIONS, Amqp10TestPeer.open());
+    private final Amqp10TestPeer peer =
+            Amqp10TestPeer.opened(lab, 0, Amqp10BrokerFixture.OPTIONS, Amqp10TestPeer.open());
 
     // ---- begin and end
 
@@ -143,7 +144,8 @@ class Amqp10SessionTest {
         long reported = window;
         for (int i = 0; i < 3 * window; i++) {
             assertThat(reported - i).as("window left").isPositive();
-            peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, i).setSettled(true), Amqp10TestPeer.message("x")));
+            peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, i).setSettled(true),
+                    Amqp10TestPeer.message("x")));
             for (Frame frame : peer.frames()) {
                 if (frame.performative() instanceof Flow flow) {
                     reported = flow.getNextIncomingId() + flow.getIncomingWindow();
@@ -157,7 +159,8 @@ class Amqp10SessionTest {
         int window = (int) peer.begin(0).getIncomingWindow();
         peer.attachSender(0, "q");
         List<byte[]> frames = new ArrayList<>();
-        frames.add(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 0).setMore(true), Amqp10TestPeer.message(new byte[window * 2])));
+        frames.add(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 0).setMore(true),
+                Amqp10TestPeer.message(new byte[window * 2])));
         for (int i = 0; i < window * 2; i++) {
             frames.add(Amqp10TestFrames.frame(0, new Transfer().setHandle(0).setMore(true)));
         }
@@ -183,7 +186,8 @@ class Amqp10SessionTest {
         Amqp10TestPeer sender = Amqp10TestPeer.connected(lab, 1);
         sender.attachSender(0, queue);
         for (int i = 0; i < messages; i++) {
-            sender.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, i).setSettled(true), Amqp10TestPeer.message("" + i)));
+            sender.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, i).setSettled(true),
+                    Amqp10TestPeer.message("" + i)));
         }
         sender.frames();
     }
@@ -210,7 +214,8 @@ class Amqp10SessionTest {
         Amqp10TestPeer sender = Amqp10TestPeer.connected(lab, 1);
         sender.attachSender(0, "q");
         sender.send(Amqp10TestPeer.send(0, 0, "x".repeat(5_000)));
-        Amqp10TestPeer small = Amqp10TestPeer.opened(lab, 0, Amqp10BrokerFixture.OPTIONS, Amqp10TestPeer.open().setMaxFrameSize(512));
+        Amqp10TestPeer small =
+                Amqp10TestPeer.opened(lab, 0, Amqp10BrokerFixture.OPTIONS, Amqp10TestPeer.open().setMaxFrameSize(512));
         small.send(0, Amqp10TestPeer.begin().setIncomingWindow(2));
         small.expect(Begin.class);
         small.attachReceiver(0, "q");
@@ -271,7 +276,8 @@ class Amqp10SessionTest {
         while (sent < 70_000) {
             List<byte[]> frames = new ArrayList<>();
             for (int i = 0; i < 50; i++) {
-                frames.add(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, sent++).setSettled(true), Amqp10TestPeer.message("x")));
+                frames.add(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, sent++).setSettled(true),
+                        Amqp10TestPeer.message("x")));
             }
             sender.send(frames.toArray(byte[][]::new));
             sender.wire.writtenBytes();

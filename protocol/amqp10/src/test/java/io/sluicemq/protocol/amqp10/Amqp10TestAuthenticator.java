@@ -1,12 +1,12 @@
 package io.sluicemq.protocol.amqp10;
 
-import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.Authenticator;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.SaslExchange;
 import io.sluicemq.api.SaslStep;
+import io.sluicemq.api.UserAccess;
+import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.SnapshotRef;
 import java.nio.charset.StandardCharsets;
@@ -34,7 +34,8 @@ final class Amqp10TestAuthenticator implements Authenticator {
             if (!mechanisms.contains(mechanism)) {
                 reply.onFailure(new BrokerError.LoginRefused("unknown mechanism"));
             } else if (mechanism.equals("ANONYMOUS")) {
-                reply.onSuccess(new SaslStep.Success(new UserPrincipal("anonymous", true, new SnapshotRef<>(UserAccess.ALL)), null));
+                reply.onSuccess(new SaslStep.Success(
+                        new UserPrincipal("anonymous", true, new SnapshotRef<>(UserAccess.ALL)), null));
             } else if (text.startsWith("\0guest\0guest")) {
                 reply.onSuccess(new SaslStep.Success(guest, null));
             } else {

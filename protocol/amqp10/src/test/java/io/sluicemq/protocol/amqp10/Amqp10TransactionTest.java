@@ -2,8 +2,8 @@ package io.sluicemq.protocol.amqp10;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.broker.flow.AddressSettings;
 import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.broker.flow.AddressSettings;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -116,7 +116,8 @@ class Amqp10TransactionTest {
         DeliveryState answer = controller.discharge(transaction, false);
         assertThat(answer).isInstanceOfSatisfying(Rejected.class, rejected -> {
             assertThat(rejected.getError().getCondition()).isEqualTo(TransactionErrors.TRANSACTION_ROLLBACK);
-            assertThat(rejected.getError().getDescription()).startsWith(reason + ": a message in the transaction was rejected: ");
+            assertThat(rejected.getError().getDescription())
+                    .startsWith(reason + ": a message in the transaction was rejected: ");
         });
         assertThat(ready()).isZero();
     }
@@ -129,7 +130,8 @@ class Amqp10TransactionTest {
         attachRelay();
         peer.send(
                 Amqp10TestFrames.frame(0, transfer(transaction).setSettled(true), message("fresh")),
-                Amqp10TestFrames.frame(0, transfer(transaction).setSettled(settled), message("/exchanges/missing/key")));
+                Amqp10TestFrames.frame(0, transfer(transaction).setSettled(settled),
+                        message("/exchanges/missing/key")));
         if (!settled) {
             shouldHaveOutcome(transaction, Rejected.class);
         }
@@ -175,7 +177,8 @@ class Amqp10TransactionTest {
         Transfer first = transfer(transaction);
         peer.send(
                 Amqp10TestFrames.frame(0, first, Amqp10TestPeer.message("first")),
-                Amqp10TestFrames.frame(0, transfer(transaction).setDeliveryTag(new byte[33]), Amqp10TestPeer.message("second")));
+                Amqp10TestFrames.frame(0, transfer(transaction).setDeliveryTag(new byte[33]),
+                        Amqp10TestPeer.message("second")));
         shouldHaveOutcome(transaction, Accepted.class);
         peer.expectDetach(AmqpError.INVALID_FIELD);
         shouldBeRolledBack(transaction, AmqpError.INVALID_FIELD);
@@ -210,7 +213,8 @@ class Amqp10TransactionTest {
         Binary transaction = controller.declare();
         peer.attachSender(0, "q");
         peer.send(
-                Amqp10TestFrames.frame(0, transfer(before).setDeliveryTag(new byte[33]), Amqp10TestPeer.message("first")),
+                Amqp10TestFrames.frame(0, transfer(before).setDeliveryTag(new byte[33]),
+                        Amqp10TestPeer.message("first")),
                 Amqp10TestFrames.frame(0, transfer(transaction), Amqp10TestPeer.message("second")));
         peer.expectDetach(AmqpError.INVALID_FIELD);
         shouldBeRolledBack(transaction, LinkError.DETACH_FORCED);
@@ -222,9 +226,12 @@ class Amqp10TransactionTest {
         Binary other = controller.declare();
         peer.begin(1);
         peer.send(
-                Amqp10TestFrames.frame(1, Amqp10TestPeer.transfer(5, 0).setState(new TransactionalState().setTxnId(transaction)),
+                Amqp10TestFrames.frame(1,
+                        Amqp10TestPeer.transfer(5, 0).setState(new TransactionalState().setTxnId(transaction)),
                         message("q")),
-                Amqp10TestFrames.frame(1, Amqp10TestPeer.transfer(5, 1).setState(new TransactionalState().setTxnId(other)), message("q")));
+                Amqp10TestFrames.frame(1,
+                        Amqp10TestPeer.transfer(5, 1).setState(new TransactionalState().setTxnId(other)),
+                        message("q")));
         assertThat(peer.expect(1, End.class).getError().getCondition()).isEqualTo(SessionError.UNATTACHED_HANDLE);
         shouldBeRolledBack(transaction, SessionError.UNATTACHED_HANDLE);
         shouldBeRolledBack(other, LinkError.DETACH_FORCED);
@@ -330,7 +337,8 @@ class Amqp10TransactionTest {
         TransactionController ofClient = new TransactionController(client);
         ofClient.attach();
         client.send(Amqp10TestPeer.sender(0, "relay", null).setTarget(new Target()));
-        client.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, ofClient.takeId()).setSettled(true), message("full")));
+        client.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, ofClient.takeId()).setSettled(true),
+                message("full")));
         client.frames();
         int waiting = 0;
         for (int i = 0; i < 2 * Amqp10TransactionRegistry.MAX_TRANSACTIONS; i++) {

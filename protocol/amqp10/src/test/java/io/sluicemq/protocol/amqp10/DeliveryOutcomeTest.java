@@ -46,7 +46,8 @@ class DeliveryOutcomeTest {
         Amqp10TestPeer sender = Amqp10TestPeer.connected(lab, 1);
         sender.attachSender(0, queue);
         for (int i = 0; i < messages; i++) {
-            sender.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, i).setSettled(true), Amqp10TestPeer.message("" + i)));
+            sender.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, i).setSettled(true),
+                    Amqp10TestPeer.message("" + i)));
         }
         sender.dropConnection();
     }
@@ -352,13 +353,15 @@ class DeliveryOutcomeTest {
         peer.send(new Attach().setName("coordinator").setHandle(1).setRole(Role.SENDER).setInitialDeliveryCount(0)
                 .setSource(new Source()).setCoordinator(new Coordinator()));
         peer.frames();
-        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(1, 0), Amqp10TestFrames.encode(new AmqpValue<>(new Declare()))));
+        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(1, 0),
+                Amqp10TestFrames.encode(new AmqpValue<>(new Declare()))));
         Binary id = ((Declared) ((Disposition) peer.next().performative()).getState()).getTxnId();
         peer.send(unsettled(0, new TransactionalState().setTxnId(id).setOutcome(new Rejected())));
         peer.send(unsettled(1, new TransactionalState().setTxnId(id).setOutcome(Accepted.getInstance())));
         peer.expectNothing();
         assertThat(unsettled()).isEqualTo(2);
-        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(1, 1), Amqp10TestFrames.encode(new AmqpValue<>(new Discharge().setTxnId(id)))));
+        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(1, 1),
+                Amqp10TestFrames.encode(new AmqpValue<>(new Discharge().setTxnId(id)))));
         Map<Long, DeliveryState> ofDeliveries = new HashMap<>();
         for (Frame frame : peer.frames()) {
             if (frame.performative() instanceof Disposition reported && reported.getRole() == Role.SENDER) {

@@ -55,7 +55,8 @@ class LargeTransferTest {
 
     private static void more(Amqp10TestPeer peer, int handle, int bytes) {
         for (int left = bytes; left > 0; left -= PART) {
-            peer.send(Amqp10TestFrames.frame(0, new Transfer().setHandle(handle).setMore(true), new byte[Math.min(PART, left)]));
+            peer.send(Amqp10TestFrames.frame(0, new Transfer().setHandle(handle).setMore(true),
+                    new byte[Math.min(PART, left)]));
         }
     }
 
@@ -190,7 +191,8 @@ class LargeTransferTest {
         for (int i = 0; i < 100; i++) {
             peer.attachSender(i, "q");
             peer.send(Amqp10TestFrames.frame(
-                    0, Amqp10TestPeer.transfer(i, i).setMore(true), new byte[] {0, 0x53, 0x77, (byte) 0xB1, 0x7F, 0, 0, 0}));
+                    0, Amqp10TestPeer.transfer(i, i).setMore(true),
+                    new byte[] {0, 0x53, 0x77, (byte) 0xB1, 0x7F, 0, 0, 0}));
         }
         for (int round = 0; round < 20 && !peer.wire.paused; round++) {
             for (int i = 0; i < 100 && !peer.wire.paused; i++) {

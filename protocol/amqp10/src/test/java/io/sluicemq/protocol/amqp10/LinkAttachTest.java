@@ -156,7 +156,8 @@ class LinkAttachTest {
 
     @Test
     void shouldRefuseATargetThatIsASource() {
-        byte[] attach = Amqp10TestFrames.encode(Amqp10TestPeer.sender(0, "s", "q").setTarget((Terminus) new Target().setAddress("q")));
+        byte[] attach = Amqp10TestFrames
+                .encode(Amqp10TestPeer.sender(0, "s", "q").setTarget((Terminus) new Target().setAddress("q")));
         for (int i = attach.length - 3; i > 0; i--) {
             if (attach[i] == 0 && attach[i + 1] == 0x53 && attach[i + 2] == 0x29) {
                 attach[i + 2] = 0x28;

@@ -2,8 +2,8 @@ package io.sluicemq.protocol.amqp10;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.broker.flow.AddressSettings;
 import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.broker.flow.AddressSettings;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.Frame;
 import java.util.ArrayList;
@@ -255,7 +255,8 @@ class LinkCreditTest {
 
     @Test
     void shouldCompleteDrainSentBeforeAttachResponse() {
-        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.receiver(0, "r", "q")), Amqp10TestFrames.frame(0, drain(0, 0, 3)));
+        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.receiver(0, "r", "q")),
+                Amqp10TestFrames.frame(0, drain(0, 0, 3)));
         peer.expect(Attach.class);
         expectDrained(0, 3);
     }
@@ -335,7 +336,8 @@ class LinkCreditTest {
         long limit = credit;
         for (int i = 0; i < 5 * credit; i++) {
             assertThat(limit - i).as("credit left").isPositive();
-            peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, i).setSettled(true), Amqp10TestPeer.message("x")));
+            peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, i).setSettled(true),
+                    Amqp10TestPeer.message("x")));
             for (Frame frame : peer.frames()) {
                 if (frame.performative() instanceof Flow flow && flow.hasHandle()) {
                     limit = flow.getDeliveryCount() + flow.getLinkCredit();
@@ -511,7 +513,8 @@ class LinkCreditTest {
     @Test
     void shouldRefuseALongDeliveryTag() {
         peer.attachSender(0, "q");
-        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 0).setDeliveryTag(new byte[33]), Amqp10TestPeer.message("x")));
+        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 0).setDeliveryTag(new byte[33]),
+                Amqp10TestPeer.message("x")));
         peer.expectDetach(org.apache.qpid.protonj2.types.transport.AmqpError.INVALID_FIELD);
     }
 

@@ -2,8 +2,8 @@ package io.sluicemq.protocol.amqp10;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.broker.flow.AddressSettings;
 import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.broker.flow.AddressSettings;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.Frame;
 import java.nio.charset.StandardCharsets;
@@ -55,8 +55,9 @@ class LinkRegistryRaceTest {
         }
     }
 
-    private final Amqp10BrokerFixture lab = new Amqp10BrokerFixture(new AddressSettings(List.of(new AddressSettings.Rule(
-            "full", null, 2L, AddressFullPolicy.BLOCK, null, null, null, null))));
+    private final Amqp10BrokerFixture lab =
+            new Amqp10BrokerFixture(new AddressSettings(List.of(new AddressSettings.Rule(
+                    "full", null, 2L, AddressFullPolicy.BLOCK, null, null, null, null))));
     private final Map<Binary, DeliveryState> receivedTags = new HashMap<>();
     private long lastTag;
 
@@ -114,7 +115,8 @@ class LinkRegistryRaceTest {
         Transfer transfer = Amqp10TestPeer.transfer(SENDER, client.nextId++)
                 .setDeliveryTag(tag(number).asByteArray())
                 .setResume(resumes);
-        client.peer.wire.receive(Amqp10TestFrames.frame(0, transfer, Amqp10TestFrames.join(address, Amqp10TestPeer.message("" + number))));
+        client.peer.wire.receive(Amqp10TestFrames.frame(0, transfer,
+                Amqp10TestFrames.join(address, Amqp10TestPeer.message("" + number))));
     }
 
     private void step(Client client, SplittableRandom random) {

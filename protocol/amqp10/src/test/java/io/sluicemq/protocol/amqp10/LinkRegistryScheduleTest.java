@@ -92,7 +92,8 @@ class LinkRegistryScheduleTest {
     @MethodSource("seeds")
     void shouldNeitherLoseNorLeakMessages(int seed) {
         SplittableRandom random = new SplittableRandom(seed);
-        Amqp10TestPeer publisher = Amqp10TestPeer.opened(lab, 1, Amqp10BrokerFixture.OPTIONS, Amqp10TestPeer.open().setContainerId("publisher"));
+        Amqp10TestPeer publisher = Amqp10TestPeer.opened(lab, 1, Amqp10BrokerFixture.OPTIONS,
+                Amqp10TestPeer.open().setContainerId("publisher"));
         publisher.begin(0);
         publisher.attachSender(0, "q");
         for (int i = 0; i < MESSAGES; i++) {

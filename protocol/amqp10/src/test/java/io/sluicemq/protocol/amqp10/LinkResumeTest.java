@@ -2,8 +2,8 @@ package io.sluicemq.protocol.amqp10;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.broker.flow.AddressSettings;
 import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.broker.flow.AddressSettings;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
@@ -27,8 +27,9 @@ import org.junit.jupiter.api.Test;
 /** Resuming links with unsettled deliveries on the same connection (1.0 §2.6.5, §2.6.13; C063). */
 class LinkResumeTest {
 
-    private final Amqp10BrokerFixture lab = new Amqp10BrokerFixture(new AddressSettings(List.of(new AddressSettings.Rule(
-            "full", null, 1L, AddressFullPolicy.BLOCK, null, null, null, null))));
+    private final Amqp10BrokerFixture lab =
+            new Amqp10BrokerFixture(new AddressSettings(List.of(new AddressSettings.Rule(
+                    "full", null, 1L, AddressFullPolicy.BLOCK, null, null, null, null))));
     private final Amqp10TestPeer peer = Amqp10TestPeer.connected(lab);
 
     private static Binary tag(long id) {
@@ -87,7 +88,8 @@ class LinkResumeTest {
         }
         assertThat(lab.counters().readyMessages()).isEqualTo(10);
         peer.send(Amqp10TestPeer.settle(Role.SENDER, 10, 19, Accepted.getInstance()));
-        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 20).setDeliveryTag(tag(3).asByteArray()), Amqp10TestPeer.message("new")));
+        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 20).setDeliveryTag(tag(3).asByteArray()),
+                Amqp10TestPeer.message("new")));
         assertThat(peer.expect(Disposition.class).getFirst()).isEqualTo(20);
         assertThat(lab.counters().readyMessages()).isEqualTo(11);
     }
@@ -100,7 +102,8 @@ class LinkResumeTest {
         resume(10, 11);
         peer.send(
                 Amqp10TestFrames.frame(0,
-                        Amqp10TestPeer.transfer(0, 12).setDeliveryTag(tag(12).asByteArray()).setResume(true).setMore(true),
+                        Amqp10TestPeer.transfer(0, 12).setDeliveryTag(tag(12).asByteArray()).setResume(true)
+                                .setMore(true),
                         Amqp10TestPeer.message("x")),
                 Amqp10TestFrames.frame(0, new Transfer().setHandle(0).setResume(true), new byte[50]));
         peer.expectNothing();
@@ -114,7 +117,8 @@ class LinkResumeTest {
         tenUnsettled();
         peer.send(Amqp10TestPeer.sender(0, "s", "q"));
         assertThat(peer.expect(Attach.class).getUnsettled()).isNullOrEmpty();
-        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 10).setDeliveryTag(tag(3).asByteArray()), Amqp10TestPeer.message("new")));
+        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 10).setDeliveryTag(tag(3).asByteArray()),
+                Amqp10TestPeer.message("new")));
         assertThat(peer.expect(Disposition.class).getState()).isEqualTo(Accepted.getInstance());
         assertThat(lab.counters().readyMessages()).isEqualTo(11);
     }
@@ -124,14 +128,18 @@ class LinkResumeTest {
         tenUnsettled();
         peer.send(second(Amqp10TestPeer.sender(0, "s", "q")).setUnsettled(unsettled(0, 9)));
         peer.expect(Attach.class);
-        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 10).setDeliveryTag(tag(0).asByteArray()).setResume(true)
-                .setSettled(true)));
-        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 11).setDeliveryTag(tag(1).asByteArray()).setResume(true)
-                .setAborted(true)));
+        peer.send(Amqp10TestFrames.frame(0,
+                Amqp10TestPeer.transfer(0, 10).setDeliveryTag(tag(0).asByteArray()).setResume(true)
+                        .setSettled(true)));
+        peer.send(Amqp10TestFrames.frame(0,
+                Amqp10TestPeer.transfer(0, 11).setDeliveryTag(tag(1).asByteArray()).setResume(true)
+                        .setAborted(true)));
         peer.expectNothing();
-        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 12).setDeliveryTag(tag(0).asByteArray()), Amqp10TestPeer.message("new")));
+        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 12).setDeliveryTag(tag(0).asByteArray()),
+                Amqp10TestPeer.message("new")));
         assertThat(peer.expect(Disposition.class).getFirst()).isEqualTo(12);
-        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 13).setDeliveryTag(tag(5).asByteArray()), Amqp10TestPeer.message("twice")));
+        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 13).setDeliveryTag(tag(5).asByteArray()),
+                Amqp10TestPeer.message("twice")));
         peer.expectDetach(AmqpError.NOT_ALLOWED);
     }
 
@@ -163,7 +171,8 @@ class LinkResumeTest {
         peer.expect(Attach.class);
         byte[] to = Amqp10TestFrames.encode(new org.apache.qpid.protonj2.types.messaging.Properties().setTo("full"));
         for (int id = 0; id < 2; id++) {
-            peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, id), Amqp10TestFrames.join(to, Amqp10TestPeer.message("" + id))));
+            peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, id),
+                    Amqp10TestFrames.join(to, Amqp10TestPeer.message("" + id))));
         }
         peer.expectOutcome(0, 0, Accepted.class);
         peer.send(new Detach().setHandle(0));
@@ -184,7 +193,8 @@ class LinkResumeTest {
 
     @Test
     void shouldFlagIncompleteUnsettledMap() {
-        Amqp10TestPeer small = Amqp10TestPeer.opened(lab, 0, Amqp10BrokerFixture.OPTIONS, Amqp10TestPeer.open().setMaxFrameSize(512));
+        Amqp10TestPeer small =
+                Amqp10TestPeer.opened(lab, 0, Amqp10BrokerFixture.OPTIONS, Amqp10TestPeer.open().setMaxFrameSize(512));
         small.begin(0);
         small.send(second(Amqp10TestPeer.sender(0, "s", "q")));
         small.expect(Attach.class);
@@ -214,7 +224,8 @@ class LinkResumeTest {
             java.util.ArrayList<byte[]> frames = new java.util.ArrayList<>();
             for (int i = 0; i < each; i++, id++) {
                 frames.add(Amqp10TestFrames.frame(
-                        0, Amqp10TestPeer.transfer(0, id).setDeliveryTag(tag(i).asByteArray()), Amqp10TestPeer.message("x")));
+                        0, Amqp10TestPeer.transfer(0, id).setDeliveryTag(tag(i).asByteArray()),
+                        Amqp10TestPeer.message("x")));
                 if (frames.size() == 100) {
                     peer.send(frames.toArray(byte[][]::new));
                     peer.frames();

@@ -6,8 +6,8 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
 import io.sluicemq.base.MutableLimit;
-import io.sluicemq.broker.flow.AddressSettings;
 import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.broker.flow.AddressSettings;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.Frame;
 import io.sluicemq.testkit.ManualLoop;
@@ -47,8 +47,9 @@ class ResumableLinkRegistryTest {
 
     private static final long SECOND = TimeUnit.SECONDS.toNanos(1);
 
-    private final Amqp10BrokerFixture lab = new Amqp10BrokerFixture(new AddressSettings(List.of(new AddressSettings.Rule(
-            "full", null, 1L, AddressFullPolicy.BLOCK, null, null, null, null))));
+    private final Amqp10BrokerFixture lab =
+            new Amqp10BrokerFixture(new AddressSettings(List.of(new AddressSettings.Rule(
+                    "full", null, 1L, AddressFullPolicy.BLOCK, null, null, null, null))));
 
     // ---- the peer sends
 
@@ -178,7 +179,8 @@ class ResumableLinkRegistryTest {
 
     private static byte[] toFull(long id) {
         byte[] to = Amqp10TestFrames.encode(new Properties().setTo("full"));
-        return Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, id), Amqp10TestFrames.join(to, Amqp10TestPeer.message("" + id)));
+        return Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, id),
+                Amqp10TestFrames.join(to, Amqp10TestPeer.message("" + id)));
     }
 
     private Amqp10TestPeer senderWithBlockedMessage() {
@@ -240,11 +242,13 @@ class ResumableLinkRegistryTest {
     }
 
     private void publish(int messages) {
-        Amqp10TestPeer publisher = Amqp10TestPeer.opened(lab, 1, Amqp10BrokerFixture.OPTIONS, Amqp10TestPeer.open().setContainerId("publisher"));
+        Amqp10TestPeer publisher = Amqp10TestPeer.opened(lab, 1, Amqp10BrokerFixture.OPTIONS,
+                Amqp10TestPeer.open().setContainerId("publisher"));
         publisher.begin(0);
         publisher.attachSender(0, "q");
         for (int i = 0; i < messages; i++) {
-            publisher.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, i).setSettled(true), Amqp10TestPeer.message("" + i)));
+            publisher.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, i).setSettled(true),
+                    Amqp10TestPeer.message("" + i)));
         }
         publisher.dropConnection();
     }
@@ -359,7 +363,8 @@ class ResumableLinkRegistryTest {
         again.send(Amqp10TestPeer.credit(0, 0, 100));
         assertThat(again.frames()).hasSize(4);
         again.send(Amqp10TestPeer.settle(Role.RECEIVER, 1, 1, new Modified().setUndeliverableHere(true)));
-        again.send(Amqp10TestPeer.settle(Role.RECEIVER, 2, 2, new Modified().setUndeliverableHere(true).setDeliveryFailed(true))
+        again.send(Amqp10TestPeer
+                .settle(Role.RECEIVER, 2, 2, new Modified().setUndeliverableHere(true).setDeliveryFailed(true))
                 .setSettled(false));
         assertThat(again.frames()).as("its outcome is settled, and nothing comes").hasSize(1);
         again.send(Amqp10TestPeer.settle(Role.RECEIVER, 3, 3, new Modified()));
@@ -445,7 +450,8 @@ class ResumableLinkRegistryTest {
 
     @Test
     void shouldResumeALargeDeliveryInManyFrames() {
-        Amqp10TestPeer publisher = Amqp10TestPeer.opened(lab, 1, Amqp10BrokerFixture.OPTIONS, Amqp10TestPeer.open().setContainerId("publisher"));
+        Amqp10TestPeer publisher = Amqp10TestPeer.opened(lab, 1, Amqp10BrokerFixture.OPTIONS,
+                Amqp10TestPeer.open().setContainerId("publisher"));
         publisher.begin(0);
         publisher.attachSender(0, "q");
         byte[] large = new byte[400_000];
@@ -627,7 +633,8 @@ class ResumableLinkRegistryTest {
         for (boolean closed : new boolean[] {false, true}) {
             Amqp10TestPeer peer = Amqp10TestPeer.connected(lab, 1);
             peer.send(
-                    Amqp10TestFrames.frame(0, receiver()), Amqp10TestFrames.frame(0, new Detach().setHandle(0).setClosed(closed)),
+                    Amqp10TestFrames.frame(0, receiver()),
+                    Amqp10TestFrames.frame(0, new Detach().setHandle(0).setClosed(closed)),
                     Amqp10TestFrames.frame(0, sender("q").setHandle(1)),
                     Amqp10TestFrames.frame(0, new Detach().setHandle(1).setClosed(closed)));
             peer.frames();

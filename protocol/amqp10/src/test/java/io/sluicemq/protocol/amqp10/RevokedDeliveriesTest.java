@@ -24,7 +24,8 @@ class RevokedDeliveriesTest {
             runs.add(number);
             set.add(number);
         }
-        assertThat(runs.intersects(first, last)).isEqualTo(first <= last && !set.subSet(first, true, last, true).isEmpty());
+        assertThat(runs.intersects(first, last))
+                .isEqualTo(first <= last && !set.subSet(first, true, last, true).isEmpty());
         long begun = set.stream().filter(number -> !set.contains(number - 1)).count();
         assertThat(runs.bytes()).isEqualTo((int) begun * RevokedDeliveries.RANGE_BYTES);
     }

@@ -35,7 +35,8 @@ class SharedVolatileScheduleTest {
         SplittableRandom random = new SplittableRandom(seed);
         Amqp10BrokerFixture lab = new Amqp10BrokerFixture();
         List<Amqp10TestPeer> peers = List.of(
-                Amqp10TestPeer.connected(lab, 0), Amqp10TestPeer.connected(lab, 1), Amqp10TestPeer.connected(lab, 0), Amqp10TestPeer.connected(lab, 1));
+                Amqp10TestPeer.connected(lab, 0), Amqp10TestPeer.connected(lab, 1), Amqp10TestPeer.connected(lab, 0),
+                Amqp10TestPeer.connected(lab, 1));
         boolean[] attached = new boolean[peers.size()];
         for (int step = 0; step < 60; step++) {
             int each = random.nextInt(peers.size());

@@ -27,7 +27,8 @@ class SlowConsumerLinkTest {
 
     private static SlowConsumerSettings rule() {
         return new SlowConsumerSettings(
-                SlowConsumerSettings.NONE, 3, SlowConsumerSettings.NONE, SlowConsumerSettings.NONE, PERIOD, SlowConsumerPolicy.DELETE, false,
+                SlowConsumerSettings.NONE, 3, SlowConsumerSettings.NONE, SlowConsumerSettings.NONE, PERIOD,
+                SlowConsumerPolicy.DELETE, false,
                 DisconnectScope.CHANNEL);
     }
 

@@ -28,11 +28,13 @@ class SlowConsumerTransactionTest {
 
     private static final long PERIOD = TimeUnit.SECONDS.toNanos(1);
 
-    private final Amqp10BrokerFixture lab = new Amqp10BrokerFixture(new AddressSettings(List.of(new AddressSettings.Rule(
-            "slow",
-            new SlowConsumerSettings(
-                    SlowConsumerSettings.NONE, 3, SlowConsumerSettings.NONE, SlowConsumerSettings.NONE, PERIOD, SlowConsumerPolicy.DELETE, false,
-                    DisconnectScope.CHANNEL)))));
+    private final Amqp10BrokerFixture lab =
+            new Amqp10BrokerFixture(new AddressSettings(List.of(new AddressSettings.Rule(
+                    "slow",
+                    new SlowConsumerSettings(
+                            SlowConsumerSettings.NONE, 3, SlowConsumerSettings.NONE, SlowConsumerSettings.NONE, PERIOD,
+                            SlowConsumerPolicy.DELETE, false,
+                            DisconnectScope.CHANNEL)))));
     private final Amqp10TestPeer peer = Amqp10TestPeer.connected(lab, 1);
     private final TransactionController controller = new TransactionController(peer);
 
@@ -200,7 +202,8 @@ class SlowConsumerTransactionTest {
     void shouldSendUnderlyingConditionToQpidJms() {
         Amqp10TestPeer jms = Amqp10TestPeer.opened(
                 lab, 1, Amqp10BrokerFixture.OPTIONS,
-                Amqp10TestPeer.open().setContainerId("jms").setProperties(Map.of(Symbol.valueOf("product"), "QpidJMS")));
+                Amqp10TestPeer.open().setContainerId("jms")
+                        .setProperties(Map.of(Symbol.valueOf("product"), "QpidJMS")));
         jms.begin(0);
         TransactionController ofJms = new TransactionController(jms);
         ofJms.attach();

@@ -61,7 +61,8 @@ final class TransactionController {
 
     /** A message to the coordinator. */
     byte[] frame(Object request) {
-        return Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(HANDLE, takeId()), Amqp10TestFrames.encode(new AmqpValue<>(request)));
+        return Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(HANDLE, takeId()),
+                Amqp10TestFrames.encode(new AmqpValue<>(request)));
     }
 
     /** Accepts deliveries in a transaction. */

@@ -36,13 +36,16 @@ class TransactionCoordinatorTest {
     @Test
     void shouldFindBodyAfterOtherSections() {
         attachCoordinator();
-        byte[] before = Amqp10TestFrames.join(Amqp10TestFrames.encode(new Header()), Amqp10TestFrames.encode(new Properties()));
+        byte[] before =
+                Amqp10TestFrames.join(Amqp10TestFrames.encode(new Header()), Amqp10TestFrames.encode(new Properties()));
         peer.send(Amqp10TestFrames.frame(
-                0, Amqp10TestPeer.transfer(0, 0), Amqp10TestFrames.join(before, Amqp10TestFrames.encode(new AmqpValue<>(new Declare())))));
+                0, Amqp10TestPeer.transfer(0, 0),
+                Amqp10TestFrames.join(before, Amqp10TestFrames.encode(new AmqpValue<>(new Declare())))));
         Declared declared = (Declared) peer.expect(Disposition.class).getState();
         peer.send(Amqp10TestFrames.frame(
                 0, Amqp10TestPeer.transfer(0, 1),
-                Amqp10TestFrames.join(before, Amqp10TestFrames.encode(new AmqpValue<>(new Discharge().setTxnId(declared.getTxnId()))))));
+                Amqp10TestFrames.join(before,
+                        Amqp10TestFrames.encode(new AmqpValue<>(new Discharge().setTxnId(declared.getTxnId()))))));
         peer.expectOutcome(1, 1, Accepted.class);
     }
 
@@ -96,7 +99,8 @@ class TransactionCoordinatorTest {
         attachCoordinator();
         peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 0).setMore(true), new byte[0]));
         peer.send(Amqp10TestPeer.settle(Role.SENDER, 0, 0, null));
-        peer.send(Amqp10TestFrames.frame(0, new org.apache.qpid.protonj2.types.transport.Transfer().setHandle(0), discharge()));
+        peer.send(Amqp10TestFrames.frame(0, new org.apache.qpid.protonj2.types.transport.Transfer().setHandle(0),
+                discharge()));
         peer.expectNothing();
     }
 }

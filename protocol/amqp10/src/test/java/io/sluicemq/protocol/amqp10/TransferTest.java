@@ -85,7 +85,8 @@ class TransferTest {
     /** Bodies around the sizes where one, two or three frames are needed for them. */
     @Test
     void shouldSendMessagesOfEverySizeAroundFrameBorders() {
-        Amqp10TestPeer small = Amqp10TestPeer.opened(lab, 0, Amqp10BrokerFixture.OPTIONS, Amqp10TestPeer.open().setMaxFrameSize(512));
+        Amqp10TestPeer small =
+                Amqp10TestPeer.opened(lab, 0, Amqp10BrokerFixture.OPTIONS, Amqp10TestPeer.open().setMaxFrameSize(512));
         small.begin(0);
         small.attachReceiver(0, "q");
         small.send(Amqp10TestPeer.credit(0, 0, 100_000));
@@ -186,10 +187,12 @@ class TransferTest {
         // Also covers a later format version (lowest octet), a non-AMQP payload and the highest format number.
         peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 1).setMessageFormat(1), new byte[] {1, 2, 3}));
         expectNotImplemented(1);
-        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 2).setMessageFormat(0xFFFF_FFFFL).setMore(true), message));
+        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 2).setMessageFormat(0xFFFF_FFFFL).setMore(true),
+                message));
         peer.send(more(0, false, message));
         expectNotImplemented(2);
-        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 3).setMessageFormat(17).setSettled(true), message));
+        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 3).setMessageFormat(17).setSettled(true),
+                message));
         peer.expectNothing();
         assertThat(lab.counters().readyMessages()).isZero();
         peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 4).setMessageFormat(0), message));
@@ -230,7 +233,8 @@ class TransferTest {
     @Test
     void shouldEndSessionForMissingDeliveryId() {
         peer.attachSender(0, "q");
-        peer.send(Amqp10TestFrames.frame(0, new Transfer().setHandle(0).setDeliveryTag(new byte[] {1}), Amqp10TestPeer.message("x")));
+        peer.send(Amqp10TestFrames.frame(0, new Transfer().setHandle(0).setDeliveryTag(new byte[] {1}),
+                Amqp10TestPeer.message("x")));
         peer.expectEnd(AmqpError.INVALID_FIELD);
     }
 
@@ -256,8 +260,10 @@ class TransferTest {
         peer.send(Amqp10TestPeer.sender(0, "s", "q").setReceiverSettleMode(ReceiverSettleMode.SECOND));
         peer.expect(Attach.class);
         peer.expect(Flow.class);
-        byte[] first = Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 0).setDeliveryTag(new byte[] {7}), Amqp10TestPeer.message("a"));
-        byte[] second = Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 1).setDeliveryTag(new byte[] {7}), Amqp10TestPeer.message("b"));
+        byte[] first = Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 0).setDeliveryTag(new byte[] {7}),
+                Amqp10TestPeer.message("a"));
+        byte[] second = Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 1).setDeliveryTag(new byte[] {7}),
+                Amqp10TestPeer.message("b"));
         peer.send(first, second);
         peer.expectDetach(AmqpError.NOT_ALLOWED);
         peer.frames();
@@ -269,7 +275,8 @@ class TransferTest {
     void shouldAllowReuseOfSettledTag() {
         peer.attachSender(0, "q");
         for (int i = 0; i < 3; i++) {
-            peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, i).setDeliveryTag(new byte[] {7}), Amqp10TestPeer.message("a")));
+            peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, i).setDeliveryTag(new byte[] {7}),
+                    Amqp10TestPeer.message("a")));
             peer.expectOutcome(i, i, Accepted.class);
         }
     }
@@ -277,14 +284,17 @@ class TransferTest {
     @Test
     void shouldDetachForAMessageThatIsTooLarge() {
         Amqp10Options few = new Amqp10Options(
-                "1", "broker", Amqp10BrokerFixture.OPTIONS.virtualHosts(), 10, 4096, 10, Amqp10BrokerFixture.OPTIONS.idleTimeout(),
-                Amqp10BrokerFixture.OPTIONS.handshakeTimeout(), Amqp10BrokerFixture.OPTIONS.closeTimeout(), 10_000, 4096, 100, Amqp10BrokerFixture.OPTIONS.termini());
+                "1", "broker", Amqp10BrokerFixture.OPTIONS.virtualHosts(), 10, 4096, 10,
+                Amqp10BrokerFixture.OPTIONS.idleTimeout(),
+                Amqp10BrokerFixture.OPTIONS.handshakeTimeout(), Amqp10BrokerFixture.OPTIONS.closeTimeout(), 10_000,
+                4096, 100, Amqp10BrokerFixture.OPTIONS.termini());
         Amqp10TestPeer sender = Amqp10TestPeer.opened(lab, 0, few, Amqp10TestPeer.open());
         sender.begin(0);
         sender.send(Amqp10TestPeer.sender(0, "s", "q"));
         assertThat(sender.expect(Attach.class).getMaxMessageSize().longValue()).isEqualTo(10_000);
         sender.expect(Flow.class);
-        sender.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 0).setMore(true), Amqp10TestPeer.message(new byte[3000])));
+        sender.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 0).setMore(true),
+                Amqp10TestPeer.message(new byte[3000])));
         for (int i = 0; i < 2; i++) {
             sender.send(more(0, true, new byte[3000]));
         }
@@ -358,7 +368,8 @@ class TransferTest {
         peer.expect(Attach.class);
         peer.expect(Flow.class);
         peer.send(Amqp10TestPeer.send(0, 0, "a"));
-        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 1).setSettled(true), Amqp10TestPeer.message("b")));
+        peer.send(
+                Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 1).setSettled(true), Amqp10TestPeer.message("b")));
         peer.expectNothing();
         assertThat(lab.counters().readyMessages()).isEqualTo(2);
     }
@@ -388,7 +399,8 @@ class TransferTest {
         peer.send(Amqp10TestPeer.settle(Role.SENDER, 0, 0, Accepted.getInstance()));
         peer.expectNothing();
         peer.send(Amqp10TestFrames.frame(0,
-                Amqp10TestPeer.transfer(0, 1).setDeliveryTag("tag 0".getBytes(java.nio.charset.StandardCharsets.US_ASCII)),
+                Amqp10TestPeer.transfer(0, 1)
+                        .setDeliveryTag("tag 0".getBytes(java.nio.charset.StandardCharsets.US_ASCII)),
                 Amqp10TestPeer.message("b")));
         assertThat(peer.expect(Disposition.class).getFirst()).isEqualTo(1);
     }
@@ -400,7 +412,8 @@ class TransferTest {
         peer.expect(Attach.class);
         peer.expect(Flow.class);
         peer.send(Amqp10TestFrames.frame(
-                0, Amqp10TestPeer.transfer(0, 0).setRcvSettleMode(ReceiverSettleMode.FIRST), Amqp10TestPeer.message("a")));
+                0, Amqp10TestPeer.transfer(0, 0).setRcvSettleMode(ReceiverSettleMode.FIRST),
+                Amqp10TestPeer.message("a")));
         assertThat(peer.expect(Disposition.class).getSettled()).isTrue();
     }
 
@@ -428,14 +441,16 @@ class TransferTest {
     void shouldAcceptDeliverySettledMidTransfer() {
         peer.attachSender(0, "q");
         for (int settled = 0; settled < 2; settled++) {
-            peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, settled).setMore(true), Amqp10TestPeer.message("x")));
+            peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, settled).setMore(true),
+                    Amqp10TestPeer.message("x")));
             peer.send(Amqp10TestPeer.settle(Role.SENDER, settled, settled, null));
             peer.send(Amqp10TestFrames.frame(0, new Transfer().setHandle(0)));
             peer.expectNothing();
         }
         assertThat(lab.counters().readyMessages()).isEqualTo(2);
         peer.send(Amqp10TestFrames.frame(
-                0, Amqp10TestPeer.transfer(0, 2).setDeliveryTag("tag 0".getBytes(StandardCharsets.US_ASCII)), Amqp10TestPeer.message("x")));
+                0, Amqp10TestPeer.transfer(0, 2).setDeliveryTag("tag 0".getBytes(StandardCharsets.US_ASCII)),
+                Amqp10TestPeer.message("x")));
         peer.expectOutcome(2, 2, Accepted.class);
     }
 

@@ -54,7 +54,8 @@ final class FullSpeedPublisher implements AutoCloseable {
 
     /** Starts publishing on a new channel. */
     static FullSpeedPublisher start(Connection connection, String queue, int bytes, Mode mode) throws IOException {
-        FullSpeedPublisher publisher = new FullSpeedPublisher(connection, connection.createChannel(), queue, bytes, mode);
+        FullSpeedPublisher publisher =
+                new FullSpeedPublisher(connection, connection.createChannel(), queue, bytes, mode);
         publisher.thread.start();
         return publisher;
     }

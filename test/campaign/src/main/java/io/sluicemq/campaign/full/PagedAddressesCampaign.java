@@ -7,8 +7,8 @@ import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.DefaultConsumer;
 import com.rabbitmq.client.Envelope;
 import com.rabbitmq.client.MessageProperties;
-import io.sluicemq.campaign.HeapMeasuredBroker;
 import io.sluicemq.campaign.BrokerUnderTest;
+import io.sluicemq.campaign.HeapMeasuredBroker;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.ByteBuffer;
@@ -67,7 +67,8 @@ public final class PagedAddressesCampaign implements Callable<Integer> {
 
     private boolean run(boolean persistent) throws IOException, TimeoutException, InterruptedException {
         Map<String, Long> settings = Map.of(PAGED, limitMib * MIB);
-        try (HeapMeasuredBroker process = HeapMeasuredBroker.start(settings); Connection connection = connect(process.broker())) {
+        try (HeapMeasuredBroker process = HeapMeasuredBroker.start(settings);
+                Connection connection = connect(process.broker())) {
             Channel channel = connection.createChannel();
             for (String queue : new String[] {PAGED, PLAIN, OTHER}) {
                 channel.queueDeclare(queue, true, false, false, null);

@@ -135,7 +135,8 @@ public final class SlowConsumersCampaign implements Callable<Integer> {
                 await("the fast subscriber gets messages", () -> fast.received() > rate / 4);
                 PhaseResult alone = runPhase(producer, fast, null);
                 PhaseResult beside;
-                try (FixedDelaySubscriber slow = new FixedDelaySubscriber(connect(broker), KEY, SLOW_PREFETCH, slowMillis)) {
+                try (FixedDelaySubscriber slow =
+                        new FixedDelaySubscriber(connect(broker), KEY, SLOW_PREFETCH, slowMillis)) {
                     beside = runPhase(producer, fast, slow);
                     evaluate(alone, beside, slow);
                 }
@@ -143,10 +144,12 @@ public final class SlowConsumersCampaign implements Callable<Integer> {
             }
             await("the memory is free", () -> broker.counters().messageBytes() == 0);
             out.printf("  all clients closed: %,d bytes of messages are left%n", broker.counters().messageBytes());
-            expect(broker.failedTasks() == 0 && broker.counters().failedChecks() == 0, "the broker has no internal errors");
+            expect(broker.failedTasks() == 0 && broker.counters().failedChecks() == 0,
+                    "the broker has no internal errors");
         }
 
-        private PhaseResult runPhase(FixedRateProducer producer, FixedDelaySubscriber fast, FixedDelaySubscriber slow) throws InterruptedException {
+        private PhaseResult runPhase(FixedRateProducer producer, FixedDelaySubscriber fast, FixedDelaySubscriber slow)
+                throws InterruptedException {
             long publishedBefore = producer.published();
             long fastBefore = fast.received();
             long start = System.nanoTime();
@@ -160,12 +163,14 @@ public final class SlowConsumersCampaign implements Callable<Integer> {
                 print(producer, fast, slow, counters);
             }
             double took = (System.nanoTime() - start) / 1e9;
-            return new PhaseResult((producer.published() - publishedBefore) / took, (fast.received() - fastBefore) / took,
+            return new PhaseResult((producer.published() - publishedBefore) / took,
+                    (fast.received() - fastBefore) / took,
                     peakBytes,
                     blocked);
         }
 
-        private void print(FixedRateProducer producer, FixedDelaySubscriber fast, FixedDelaySubscriber slow, BrokerCounters counters) {
+        private void print(FixedRateProducer producer, FixedDelaySubscriber fast, FixedDelaySubscriber slow,
+                BrokerCounters counters) {
             List<String> notes = new ArrayList<>();
             if (counters.slowConsumers() > 0) {
                 notes.add("a consumer is too slow");
@@ -185,7 +190,8 @@ public final class SlowConsumersCampaign implements Callable<Integer> {
                     String.join("; ", notes));
         }
 
-        private void evaluate(PhaseResult alone, PhaseResult beside, FixedDelaySubscriber slow) throws InterruptedException {
+        private void evaluate(PhaseResult alone, PhaseResult beside, FixedDelaySubscriber slow)
+                throws InterruptedException {
             if (kind == SlowConsumerPolicy.DELETE) {
                 // The client reports the close only after processing its prefetched messages.
                 await("the channel is closed", () -> slow.closeReason() != null);
@@ -194,7 +200,8 @@ public final class SlowConsumersCampaign implements Callable<Integer> {
             double fastRatio = beside.fast() / alone.fast();
             out.printf("  producer: %,.0f/s before, %,.0f/s with the slow subscriber, %.2f%s%n", alone.published(),
                     beside.published(), producerRatio, beside.blocked() ? "; blocked" : "");
-            out.printf("  fast subscriber: %,.0f/s before, %,.0f/s with the slow subscriber, %.2f%n", alone.fast(), beside.fast(),
+            out.printf("  fast subscriber: %,.0f/s before, %,.0f/s with the slow subscriber, %.2f%n", alone.fast(),
+                    beside.fast(),
                     fastRatio);
             out.printf("  slow subscriber: got %,d, missed %,d between them; %s%n", slow.received(), slow.missed(),
                     slow.closeReason() == null

@@ -8,8 +8,8 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.api.users.AdminRole;
-import io.sluicemq.broker.flow.SlowConsumerPolicy;
 import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.broker.flow.SlowConsumerPolicy;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.SlowConsumerOptions;
 import io.sluicemq.server.SluiceMQ;
@@ -75,8 +75,9 @@ class ConsoleTest {
                 .addressSettings(
                         AddressOptions.match("orders").maxSizeBytes(20_000).fullPolicy(AddressFullPolicy.BLOCK),
                         AddressOptions.match("stocks").maxSizeMessages(1_000_000).fullPolicy(AddressFullPolicy.BLOCK),
-                        AddressOptions.match("reports").slowConsumer(SlowConsumerOptions.policy(SlowConsumerPolicy.NOTIFY)
-                                .messageCount(2).checkPeriod(Duration.ofSeconds(1))))
+                        AddressOptions.match("reports")
+                                .slowConsumer(SlowConsumerOptions.policy(SlowConsumerPolicy.NOTIFY)
+                                        .messageCount(2).checkPeriod(Duration.ofSeconds(1))))
                 .user("guest", "guest")
                 .role("guest", AdminRole.ADMINISTRATOR)
                 .user("moni", "look")
@@ -546,7 +547,8 @@ class ConsoleTest {
         fill("to", "no such queue");
         browser.eval("document.querySelector('dialog [name=where]').value = 'queue'");
         submit();
-        awaitDialogError("Refused: queue 'letters' in vhost '/': cannot move messages: the destination routes to no queue (400)");
+        awaitDialogError(
+                "Refused: queue 'letters' in vhost '/': cannot move messages: the destination routes to no queue (400)");
         browser.eval("document.querySelector('dialog')?.close()");
         browser.drainErrors(); // discard the expected HTTP 400
         channel.queueDelete("letters"); // other tests count the queues
@@ -686,7 +688,8 @@ class ConsoleTest {
         String directory = System.getProperty("console.shots", "");
         if (!directory.isEmpty()) {
             browser.screenshot(
-                    Path.of(directory, (page.isEmpty() ? "overview" : page.replaceAll("\\W+", "-")) + "-" + variant + ".png"));
+                    Path.of(directory,
+                            (page.isEmpty() ? "overview" : page.replaceAll("\\W+", "-")) + "-" + variant + ".png"));
         }
     }
 

@@ -150,7 +150,8 @@ final class Amqp10MixedSizeClient implements MixedSizeClient {
         }
         byte[] body = ByteBuffer.allocate(SMALL_BYTES).putLong(SMALL_BYTES - Long.BYTES, number).array();
         send(Amqp10TestFrames.frame(
-                SMALL, Amqp10HostileClient.transfer(SMALL_SENDER, smallSent++).setSettled(true), Amqp10TestFrames.encode(new Data(body))));
+                SMALL, Amqp10HostileClient.transfer(SMALL_SENDER, smallSent++).setSettled(true),
+                Amqp10TestFrames.encode(new Data(body))));
     }
 
     @Override
@@ -158,7 +159,8 @@ final class Amqp10MixedSizeClient implements MixedSizeClient {
         byte[] head = Amqp10TestFrames.join(
                 Amqp10TestFrames.encode(new Header().setDurable(durable)),
                 ByteBuffer.allocate(8).putInt(0x005375B0).putInt(bytes).array());
-        send(Amqp10TestFrames.frame(LARGE, Amqp10HostileClient.transfer(LARGE_SENDER, largeSent++).setMore(true), head));
+        send(Amqp10TestFrames.frame(LARGE, Amqp10HostileClient.transfer(LARGE_SENDER, largeSent++).setMore(true),
+                head));
         byte[] part = new byte[PART_BYTES];
         byte[] frame = Amqp10TestFrames.frame(LARGE, new Transfer().setHandle(LARGE_SENDER).setMore(true), part);
         int at = 0;
@@ -183,7 +185,8 @@ final class Amqp10MixedSizeClient implements MixedSizeClient {
 
     @Override
     public void receiveLarge(int bytes) throws IOException, InterruptedException {
-        send(Amqp10TestFrames.frame(LARGE, Amqp10HostileClient.credit(LARGE_RECEIVER, 1).setDeliveryCount(largeReceived++)));
+        send(Amqp10TestFrames.frame(LARGE,
+                Amqp10HostileClient.credit(LARGE_RECEIVER, 1).setDeliveryCount(largeReceived++)));
         long arrivedBytes = 0;
         long id = -1;
         boolean more = true;

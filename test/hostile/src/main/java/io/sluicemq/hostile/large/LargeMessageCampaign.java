@@ -93,7 +93,8 @@ public final class LargeMessageCampaign implements Callable<Integer> {
             SmallMessageStatistics alone = new SmallMessageStatistics();
             SmallMessageStatistics in = new SmallMessageStatistics();
             SmallMessageStatistics out = new SmallMessageStatistics();
-            round(small, second, durable, new SmallMessageStatistics(), new SmallMessageStatistics(), new SmallMessageStatistics()); // warm-up
+            round(small, second, durable, new SmallMessageStatistics(), new SmallMessageStatistics(),
+                    new SmallMessageStatistics()); // warm-up
             int transferred = 0;
             for (int i = 0; i < rounds; i++) {
                 transferred += round(small, second, durable, alone, in, out);
@@ -109,7 +110,8 @@ public final class LargeMessageCampaign implements Callable<Integer> {
     }
 
     /** Measures without and then with large messages, and returns the number of large messages transferred. */
-    private int round(SmallMessageSender small, MixedSizeClient large, boolean durable, SmallMessageStatistics alone, SmallMessageStatistics in, SmallMessageStatistics out)
+    private int round(SmallMessageSender small, MixedSizeClient large, boolean durable, SmallMessageStatistics alone,
+            SmallMessageStatistics in, SmallMessageStatistics out)
             throws IOException, InterruptedException {
         small.nextInterval();
         Thread.sleep(seconds * 1_000L);
@@ -130,7 +132,8 @@ public final class LargeMessageCampaign implements Callable<Integer> {
         return transferred;
     }
 
-    private boolean report(String scenario, int transferred, SmallMessageStatistics alone, SmallMessageStatistics in, SmallMessageStatistics out) {
+    private boolean report(String scenario, int transferred, SmallMessageStatistics alone, SmallMessageStatistics in,
+            SmallMessageStatistics out) {
         output.printf("%s: %d large messages, %.0f MiB/s in, %.0f MiB/s out%n", scenario, transferred,
                 transferred * mib / in.seconds(), transferred * mib / out.seconds());
         print("alone", alone, alone);

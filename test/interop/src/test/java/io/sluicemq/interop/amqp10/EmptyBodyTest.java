@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.hostile.Amqp10HostileClient;
-import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.BugReport;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.Frame;
@@ -83,12 +83,14 @@ class EmptyBodyTest {
                 assertThat(Arrays.copyOf(payload, 3)).containsExactly(0, 0x53, 0x70);
                 assertThat(payload[4] + 5).isEqualTo(payload.length - sent.length);
             }
-            peer.send(Amqp10TestFrames.frame(0, new Disposition().setRole(Role.RECEIVER).setFirst(0).setLast(BODIES.size() - 1)
-                    .setSettled(true).setState(Accepted.getInstance())));
+            peer.send(Amqp10TestFrames.frame(0,
+                    new Disposition().setRole(Role.RECEIVER).setFirst(0).setLast(BODIES.size() - 1)
+                            .setSettled(true).setState(Accepted.getInstance())));
             peer.closeGracefully();
             InteropFixture lab = InteropFixture.at(broker);
             lab.deleteAfterTest("orders");
-            MessageConsumer consumer = QpidJmsClient.connect(lab).createSession().createConsumer(new JmsQueue("orders"));
+            MessageConsumer consumer =
+                    QpidJmsClient.connect(lab).createSession().createConsumer(new JmsQueue("orders"));
             Message withoutBody = QpidJmsClient.receive(consumer);
             assertThat(withoutBody.getJMSType()).isEqualTo("no body");
             assertThat(((BytesMessage) withoutBody).getBodyLength()).isZero();

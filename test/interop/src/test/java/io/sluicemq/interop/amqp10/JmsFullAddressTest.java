@@ -8,13 +8,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import io.sluicemq.broker.flow.AddressState;
 import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.broker.flow.AddressState;
 import io.sluicemq.campaign.EmbeddedBroker;
-import io.sluicemq.interop.lab.DisabledOnRabbitMq;
-import io.sluicemq.interop.lab.InteropFixture;
-import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.BugReport;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.server.AddressOptions;
 import jakarta.jms.BytesMessage;
@@ -127,7 +127,8 @@ class JmsFullAddressTest {
         lab.limit(AddressOptions.match(full.getQueueName()).maxSizeMessages(LIMIT).fullPolicy(AddressFullPolicy.BLOCK));
         Connection connection = QpidJmsClient.connect(lab);
         int mode = transacted ? Session.SESSION_TRANSACTED : Session.AUTO_ACKNOWLEDGE;
-        BackgroundSender held = BackgroundSender.start(connection.createSession(mode), full, deliveryMode, MESSAGES, BODY_BYTES);
+        BackgroundSender held =
+                BackgroundSender.start(connection.createSession(mode), full, deliveryMode, MESSAGES, BODY_BYTES);
         awaitFull(lab, full);
 
         BackgroundSender beside =
@@ -368,17 +369,20 @@ class JmsFullAddressTest {
     @Spec({"1.0 §2.6.7", "1.0 §2.4.3"})
     void shouldCloseBlockedConnections(InteropFixture lab) throws Exception {
         Queue queue = QpidJmsClient.queue(lab);
-        lab.limit(AddressOptions.match(queue.getQueueName()).maxSizeMessages(LIMIT).fullPolicy(AddressFullPolicy.BLOCK));
+        lab.limit(
+                AddressOptions.match(queue.getQueueName()).maxSizeMessages(LIMIT).fullPolicy(AddressFullPolicy.BLOCK));
         for (int deliveryMode : new int[] {DeliveryMode.NON_PERSISTENT, DeliveryMode.PERSISTENT}) {
             Connection connection = QpidJmsClient.connect(lab);
-            BackgroundSender sending = BackgroundSender.start(connection.createSession(), queue, deliveryMode, MESSAGES, BODY_BYTES);
+            BackgroundSender sending =
+                    BackgroundSender.start(connection.createSession(), queue, deliveryMode, MESSAGES, BODY_BYTES);
             awaitFull(lab, queue);
             connection.close();
             sending.thread.join(QpidJmsClient.TIMEOUT_MILLIS);
             assertThat(sending.failure.get()).isInstanceOf(JMSException.class);
             assertThat(lab.drain(queue.getQueueName())).hasSize(LIMIT);
         }
-        InteropFixture.until("nothing is left in the address", () -> lab.address(queue.getQueueName()).usedMessages() == 0);
+        InteropFixture.until("nothing is left in the address",
+                () -> lab.address(queue.getQueueName()).usedMessages() == 0);
     }
 
     @Test

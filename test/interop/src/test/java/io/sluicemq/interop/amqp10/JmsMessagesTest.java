@@ -9,11 +9,11 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.LongString;
 import io.sluicemq.campaign.EmbeddedBroker;
-import io.sluicemq.interop.lab.DisabledOnRabbitMq;
-import io.sluicemq.interop.lab.InteropFixture;
-import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.AmqpCloseReason;
 import io.sluicemq.interop.lab.BugReport;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.Connection;
@@ -300,7 +300,8 @@ class JmsMessagesTest {
         lab.send(queue.getQueueName(), new BasicProperties.Builder().contentType("text/plain").deliveryMode(2)
                 .priority(3).correlationId("corr").messageId("id-1").type("kind").timestamp(timestamp)
                 .replyTo("replies").expiration("60000")
-                .headers(InteropFixture.table("int", 5, "string", "s", "boolean", true, "long", 6L, "double", 1.5)).build(),
+                .headers(InteropFixture.table("int", 5, "string", "s", "boolean", true, "long", 6L, "double", 1.5))
+                .build(),
                 "gr\u00fc\u00dfe");
         lab.send(queue.getQueueName(), new BasicProperties.Builder().contentType("application/octet-stream").build(),
                 "bytes");

@@ -12,10 +12,10 @@ import static org.assertj.core.api.Assertions.within;
 
 import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.campaign.EmbeddedBroker;
-import io.sluicemq.interop.lab.DisabledOnRabbitMq;
-import io.sluicemq.interop.lab.InteropFixture;
-import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.BugReport;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.server.AddressOptions;
 import jakarta.jms.CompletionListener;
@@ -107,7 +107,8 @@ class JmsSendingTest {
         for (String text : numbers(1, 30)) {
             producer.send(session.createTextMessage(text), completions);
         }
-        InteropFixture.until("all completions are reported", () -> completions.completed.size() + completions.failures.size() == 30);
+        InteropFixture.until("all completions are reported",
+                () -> completions.completed.size() + completions.failures.size() == 30);
         assertThat(completions.completed).containsExactly(numbers(1, 10));
         assertThat(completions.failures).hasSize(20).allSatisfy(failure -> assertThat(failure)
                 .isInstanceOf(ResourceAllocationException.class).hasMessageContaining(queue.getQueueName()));

@@ -30,8 +30,10 @@ final class ProtonClient {
 
     /** Returns options with the test user's credentials and a timeout of {@link #TIMEOUT_MILLIS}. */
     static ConnectionOptions options(InteropFixture lab) {
-        return new ConnectionOptions().user(lab.broker().user()).password(lab.broker().password()).openTimeout(TIMEOUT_MILLIS)
-                .requestTimeout(TIMEOUT_MILLIS).sendTimeout(TIMEOUT_MILLIS).drainTimeout(TIMEOUT_MILLIS).closeTimeout(TIMEOUT_MILLIS);
+        return new ConnectionOptions().user(lab.broker().user()).password(lab.broker().password())
+                .openTimeout(TIMEOUT_MILLIS)
+                .requestTimeout(TIMEOUT_MILLIS).sendTimeout(TIMEOUT_MILLIS).drainTimeout(TIMEOUT_MILLIS)
+                .closeTimeout(TIMEOUT_MILLIS);
     }
 
     /** Returns a client that is closed after the test. A null container ID is generated. */
@@ -49,7 +51,8 @@ final class ProtonClient {
         return connect(client(lab, null), lab, settings);
     }
 
-    static Connection connect(Client client, InteropFixture lab, Consumer<ConnectionOptions> settings) throws Exception {
+    static Connection connect(Client client, InteropFixture lab, Consumer<ConnectionOptions> settings)
+            throws Exception {
         ConnectionOptions options = options(lab);
         settings.accept(options);
         Connection connection = client.connect(lab.broker().host(), lab.broker().port(), options);

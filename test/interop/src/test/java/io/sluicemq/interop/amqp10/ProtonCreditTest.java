@@ -13,10 +13,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.sluicemq.broker.flow.AddressFullPolicy;
-import io.sluicemq.interop.lab.DisabledOnRabbitMq;
-import io.sluicemq.interop.lab.InteropFixture;
-import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.BugReport;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.server.AddressOptions;
 import java.time.Duration;
@@ -183,7 +183,8 @@ class ProtonCreditTest {
         receiver.addCredit(10);
         assertThat(texts(receiver, 10)).containsExactly(numbers(1, 10));
         Tracker tracker =
-                await().atMost(Duration.ofMillis(TIMEOUT_MILLIS)).until(() -> sender.trySend(Message.create("there is room")),
+                await().atMost(Duration.ofMillis(TIMEOUT_MILLIS)).until(
+                        () -> sender.trySend(Message.create("there is room")),
                         each -> each != null);
         tracker.awaitAccepted(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
         receiver.addCredit(1);

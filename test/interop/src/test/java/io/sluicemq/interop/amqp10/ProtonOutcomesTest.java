@@ -11,10 +11,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.broker.flow.AddressFullPolicy;
-import io.sluicemq.interop.lab.DisabledOnRabbitMq;
-import io.sluicemq.interop.lab.InteropFixture;
-import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.BugReport;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.server.AddressOptions;
 import java.util.Map;
@@ -173,9 +173,12 @@ class ProtonOutcomesTest {
         lab.limit(AddressOptions.match(full).maxSizeMessages(1).fullPolicy(AddressFullPolicy.FAIL));
         Connection connection = ProtonClient.connect(lab);
         Sender sender = connection.openSender(full);
-        assertThat(sender.send(Message.create("fits")).awaitSettlement(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS).remoteState()
-                .isAccepted()).isTrue();
-        Tracker tracker = sender.send(Message.create("does not")).awaitSettlement(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        assertThat(
+                sender.send(Message.create("fits")).awaitSettlement(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS).remoteState()
+                        .isAccepted())
+                .isTrue();
+        Tracker tracker =
+                sender.send(Message.create("does not")).awaitSettlement(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
         assertThat(tracker.remoteState()).isInstanceOfSatisfying(Rejected.class, rejected -> {
             assertThat(rejected.getCondition()).isEqualTo("amqp:resource-limit-exceeded");
             assertThat(rejected.getDescription()).contains(full);
@@ -186,7 +189,9 @@ class ProtonOutcomesTest {
         assertThat(lab.drain(full)).containsExactly("fits");
         // No queue is bound to this key, which RabbitMQ-style addresses report as released.
         Sender nowhere = connection.openSender("/exchanges/amq.direct/" + lab.name("key"));
-        assertThat(nowhere.send(Message.create("m")).awaitSettlement(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS).remoteState()
-                .isReleased()).isTrue();
+        assertThat(
+                nowhere.send(Message.create("m")).awaitSettlement(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS).remoteState()
+                        .isReleased())
+                .isTrue();
     }
 }

@@ -7,8 +7,8 @@ import static io.sluicemq.interop.amqp10.ProtonClient.text;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.interop.lab.DisabledOnRabbitMq;
-import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import java.io.IOException;
 import java.io.InputStream;

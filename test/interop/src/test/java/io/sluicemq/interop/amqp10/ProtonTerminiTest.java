@@ -11,8 +11,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.interop.lab.DisabledOnRabbitMq;
-import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import java.util.ArrayList;
 import java.util.List;
@@ -86,7 +86,8 @@ class ProtonTerminiTest {
         shouldBeRefused(server.openReceiver(address), "amqp:resource-locked");
         replies.close();
         shouldBeRefused(connection.openSender(address, queueThatMustBeThere()), "amqp:not-found");
-        Tracker tooLate = answers.send(Message.create("m").to(address)).awaitSettlement(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        Tracker tooLate =
+                answers.send(Message.create("m").to(address)).awaitSettlement(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
         assertThat(((Rejected) tooLate.remoteState()).getCondition()).isEqualTo("amqp:not-found");
         // An explicit lifetime policy, then an unsupported one.
         Receiver named = connection.openDynamicReceiver(

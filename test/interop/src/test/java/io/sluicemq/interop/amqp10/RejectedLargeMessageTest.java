@@ -7,8 +7,8 @@ import static org.awaitility.Awaitility.await;
 import com.rabbitmq.client.BuiltinExchangeType;
 import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.hostile.Amqp10HostileClient;
-import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.BugReport;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import java.io.IOException;
@@ -122,7 +122,8 @@ class RejectedLargeMessageTest {
                 }
                 peer.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.transfer(0, i).setAborted(true)));
             }
-            peer.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.transfer(0, ROUNDS), Amqp10TestFrames.encode(new Data(new byte[1]))));
+            peer.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.transfer(0, ROUNDS),
+                    Amqp10TestFrames.encode(new Data(new byte[1]))));
             Disposition outcome = peer.skipTo(Disposition.class);
             assertThat(outcome.getFirst()).isEqualTo(ROUNDS);
             assertThat(outcome.getState()).isEqualTo(Accepted.getInstance());

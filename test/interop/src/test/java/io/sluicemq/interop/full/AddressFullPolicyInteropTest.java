@@ -7,16 +7,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.rabbitmq.client.BuiltinExchangeType;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.MessageProperties;
-import io.sluicemq.broker.flow.AddressState;
 import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.broker.flow.AddressState;
 import io.sluicemq.campaign.EmbeddedBroker;
-import io.sluicemq.interop.lab.DisabledOnRabbitMq;
-import io.sluicemq.interop.lab.ConfirmRecorder;
-import io.sluicemq.interop.lab.InteropFixture;
-import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.AmqpCloseReason;
 import io.sluicemq.interop.lab.BackgroundPublisher;
 import io.sluicemq.interop.lab.BackgroundPublisher.Mode;
+import io.sluicemq.interop.lab.ConfirmRecorder;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.server.AddressOptions;
 import java.time.Duration;
@@ -161,7 +161,8 @@ class AddressFullPolicyInteropTest {
         assertThat(confirms.nacked(1)).containsExactly(1L);
         assertThat(confirms.acked(1)).containsExactly(2L);
         Channel plain = lab.channel();
-        AmqpCloseReason refusal = AmqpCloseReason.of(plain, () -> plain.basicPublish("", queue, null, new byte[20_000]));
+        AmqpCloseReason refusal =
+                AmqpCloseReason.of(plain, () -> plain.basicPublish("", queue, null, new byte[20_000]));
         assertThat(refusal.code()).isEqualTo(506);
         assertThat(refusal.text()).startsWith("RESOURCE_ERROR - address '" + queue + "'")
                 .contains("max-size-bytes 10000");
@@ -175,7 +176,8 @@ class AddressFullPolicyInteropTest {
         lab.limit(AddressOptions.match(queue).maxSizeBytes(20_000).pageLimitBytes(100_000)
                 .fullPolicy(AddressFullPolicy.PAGE));
         Channel channel = lab.channel();
-        BackgroundPublisher sender = BackgroundPublisher.start(channel, queue, Mode.CONFIRMED, MessageProperties.MINIMAL_PERSISTENT_BASIC, 200,
+        BackgroundPublisher sender = BackgroundPublisher.start(channel, queue, Mode.CONFIRMED,
+                MessageProperties.MINIMAL_PERSISTENT_BASIC, 200,
                 1_000);
         InteropFixture.until("all have come",
                 () -> lab.counters().readyMessages() + lab.counters().parkedMessages() == sender.sent()

@@ -7,10 +7,10 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.campaign.BrokerUnderTest;
 import io.sluicemq.dist.Main;
-import io.sluicemq.interop.lab.InteropFixture;
-import io.sluicemq.interop.lab.DeliveryRecorder;
 import io.sluicemq.interop.lab.BackgroundPublisher;
 import io.sluicemq.interop.lab.BackgroundPublisher.Mode;
+import io.sluicemq.interop.lab.DeliveryRecorder;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import java.io.BufferedReader;
 import java.nio.charset.StandardCharsets;
@@ -106,7 +106,8 @@ class BlockedProducerDiagnosticsTest {
         DeliveryRecorder mailbox = InteropFixture.consume(slow, "orders", false);
         Connection publishing = lab.connect();
         Channel second = publishing.createChannel(2);
-        BackgroundPublisher sender = BackgroundPublisher.start(second, "orders", Mode.CONFIRMED, MessageProperties.MINIMAL_PERSISTENT_BASIC, 50,
+        BackgroundPublisher sender = BackgroundPublisher.start(second, "orders", Mode.CONFIRMED,
+                MessageProperties.MINIMAL_PERSISTENT_BASIC, 50,
                 100);
         mailbox.next(7);
         InteropFixture.until("it waits", () -> sender.sent() == 50 && sender.isBlocked() && lab.depth("orders") == 13);

@@ -12,13 +12,13 @@ import com.rabbitmq.client.ShutdownSignalException;
 import com.rabbitmq.client.impl.Method;
 import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.campaign.RawAmqp091Client;
-import io.sluicemq.interop.lab.DisabledOnRabbitMq;
-import io.sluicemq.interop.lab.InteropFixture;
-import io.sluicemq.interop.lab.InteropExtension;
-import io.sluicemq.interop.lab.DeliveryRecorder;
 import io.sluicemq.interop.lab.AmqpCloseReason;
 import io.sluicemq.interop.lab.BackgroundPublisher;
 import io.sluicemq.interop.lab.BackgroundPublisher.Mode;
+import io.sluicemq.interop.lab.DeliveryRecorder;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.server.AddressOptions;
 import java.time.Duration;
@@ -49,7 +49,8 @@ class BlockedPublisherTest {
         full = lab.queue();
         lab.limit(AddressOptions.match(full).maxSizeMessages(LIMIT).fullPolicy(AddressFullPolicy.BLOCK));
         BackgroundPublisher sender =
-                BackgroundPublisher.start(channel, full, mode, MessageProperties.MINIMAL_PERSISTENT_BASIC, MESSAGES, BODY_BYTES);
+                BackgroundPublisher.start(channel, full, mode, MessageProperties.MINIMAL_PERSISTENT_BASIC, MESSAGES,
+                        BODY_BYTES);
         InteropFixture.until("it is held", () -> lab.counters().parkedMessages() > 0 && sender.isBlocked());
         return sender;
     }
@@ -58,7 +59,8 @@ class BlockedPublisherTest {
     private List<Integer> drain(InteropFixture lab, int count) throws Exception {
         Channel channel = lab.connect().createChannel();
         DeliveryRecorder mailbox = InteropFixture.consume(channel, full, true);
-        List<Integer> numbers = mailbox.next(count).stream().map(each -> BackgroundPublisher.number(each.getBody())).toList();
+        List<Integer> numbers =
+                mailbox.next(count).stream().map(each -> BackgroundPublisher.number(each.getBody())).toList();
         lab.awaitParked(0);
         mailbox.shouldBeEmpty();
         channel.basicCancel(mailbox.tag());
@@ -246,8 +248,9 @@ class BlockedPublisherTest {
                 .blockTimeout(Duration.ofSeconds(1)));
         Channel channel = lab.connect().createChannel();
         AmqpCloseReason refusal = AmqpCloseReason.of(channel, () -> {
-            BackgroundPublisher sender = BackgroundPublisher.start(channel, full, Mode.PLAIN, MessageProperties.MINIMAL_PERSISTENT_BASIC,
-                    MESSAGES, BODY_BYTES);
+            BackgroundPublisher sender =
+                    BackgroundPublisher.start(channel, full, Mode.PLAIN, MessageProperties.MINIMAL_PERSISTENT_BASIC,
+                            MESSAGES, BODY_BYTES);
             assertThat(sender.failure()).isInstanceOf(ShutdownSignalException.class);
         });
         refusal.shouldBe(AmqpCloseReason.channel(506, "RESOURCE_ERROR - address '" + full

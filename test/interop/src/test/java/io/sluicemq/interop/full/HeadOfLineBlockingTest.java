@@ -10,13 +10,13 @@ import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.broker.flow.AddressFullPolicy;
-import io.sluicemq.interop.lab.DisabledOnRabbitMq;
-import io.sluicemq.interop.lab.InteropFixture;
-import io.sluicemq.interop.lab.InteropExtension;
-import io.sluicemq.interop.lab.DeliveryRecorder;
-import io.sluicemq.interop.lab.BugReport;
 import io.sluicemq.interop.lab.BackgroundPublisher;
 import io.sluicemq.interop.lab.BackgroundPublisher.Mode;
+import io.sluicemq.interop.lab.BugReport;
+import io.sluicemq.interop.lab.DeliveryRecorder;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.server.AddressOptions;
 import java.time.Duration;
@@ -71,12 +71,14 @@ class HeadOfLineBlockingTest {
         lab.limit(AddressOptions.match(full).maxSizeMessages(LIMIT).fullPolicy(AddressFullPolicy.BLOCK));
         Connection connection = lab.connect(factory -> factory.setChannelRpcTimeout(0));
         Channel held = connection.createChannel();
-        BackgroundPublisher sender = BackgroundPublisher.start(held, full, mode, properties(persistent), MESSAGES, BODY_BYTES);
+        BackgroundPublisher sender =
+                BackgroundPublisher.start(held, full, mode, properties(persistent), MESSAGES, BODY_BYTES);
         InteropFixture.until("it is held", () -> lab.counters().parkedMessages() > 0 && sender.isBlocked());
         assertThat(sender.isDone()).isFalse();
 
         // Another channel publishes to another queue, and its consumer is on this connection, too.
-        BackgroundPublisher beside = BackgroundPublisher.start(connection.createChannel(), free, mode, properties(persistent), MESSAGES_BESIDE,
+        BackgroundPublisher beside = BackgroundPublisher.start(connection.createChannel(), free, mode,
+                properties(persistent), MESSAGES_BESIDE,
                 BODY_BYTES);
         drain(connection.createChannel(), free, 0, MESSAGES_BESIDE);
         beside.shouldFinish();
@@ -113,7 +115,8 @@ class HeadOfLineBlockingTest {
         BlockingQueue<String> told = new LinkedBlockingQueue<>();
         connection.addBlockedListener(told::add, () -> told.add("unblocked"));
         BackgroundPublisher sender =
-                BackgroundPublisher.start(connection.createChannel(), full, Mode.PLAIN, properties(false), MESSAGES, BODY_BYTES);
+                BackgroundPublisher.start(connection.createChannel(), full, Mode.PLAIN, properties(false), MESSAGES,
+                        BODY_BYTES);
         InteropFixture.until("it is held", () -> lab.counters().parkedMessages() > 0 && sender.isBlocked());
 
         // Longer than the heartbeat timeout of either side.

@@ -33,7 +33,8 @@ public final class BackgroundPublisher {
     }
 
     /** Publishes messages numbered from 0 through the default exchange. */
-    public static BackgroundPublisher start(Channel channel, String queue, Mode mode, BasicProperties properties, int messages,
+    public static BackgroundPublisher start(Channel channel, String queue, Mode mode, BasicProperties properties,
+            int messages,
             int bytes) {
         BackgroundPublisher[] self = new BackgroundPublisher[1];
         self[0] = new BackgroundPublisher(() -> self[0].run(channel, queue, mode, properties, messages, bytes));

@@ -16,10 +16,10 @@ import com.rabbitmq.client.ShutdownSignalException;
 import com.rabbitmq.client.SocketConfigurators;
 import io.sluicemq.broker.engine.BrokerCounters;
 import io.sluicemq.broker.flow.AddressState;
-import io.sluicemq.campaign.BrokerWarningLog;
-import io.sluicemq.campaign.BrokerUnderTest;
-import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.campaign.BrokerResourceCounts;
+import io.sluicemq.campaign.BrokerUnderTest;
+import io.sluicemq.campaign.BrokerWarningLog;
+import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.campaign.RawAmqp091Client;
 import io.sluicemq.server.AddressOptions;
 import java.io.IOException;
@@ -65,7 +65,9 @@ public final class InteropFixture {
     InteropFixture(BrokerUnderTest broker, boolean rabbitMq) {
         this.broker = broker;
         this.rabbitMq = rabbitMq;
-        this.before = broker instanceof EmbeddedBroker embedded ? BrokerResourceCounts.of(embedded.counters()) : BrokerResourceCounts.NONE;
+        this.before = broker instanceof EmbeddedBroker embedded
+                ? BrokerResourceCounts.of(embedded.counters())
+                : BrokerResourceCounts.NONE;
     }
 
     /** Creates a fixture for a broker started by the test. */
@@ -331,7 +333,8 @@ public final class InteropFixture {
         return consume(channel, queue, autoAck, Map.of());
     }
 
-    public static DeliveryRecorder consume(Channel channel, String queue, boolean autoAck, Map<String, Object> arguments)
+    public static DeliveryRecorder consume(Channel channel, String queue, boolean autoAck,
+            Map<String, Object> arguments)
             throws IOException {
         return new DeliveryRecorder(channel).open(queue, autoAck, arguments);
     }
@@ -433,7 +436,8 @@ public final class InteropFixture {
                             .isTrue();
                 });
         assertThat(embedded.failedTasks()).as("tasks that failed by a defect").isZero();
-        assertThat(embedded.log().takeLines()).as("the broker's log above INFO").noneMatch(BrokerWarningLog.Line::trace);
+        assertThat(embedded.log().takeLines()).as("the broker's log above INFO")
+                .noneMatch(BrokerWarningLog.Line::trace);
     }
 
     private static void close(Connection connection) {

@@ -42,7 +42,8 @@ class BlockedJmsProducerTest {
 
     private static EmbeddedBroker start(String queue) {
         return EmbeddedBroker.start(builder -> builder
-                .addressSettings(AddressOptions.match(queue).maxSizeMessages(LIMIT).fullPolicy(AddressFullPolicy.BLOCK)));
+                .addressSettings(
+                        AddressOptions.match(queue).maxSizeMessages(LIMIT).fullPolicy(AddressFullPolicy.BLOCK)));
     }
 
     private static Connection connect(InteropFixture lab) throws Exception {

@@ -11,10 +11,10 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.Envelope;
 import com.rabbitmq.client.GetResponse;
-import io.sluicemq.interop.lab.InteropFixture;
-import io.sluicemq.interop.lab.InteropExtension;
-import io.sluicemq.interop.lab.DeliveryRecorder;
 import io.sluicemq.interop.lab.AmqpCloseReason;
+import io.sluicemq.interop.lab.DeliveryRecorder;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -144,7 +144,8 @@ class ConsumersTest {
         Channel channel = lab.channel();
         channel.basicQos(1);
         DeliveryRecorder mailbox = InteropFixture.consume(channel, queue, true);
-        assertThat(mailbox.bodies(20)).as("prefetch does not count them").containsExactly(InteropFixture.numbers(1, 20));
+        assertThat(mailbox.bodies(20)).as("prefetch does not count them")
+                .containsExactly(InteropFixture.numbers(1, 20));
         channel.close();
         assertThat(lab.drain(queue)).isEmpty();
     }
@@ -193,7 +194,8 @@ class ConsumersTest {
         String queue = lab.queue();
         Channel channel = lab.channel();
         AmqpCloseReason refusal = AmqpCloseReason
-                .of(() -> channel.basicConsume(queue, false, table("x-priority", "high"), new DeliveryRecorder(channel)));
+                .of(() -> channel.basicConsume(queue, false, table("x-priority", "high"),
+                        new DeliveryRecorder(channel)));
         assertThat(refusal.code()).isEqualTo(406);
         assertThat(refusal.text()).startsWith("PRECONDITION_FAILED - ").contains("x-priority");
     }
@@ -322,7 +324,8 @@ class ConsumersTest {
     void shouldAcceptUnknownArguments(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         Channel channel = lab.channel();
-        assertThatCode(() -> InteropFixture.consume(channel, queue, false, table("x-mine", 5, "other", Map.of("a", List.of(1)))))
+        assertThatCode(() -> InteropFixture.consume(channel, queue, false,
+                table("x-mine", 5, "other", Map.of("a", List.of(1)))))
                 .doesNotThrowAnyException();
     }
 

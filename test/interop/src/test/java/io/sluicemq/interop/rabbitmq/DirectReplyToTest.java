@@ -11,10 +11,10 @@ import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.Return;
 import com.rabbitmq.client.RpcClient;
 import com.rabbitmq.client.RpcClientParams;
-import io.sluicemq.interop.lab.InteropFixture;
-import io.sluicemq.interop.lab.InteropExtension;
-import io.sluicemq.interop.lab.DeliveryRecorder;
 import io.sluicemq.interop.lab.AmqpCloseReason;
+import io.sluicemq.interop.lab.DeliveryRecorder;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -54,8 +54,9 @@ class DirectReplyToTest {
         AMQP.Queue.DeclareOk there = checking.queueDeclarePassive(address);
         assertThat(there.getQueue()).isEqualTo(address);
         asking.close();
-        AmqpCloseReason.of(() -> checking.queueDeclarePassive(address)).shouldBe(AmqpCloseReason.channel(404, "NOT_FOUND - no queue '",
-                "50.10"));
+        AmqpCloseReason.of(() -> checking.queueDeclarePassive(address))
+                .shouldBe(AmqpCloseReason.channel(404, "NOT_FOUND - no queue '",
+                        "50.10"));
     }
 
     @Test
@@ -93,7 +94,8 @@ class DirectReplyToTest {
         String requests = lab.queue();
         Channel asking = lab.channel();
         AmqpCloseReason.of(asking, () -> asking.basicPublish("", requests, replyTo(REPLY_TO), bytes("question")))
-                .shouldBe(AmqpCloseReason.channel(406, "PRECONDITION_FAILED - fast reply consumer does not exist", "60.40"));
+                .shouldBe(AmqpCloseReason.channel(406, "PRECONDITION_FAILED - fast reply consumer does not exist",
+                        "60.40"));
     }
 
     @Test

@@ -6,9 +6,9 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import com.rabbitmq.client.BuiltinExchangeType;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
-import io.sluicemq.interop.lab.InteropFixture;
-import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.AmqpCloseReason;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -141,8 +141,10 @@ class ExchangesTest {
         Channel channel = lab.channel();
         AmqpCloseReason.of(() -> channel.exchangeDeclare(name, type, durable, autoDelete, internal, null))
                 .shouldBe(
-                        AmqpCloseReason.channel(406, "PRECONDITION_FAILED - inequivalent arg '" + property + "' for exchange '"
-                                + name + "' in vhost '/': " + difference, "40.10"));
+                        AmqpCloseReason.channel(406,
+                                "PRECONDITION_FAILED - inequivalent arg '" + property + "' for exchange '"
+                                        + name + "' in vhost '/': " + difference,
+                                "40.10"));
         assertThat(lab.exchangeExists(name)).isTrue();
     }
 
@@ -151,7 +153,8 @@ class ExchangesTest {
     void shouldRefuseAnotherAlternateExchange(InteropFixture lab) throws Exception {
         String name = lab.exchange("direct", Map.of("alternate-exchange", "one"));
         Channel channel = lab.channel();
-        AmqpCloseReason.of(() -> channel.exchangeDeclare(name, "direct", false, false, Map.of("alternate-exchange", "two")))
+        AmqpCloseReason
+                .of(() -> channel.exchangeDeclare(name, "direct", false, false, Map.of("alternate-exchange", "two")))
                 .shouldBe(AmqpCloseReason.channel(406,
                         "PRECONDITION_FAILED - inequivalent arg 'alternate-exchange' for exchange '"
                                 + name + "' in vhost '/': received 'two' but current is 'one'",
@@ -180,7 +183,8 @@ class ExchangesTest {
         Connection connection = lab.connect();
         Channel channel = connection.createChannel();
         AmqpCloseReason.of(() -> channel.exchangeDeclare(lab.name("x"), "x-unheard-of", false))
-                .shouldBe(AmqpCloseReason.connection(503, "COMMAND_INVALID - unknown exchange type 'x-unheard-of'", "40.10"));
+                .shouldBe(AmqpCloseReason.connection(503, "COMMAND_INVALID - unknown exchange type 'x-unheard-of'",
+                        "40.10"));
     }
 
     @Test
@@ -209,9 +213,11 @@ class ExchangesTest {
         AmqpCloseReason.of(() -> deleting.exchangeDelete("")).shouldBe(AmqpCloseReason.channel(403, refusal, "40.20"));
         String queue = lab.queue();
         Channel binding = lab.channel();
-        AmqpCloseReason.of(() -> binding.queueBind(queue, "", "key")).shouldBe(AmqpCloseReason.channel(403, refusal, "50.20"));
+        AmqpCloseReason.of(() -> binding.queueBind(queue, "", "key"))
+                .shouldBe(AmqpCloseReason.channel(403, refusal, "50.20"));
         Channel unbinding = lab.channel();
-        AmqpCloseReason.of(() -> unbinding.queueUnbind(queue, "", queue)).shouldBe(AmqpCloseReason.channel(403, refusal, "50.50"));
+        AmqpCloseReason.of(() -> unbinding.queueUnbind(queue, "", queue))
+                .shouldBe(AmqpCloseReason.channel(403, refusal, "50.50"));
     }
 
     @Test
@@ -221,7 +227,8 @@ class ExchangesTest {
         lab.boundQueue(used, "key");
         Channel channel = lab.channel();
         AmqpCloseReason.of(() -> channel.exchangeDelete(used, true))
-                .shouldBe(AmqpCloseReason.channel(406, "PRECONDITION_FAILED - exchange '" + used + "' in vhost '/' in use",
+                .shouldBe(AmqpCloseReason.channel(406,
+                        "PRECONDITION_FAILED - exchange '" + used + "' in vhost '/' in use",
                         "40.20"));
         lab.channel().exchangeDelete(used, false);
         assertThat(lab.exchangeExists(used)).isFalse();

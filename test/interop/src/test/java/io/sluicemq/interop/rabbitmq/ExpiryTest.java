@@ -9,11 +9,11 @@ import com.rabbitmq.client.AMQP.BasicProperties;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.GetResponse;
-import io.sluicemq.interop.lab.DisabledOnRabbitMq;
-import io.sluicemq.interop.lab.InteropFixture;
-import io.sluicemq.interop.lab.InteropExtension;
-import io.sluicemq.interop.lab.DeliveryRecorder;
 import io.sluicemq.interop.lab.AmqpCloseReason;
+import io.sluicemq.interop.lab.DeliveryRecorder;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import java.time.Duration;
 import java.util.List;
@@ -32,7 +32,8 @@ class ExpiryTest {
     }
 
     /** Declares a queue that dead-letters to another, so that expiry can be observed. */
-    private static String withDeadLettersTo(InteropFixture lab, String dead, Map<String, Object> more) throws Exception {
+    private static String withDeadLettersTo(InteropFixture lab, String dead, Map<String, Object> more)
+            throws Exception {
         Map<String, Object> arguments = table("x-dead-letter-exchange", "", "x-dead-letter-routing-key", dead);
         arguments.putAll(more);
         return lab.queue(arguments);
@@ -163,7 +164,8 @@ class ExpiryTest {
         Channel channel = lab.channel();
         AmqpCloseReason.of(channel, () -> channel.basicPublish("", queue, expiration(expiration), bytes("m")))
                 .shouldBe(
-                        AmqpCloseReason.channel(406, "PRECONDITION_FAILED - invalid expiration '" + expiration + "'", "60.40"));
+                        AmqpCloseReason.channel(406, "PRECONDITION_FAILED - invalid expiration '" + expiration + "'",
+                                "60.40"));
         assertThat(lab.depth(queue)).isZero();
     }
 }

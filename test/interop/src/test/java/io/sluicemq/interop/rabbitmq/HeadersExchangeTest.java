@@ -7,10 +7,10 @@ import static org.junit.jupiter.params.provider.Arguments.arguments;
 import com.rabbitmq.client.AMQP.BasicProperties;
 import com.rabbitmq.client.BuiltinExchangeType;
 import com.rabbitmq.client.Channel;
-import io.sluicemq.interop.lab.DisabledOnRabbitMq;
-import io.sluicemq.interop.lab.InteropFixture;
-import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.AmqpCloseReason;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import java.util.Date;
 import java.util.List;
@@ -114,7 +114,8 @@ class HeadersExchangeTest {
         String exchange = lab.exchange(BuiltinExchangeType.HEADERS);
         String queue = lab.queue();
         Channel channel = lab.channel();
-        AmqpCloseReason refusal = AmqpCloseReason.of(() -> channel.queueBind(queue, exchange, "", table("x-match", "most")));
+        AmqpCloseReason refusal =
+                AmqpCloseReason.of(() -> channel.queueBind(queue, exchange, "", table("x-match", "most")));
         assertThat(refusal.connection()).isFalse();
         assertThat(refusal.code()).isEqualTo(406);
         assertThat(refusal.text()).startsWith("PRECONDITION_FAILED - ").contains("x-match", "most", "any-with-x");

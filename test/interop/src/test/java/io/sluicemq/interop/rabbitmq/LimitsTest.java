@@ -11,9 +11,9 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.campaign.RawAmqp091Client;
+import io.sluicemq.interop.lab.AmqpCloseReason;
 import io.sluicemq.interop.lab.ConfirmRecorder;
 import io.sluicemq.interop.lab.InteropFixture;
-import io.sluicemq.interop.lab.AmqpCloseReason;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.server.config.LimitConfigKeys;
 import java.io.IOException;
@@ -115,7 +115,8 @@ class LimitsTest {
             channel.basicPublish("", queue, null, new byte[10_000]);
             AmqpCloseReason.of(channel, () -> channel.basicPublish("", queue, null, new byte[10_001]))
                     .shouldBe(
-                            AmqpCloseReason.channel(406, "PRECONDITION_FAILED - message size 10001 is larger than ", "60.40"));
+                            AmqpCloseReason.channel(406, "PRECONDITION_FAILED - message size 10001 is larger than ",
+                                    "60.40"));
             assertThat(lab.depth(queue)).isEqualTo(1);
             lab.cleanUp();
         }

@@ -9,8 +9,8 @@ import com.rabbitmq.client.Method;
 import com.rabbitmq.client.impl.Frame;
 import io.sluicemq.campaign.RawAmqp091Client;
 import io.sluicemq.interop.lab.DisabledOnRabbitMq;
-import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -253,7 +253,8 @@ class ProtocolErrorsTest {
             raw.send(1, new AMQP.Channel.Close.Builder().replyCode(200).replyText("").build());
             // a close between body frames may succeed or fail; either way nothing is published
             Frame answer = raw.readContent();
-            assertThat(RawAmqp091Client.method(answer)).isInstanceOfAny(AMQP.Channel.CloseOk.class, AMQP.Connection.Close.class);
+            assertThat(RawAmqp091Client.method(answer)).isInstanceOfAny(AMQP.Channel.CloseOk.class,
+                    AMQP.Connection.Close.class);
         }
         assertThat(lab.depth(queue)).isZero();
     }
@@ -267,7 +268,8 @@ class ProtocolErrorsTest {
             raw.send(1, PUBLISH);
             raw.send(new BasicProperties.Builder().build().toFrame(1, 1L << 40));
             Frame answer = raw.readContent();
-            assertThat(RawAmqp091Client.method(answer)).isInstanceOfAny(AMQP.Channel.Close.class, AMQP.Connection.Close.class);
+            assertThat(RawAmqp091Client.method(answer)).isInstanceOfAny(AMQP.Channel.Close.class,
+                    AMQP.Connection.Close.class);
         }
         shouldServeOthers(lab);
     }

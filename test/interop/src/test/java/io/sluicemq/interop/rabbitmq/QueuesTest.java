@@ -8,11 +8,11 @@ import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.GetResponse;
-import io.sluicemq.interop.lab.DisabledOnRabbitMq;
-import io.sluicemq.interop.lab.InteropFixture;
-import io.sluicemq.interop.lab.InteropExtension;
-import io.sluicemq.interop.lab.DeliveryRecorder;
 import io.sluicemq.interop.lab.AmqpCloseReason;
+import io.sluicemq.interop.lab.DeliveryRecorder;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import java.time.Duration;
 import java.util.Map;
@@ -89,7 +89,8 @@ class QueuesTest {
         Channel channel = lab.channel();
         AmqpCloseReason.of(() -> channel.queueDeclare("amq.mine", false, true, true, null))
                 .shouldBe(
-                        AmqpCloseReason.channel(403, "ACCESS_REFUSED - queue name 'amq.mine' contains reserved prefix 'amq.*'",
+                        AmqpCloseReason.channel(403,
+                                "ACCESS_REFUSED - queue name 'amq.mine' contains reserved prefix 'amq.*'",
                                 "50.10"));
     }
 
@@ -115,7 +116,8 @@ class QueuesTest {
     @CsvSource(quoteCharacter = '"', value = {"false, false, 'durable' $ received 'false' but current is 'true'",
         "true, true, 'auto_delete' $ received 'true' but current is 'false'"})
     @Spec("0-9-1 queue.declare equivalence")
-    void shouldRejectInequivalentRedeclaration(boolean durable, boolean autoDelete, String difference, InteropFixture lab)
+    void shouldRejectInequivalentRedeclaration(boolean durable, boolean autoDelete, String difference,
+            InteropFixture lab)
             throws Exception {
         String queue = lab.queue();
         Channel channel = lab.channel();
@@ -153,13 +155,17 @@ class QueuesTest {
         Channel negative = lab.channel();
         AmqpCloseReason.of(() -> negative.queueDeclare(queue, true, false, false, table(argument, -1)))
                 .shouldBe(
-                        AmqpCloseReason.channel(406, "PRECONDITION_FAILED - invalid arg '" + argument + "' for queue '" + queue
-                                + "' in vhost '/'", "50.10"));
+                        AmqpCloseReason.channel(406,
+                                "PRECONDITION_FAILED - invalid arg '" + argument + "' for queue '" + queue
+                                        + "' in vhost '/'",
+                                "50.10"));
         Channel text = lab.channel();
         AmqpCloseReason.of(() -> text.queueDeclare(queue, true, false, false, table(argument, "ten")))
                 .shouldBe(
-                        AmqpCloseReason.channel(406, "PRECONDITION_FAILED - invalid arg '" + argument + "' for queue '" + queue
-                                + "' in vhost '/'", "50.10"));
+                        AmqpCloseReason.channel(406,
+                                "PRECONDITION_FAILED - invalid arg '" + argument + "' for queue '" + queue
+                                        + "' in vhost '/'",
+                                "50.10"));
         assertThat(lab.queueExists(queue)).isFalse();
     }
 
@@ -171,7 +177,8 @@ class QueuesTest {
                 table("x-max-priority", 256), table("x-dead-letter-exchange", 5), table("x-queue-mode", "odd"),
                 table("x-dead-letter-routing-key", "key"), table("x-single-active-consumer", "yes"))) {
             Channel channel = lab.channel();
-            AmqpCloseReason refusal = AmqpCloseReason.of(() -> channel.queueDeclare(queue, true, false, false, arguments));
+            AmqpCloseReason refusal =
+                    AmqpCloseReason.of(() -> channel.queueDeclare(queue, true, false, false, arguments));
             assertThat(refusal.code()).as("%s", arguments).isEqualTo(406);
             assertThat(refusal.text()).contains(queue);
             assertThat(refusal.connection()).isFalse();
@@ -205,7 +212,8 @@ class QueuesTest {
         String queue = lab.name("stream");
         Channel channel = lab.channel();
         AmqpCloseReason refusal =
-                AmqpCloseReason.of(() -> channel.queueDeclare(queue, true, false, false, table("x-queue-type", "stream")));
+                AmqpCloseReason
+                        .of(() -> channel.queueDeclare(queue, true, false, false, table("x-queue-type", "stream")));
         assertThat(refusal.connection()).isFalse();
         assertThat(refusal.code()).isIn(406, 540);
         assertThat(refusal.text()).contains("x-queue-type", "stream", queue);
@@ -224,9 +232,11 @@ class QueuesTest {
         AmqpCloseReason.of(() -> declaring.queueDeclare(queue, false, true, false, null))
                 .shouldBe(AmqpCloseReason.channel(405, locked, "50.10"));
         Channel passive = lab.channel();
-        AmqpCloseReason.of(() -> passive.queueDeclarePassive(queue)).shouldBe(AmqpCloseReason.channel(405, locked, "50.10"));
+        AmqpCloseReason.of(() -> passive.queueDeclarePassive(queue))
+                .shouldBe(AmqpCloseReason.channel(405, locked, "50.10"));
         Channel binding = lab.channel();
-        AmqpCloseReason.of(() -> binding.queueBind(queue, "amq.fanout", "")).shouldBe(AmqpCloseReason.channel(405, locked, "50.20"));
+        AmqpCloseReason.of(() -> binding.queueBind(queue, "amq.fanout", ""))
+                .shouldBe(AmqpCloseReason.channel(405, locked, "50.20"));
         Channel consuming = lab.channel();
         AmqpCloseReason.of(() -> consuming.basicConsume(queue, new DeliveryRecorder(consuming)))
                 .shouldBe(AmqpCloseReason.channel(405, locked, "60.20"));
@@ -322,7 +332,8 @@ class QueuesTest {
         lab.send(queue, "1", "2");
         Channel notEmpty = lab.channel();
         AmqpCloseReason.of(() -> notEmpty.queueDelete(queue, false, true))
-                .shouldBe(AmqpCloseReason.channel(406, "PRECONDITION_FAILED - queue '" + queue + "' in vhost '/' not empty",
+                .shouldBe(AmqpCloseReason.channel(406,
+                        "PRECONDITION_FAILED - queue '" + queue + "' in vhost '/' not empty",
                         "50.40"));
         Channel consuming = lab.channel();
         consuming.basicQos(1);
@@ -330,8 +341,9 @@ class QueuesTest {
         mailbox.next();
         Channel inUse = lab.channel();
         AmqpCloseReason.of(() -> inUse.queueDelete(queue, true, false))
-                .shouldBe(AmqpCloseReason.channel(406, "PRECONDITION_FAILED - queue '" + queue + "' in vhost '/' in use",
-                        "50.40"));
+                .shouldBe(
+                        AmqpCloseReason.channel(406, "PRECONDITION_FAILED - queue '" + queue + "' in vhost '/' in use",
+                                "50.40"));
         assertThat(lab.channel().queueDelete(queue).getMessageCount()).as("ready ones").isEqualTo(1);
         mailbox.shouldBeCancelled();
         assertThat(lab.queueExists(queue)).isFalse();

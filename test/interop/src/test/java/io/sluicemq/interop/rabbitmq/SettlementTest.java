@@ -9,11 +9,11 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.GetResponse;
-import io.sluicemq.interop.lab.DisabledOnRabbitMq;
-import io.sluicemq.interop.lab.InteropFixture;
-import io.sluicemq.interop.lab.InteropExtension;
-import io.sluicemq.interop.lab.DeliveryRecorder;
 import io.sluicemq.interop.lab.AmqpCloseReason;
+import io.sluicemq.interop.lab.DeliveryRecorder;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import java.time.Duration;
 import java.util.List;
@@ -67,13 +67,17 @@ class SettlementTest {
     void shouldRejectUnknownTags(long tag, InteropFixture lab) throws Exception {
         String unknown = "PRECONDITION_FAILED - unknown delivery tag " + tag;
         Channel ack = lab.channel();
-        AmqpCloseReason.of(ack, () -> ack.basicAck(tag, false)).shouldBe(AmqpCloseReason.channel(406, unknown, "60.80"));
+        AmqpCloseReason.of(ack, () -> ack.basicAck(tag, false))
+                .shouldBe(AmqpCloseReason.channel(406, unknown, "60.80"));
         Channel multiple = lab.channel();
-        AmqpCloseReason.of(multiple, () -> multiple.basicAck(tag, true)).shouldBe(AmqpCloseReason.channel(406, unknown, "60.80"));
+        AmqpCloseReason.of(multiple, () -> multiple.basicAck(tag, true))
+                .shouldBe(AmqpCloseReason.channel(406, unknown, "60.80"));
         Channel nack = lab.channel();
-        AmqpCloseReason.of(nack, () -> nack.basicNack(tag, false, true)).shouldBe(AmqpCloseReason.channel(406, unknown, "60.120"));
+        AmqpCloseReason.of(nack, () -> nack.basicNack(tag, false, true))
+                .shouldBe(AmqpCloseReason.channel(406, unknown, "60.120"));
         Channel reject = lab.channel();
-        AmqpCloseReason.of(reject, () -> reject.basicReject(tag, false)).shouldBe(AmqpCloseReason.channel(406, unknown, "60.90"));
+        AmqpCloseReason.of(reject, () -> reject.basicReject(tag, false))
+                .shouldBe(AmqpCloseReason.channel(406, unknown, "60.90"));
     }
 
     @Test

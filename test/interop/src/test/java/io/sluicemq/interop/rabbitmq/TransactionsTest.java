@@ -8,10 +8,10 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.Return;
-import io.sluicemq.interop.lab.InteropFixture;
-import io.sluicemq.interop.lab.InteropExtension;
-import io.sluicemq.interop.lab.DeliveryRecorder;
 import io.sluicemq.interop.lab.AmqpCloseReason;
+import io.sluicemq.interop.lab.DeliveryRecorder;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -161,11 +161,13 @@ class TransactionsTest {
         Channel confirming = lab.channel();
         confirming.txSelect();
         AmqpCloseReason.of(confirming::confirmSelect)
-                .shouldBe(AmqpCloseReason.channel(406, "PRECONDITION_FAILED - cannot switch from tx to confirm mode", "85.10"));
+                .shouldBe(AmqpCloseReason.channel(406, "PRECONDITION_FAILED - cannot switch from tx to confirm mode",
+                        "85.10"));
         Channel transacted = lab.channel();
         transacted.confirmSelect();
         AmqpCloseReason.of(transacted::txSelect)
-                .shouldBe(AmqpCloseReason.channel(406, "PRECONDITION_FAILED - cannot switch from confirm to tx mode", "90.10"));
+                .shouldBe(AmqpCloseReason.channel(406, "PRECONDITION_FAILED - cannot switch from confirm to tx mode",
+                        "90.10"));
     }
 
     @Test

@@ -13,10 +13,10 @@ import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.campaign.RawAmqp091Client;
-import io.sluicemq.interop.lab.InteropFixture;
-import io.sluicemq.interop.lab.InteropExtension;
-import io.sluicemq.interop.lab.DeliveryRecorder;
 import io.sluicemq.interop.lab.BugReport;
+import io.sluicemq.interop.lab.DeliveryRecorder;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import java.io.IOException;
 import java.time.Duration;
@@ -41,8 +41,9 @@ class ConsumerRegressionTest {
         lab.send(queue, "m");
         long seed = System.nanoTime();
         Random random = new Random(seed);
-        byte[] channelAndConsumer = RawAmqp091Client.join(RawAmqp091Client.bytes(1, new AMQP.Channel.Open.Builder().build()),
-                RawAmqp091Client.bytes(1, new AMQP.Basic.Consume.Builder().queue(queue).build()));
+        byte[] channelAndConsumer =
+                RawAmqp091Client.join(RawAmqp091Client.bytes(1, new AMQP.Channel.Open.Builder().build()),
+                        RawAmqp091Client.bytes(1, new AMQP.Basic.Consume.Builder().queue(queue).build()));
         for (int round = 0; round < 500; round++) {
             RawAmqp091Client raw = RawAmqp091Client.dial(lab.broker(), 1024);
             raw.authenticate(lab.broker());
@@ -97,7 +98,8 @@ class ConsumerRegressionTest {
         assertThat(lab.depth(one) + lab.depth(two)).isZero();
     }
 
-    private static void take(DeliveryRecorder ones, DeliveryRecorder twos, List<Long> held) throws InterruptedException {
+    private static void take(DeliveryRecorder ones, DeliveryRecorder twos, List<Long> held)
+            throws InterruptedException {
         Stream.concat(ones.next(ones.size()).stream(), twos.next(twos.size()).stream())
                 .map(delivery -> delivery.getEnvelope().getDeliveryTag()).sorted().forEach(held::add);
     }

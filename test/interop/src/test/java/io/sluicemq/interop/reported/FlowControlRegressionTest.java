@@ -11,14 +11,14 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.campaign.EmbeddedBroker;
-import io.sluicemq.interop.lab.DisabledOnRabbitMq;
-import io.sluicemq.interop.lab.ConfirmRecorder;
-import io.sluicemq.interop.lab.InteropFixture;
-import io.sluicemq.interop.lab.InteropExtension;
-import io.sluicemq.interop.lab.DeliveryRecorder;
-import io.sluicemq.interop.lab.BugReport;
 import io.sluicemq.interop.lab.BackgroundPublisher;
 import io.sluicemq.interop.lab.BackgroundPublisher.Mode;
+import io.sluicemq.interop.lab.BugReport;
+import io.sluicemq.interop.lab.ConfirmRecorder;
+import io.sluicemq.interop.lab.DeliveryRecorder;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.config.LimitConfigKeys;
@@ -70,7 +70,8 @@ class FlowControlRegressionTest {
         String refusal = command("mount", "-t", "tmpfs", "-o", "size=32m", "none", disk.toString());
         assumeTrue(refusal.isEmpty(), "a small file system can't be mounted here: " + refusal);
         try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(disk.resolve("data"))
-                .storage(StorageConfigKeys.SEGMENT_SIZE, 1L << 20).storage(StorageConfigKeys.DISK_FREE_LIMIT, 8L << 20))) {
+                .storage(StorageConfigKeys.SEGMENT_SIZE, 1L << 20)
+                .storage(StorageConfigKeys.DISK_FREE_LIMIT, 8L << 20))) {
             InteropFixture lab = InteropFixture.at(broker);
             List<BlockedProducer> producers = new ArrayList<>();
             for (Mode mode : Mode.values()) {
@@ -210,7 +211,8 @@ class FlowControlRegressionTest {
         lab.awaitParked(15);
         for (int left = rounds; left > 0; left--) {
             InteropFixture.until("the next is there", () -> lab.depth(blocking) > 0);
-            assertThat(InteropFixture.text(lab.channel().basicGet(blocking, true))).isEqualTo(Integer.toString(rounds - left));
+            assertThat(InteropFixture.text(lab.channel().basicGet(blocking, true)))
+                    .isEqualTo(Integer.toString(rounds - left));
         }
         assertThat(confirms.acked(rounds - 5)).hasSize(rounds - 5);
         assertThat(lab.drain(paging)).containsExactly(InteropFixture.numbers(0, rounds - 1));
@@ -389,7 +391,8 @@ class FlowControlRegressionTest {
                 : Map.of());
         String queue = lab.queue(table("x-dead-letter-exchange", "", "x-dead-letter-routing-key", dead));
         if (target != Target.REJECT_PUBLISH) {
-            lab.limit(AddressOptions.match(dead).maxSizeMessages(limit).fullPolicy(AddressFullPolicy.valueOf(target.name())));
+            lab.limit(AddressOptions.match(dead).maxSizeMessages(limit)
+                    .fullPolicy(AddressFullPolicy.valueOf(target.name())));
         }
         lab.sendNumbers(queue, 1, messages);
         long before = dropped(lab);

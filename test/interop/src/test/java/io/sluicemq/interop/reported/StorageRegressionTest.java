@@ -9,9 +9,9 @@ import com.rabbitmq.client.BuiltinExchangeType;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.GetResponse;
 import io.sluicemq.campaign.EmbeddedBroker;
-import io.sluicemq.interop.lab.InteropFixture;
-import io.sluicemq.interop.lab.DeliveryRecorder;
 import io.sluicemq.interop.lab.BugReport;
+import io.sluicemq.interop.lab.DeliveryRecorder;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -236,7 +236,8 @@ class StorageRegressionTest {
         try (EmbeddedBroker broker = start("10MiB")) {
             Channel channel = confirming(InteropFixture.at(broker));
             channel.queueDeclare("orders", true, false, false, table("x-max-length", 10));
-            channel.basicPublish("", "orders", PERSISTENT.builder().headers(headers).build(), InteropFixture.bytes("m"));
+            channel.basicPublish("", "orders", PERSISTENT.builder().headers(headers).build(),
+                    InteropFixture.bytes("m"));
             channel.waitForConfirmsOrDie(CONFIRM_MILLIS);
         }
         try (EmbeddedBroker broker = start("10MiB")) {

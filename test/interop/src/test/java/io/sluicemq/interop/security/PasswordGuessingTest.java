@@ -60,7 +60,8 @@ class PasswordGuessingTest {
             assertThat(known.isOpen()).isTrue();
         }
         assertThat(log.messages(Level.WARN)).anySatisfy(
-                line -> assertThat(line).contains("Login refused for user 'ann' from 127.0.0.1:").contains("using PLAIN"));
+                line -> assertThat(line).contains("Login refused for user 'ann' from 127.0.0.1:")
+                        .contains("using PLAIN"));
     }
 
     @Test

@@ -1,8 +1,8 @@
 package io.sluicemq.interop.security;
 
 import com.rabbitmq.client.ConnectionFactory;
-import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserChange;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.server.SluiceMQ;

@@ -25,7 +25,8 @@ enum ClientKind {
     }
 
     /** @param cut the configured disconnect scope, which determines the expected notification */
-    TestTopicSubscriber subscribe(InteropFixture lab, String topic, Mode mode, boolean durable, DisconnectScope cut) throws Exception {
+    TestTopicSubscriber subscribe(InteropFixture lab, String topic, Mode mode, boolean durable, DisconnectScope cut)
+            throws Exception {
         return switch (this) {
             case RABBITMQ -> new RabbitMqSubscriber(lab, topic, mode, durable, cut);
             case QPID_0_9_1 -> new QpidSubscriber(lab, topic, mode, durable);

@@ -11,8 +11,8 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.api.ConsumerTarget.DisconnectScope;
-import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.DeliveryRecorder;
+import io.sluicemq.interop.lab.InteropFixture;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -31,7 +31,8 @@ final class RabbitMqSubscriber implements TestTopicSubscriber {
     private final CompletableFuture<ShutdownSignalException> reported = new CompletableFuture<>();
     private long held;
 
-    RabbitMqSubscriber(InteropFixture lab, String topic, Mode mode, boolean durable, DisconnectScope cut) throws Exception {
+    RabbitMqSubscriber(InteropFixture lab, String topic, Mode mode, boolean durable, DisconnectScope cut)
+            throws Exception {
         this.lab = lab;
         this.mode = mode;
         this.cut = cut;

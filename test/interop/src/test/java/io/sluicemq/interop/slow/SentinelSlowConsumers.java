@@ -21,7 +21,8 @@ final class SentinelSlowConsumers {
     /** Returns the sentinels' rule. Use the same period as the rule under test. */
     static AddressOptions setting(Duration period) {
         return AddressOptions.match("marker.#")
-                .slowConsumer(SlowConsumerOptions.policy(SlowConsumerPolicy.DELETE).messageCount(1).checkPeriod(period));
+                .slowConsumer(
+                        SlowConsumerOptions.policy(SlowConsumerPolicy.DELETE).messageCount(1).checkPeriod(period));
     }
 
     /** Starts a sentinel and returns its channel, which the broker will close. */

@@ -9,8 +9,8 @@ import io.sluicemq.broker.flow.SlowConsumerPolicy;
 import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.hostile.Amqp10HostileClient;
 import io.sluicemq.interop.amqp10.QpidJmsClient;
-import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.DeliveryRecorder;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.server.AddressOptions;
@@ -53,7 +53,8 @@ class SlowConsumerBackpressureTest {
     @BeforeEach
     void start() {
         fixture = SlowConsumerInteropFixture.start(builder -> builder.addressSettings(AddressOptions.match("slow.#")
-                .slowConsumer(SlowConsumerOptions.policy(SlowConsumerPolicy.FLOW).messageCount(THRESHOLD).checkPeriod(PERIOD))));
+                .slowConsumer(SlowConsumerOptions.policy(SlowConsumerPolicy.FLOW).messageCount(THRESHOLD)
+                        .checkPeriod(PERIOD))));
         broker = fixture.broker();
         lab = fixture.lab();
     }
@@ -90,7 +91,8 @@ class SlowConsumerBackpressureTest {
     }
 
     private static byte[] message(long id) {
-        return Amqp10TestFrames.frame(0, Amqp10HostileClient.transfer(0, id), Amqp10TestFrames.encode(new Data(Long.toString(id).getBytes())));
+        return Amqp10TestFrames.frame(0, Amqp10HostileClient.transfer(0, id),
+                Amqp10TestFrames.encode(new Data(Long.toString(id).getBytes())));
     }
 
     /** Reads up to a flow frame and returns its credit. */

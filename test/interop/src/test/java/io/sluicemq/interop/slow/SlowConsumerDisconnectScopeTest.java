@@ -9,9 +9,9 @@ import io.sluicemq.api.ConsumerTarget.DisconnectScope;
 import io.sluicemq.broker.flow.SlowConsumerPolicy;
 import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.interop.amqp10.QpidJmsClient;
-import io.sluicemq.interop.lab.InteropFixture;
-import io.sluicemq.interop.lab.DeliveryRecorder;
 import io.sluicemq.interop.lab.AmqpCloseReason;
+import io.sluicemq.interop.lab.DeliveryRecorder;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.SlowConsumerOptions;
@@ -50,7 +50,8 @@ class SlowConsumerDisconnectScopeTest {
     private InteropFixture lab;
 
     private static SlowConsumerOptions setting(DisconnectScope cut) {
-        return SlowConsumerOptions.policy(SlowConsumerPolicy.DELETE).messageCount(10).checkPeriod(Duration.ofMillis(100))
+        return SlowConsumerOptions.policy(SlowConsumerPolicy.DELETE).messageCount(10)
+                .checkPeriod(Duration.ofMillis(100))
                 .disconnectScope(cut);
     }
 

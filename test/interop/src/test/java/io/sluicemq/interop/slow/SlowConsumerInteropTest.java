@@ -131,7 +131,8 @@ class SlowConsumerInteropTest {
 
     @Test
     void shouldCancelOnlyConsumerIfConfigured() throws Exception {
-        try (EmbeddedBroker broker = start(SlowConsumerOptions.policy(SlowConsumerPolicy.DELETE).disconnectScope(DisconnectScope.CONSUMER))) {
+        try (EmbeddedBroker broker = start(
+                SlowConsumerOptions.policy(SlowConsumerPolicy.DELETE).disconnectScope(DisconnectScope.CONSUMER))) {
             InteropFixture lab = InteropFixture.at(broker);
             Connection connection = lab.connect();
             Channel channel = connection.createChannel();

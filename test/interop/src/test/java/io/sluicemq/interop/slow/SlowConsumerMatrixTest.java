@@ -53,9 +53,11 @@ class SlowConsumerMatrixTest {
     void start() {
         fixture = SlowConsumerInteropFixture.start(builder -> builder
                 .topic("delete.channel.*", setting(SlowConsumerPolicy.DELETE))
-                .topic("delete.consumer.*", setting(SlowConsumerPolicy.DELETE).disconnectScope(DisconnectScope.CONSUMER))
+                .topic("delete.consumer.*",
+                        setting(SlowConsumerPolicy.DELETE).disconnectScope(DisconnectScope.CONSUMER))
                 .topic("delete.persistent.*", setting(SlowConsumerPolicy.DELETE).deletePersistent(true))
-                .topic("cycle.*", SlowConsumerOptions.policy(SlowConsumerPolicy.CYCLE).messageCount(RING).checkPeriod(PERIOD))
+                .topic("cycle.*",
+                        SlowConsumerOptions.policy(SlowConsumerPolicy.CYCLE).messageCount(RING).checkPeriod(PERIOD))
                 .topic("flow.*", setting(SlowConsumerPolicy.FLOW))
                 .topic("notify.*", setting(SlowConsumerPolicy.NOTIFY)));
         broker = fixture.broker();
@@ -78,11 +80,13 @@ class SlowConsumerMatrixTest {
 
     /** The disconnect scope affects only one client. */
     static Stream<Arguments> cuts() {
-        return Stream.concat(matrix(DisconnectScope.CHANNEL), matrix(DisconnectScope.CONSUMER).filter(each -> each.get()[0]
-                == ClientKind.RABBITMQ));
+        return Stream.concat(matrix(DisconnectScope.CHANNEL),
+                matrix(DisconnectScope.CONSUMER).filter(each -> each.get()[0]
+                        == ClientKind.RABBITMQ));
     }
 
-    private TestTopicSubscriber subscribe(ClientKind client, String topic, Mode mode, boolean durable, DisconnectScope cut)
+    private TestTopicSubscriber subscribe(ClientKind client, String topic, Mode mode, boolean durable,
+            DisconnectScope cut)
             throws Exception {
         TestTopicSubscriber subscriber = client.subscribe(lab, topic, mode, durable, cut);
         lab.closing(subscriber::close);
@@ -94,7 +98,8 @@ class SlowConsumerMatrixTest {
     @ParameterizedTest(name = "{0} {1} durable={2} cut={3}")
     @MethodSource("cuts")
     @Spec({"0-9-1 channel.close 506", "1.0 §2.6.4", "1.0 §2.8.15", "1.0 §4.3", "RabbitMQ consumer_cancel_notify"})
-    void shouldDisconnectOnlySlowSubscriber(ClientKind client, Mode mode, boolean durable, DisconnectScope cut) throws Exception {
+    void shouldDisconnectOnlySlowSubscriber(ClientKind client, Mode mode, boolean durable, DisconnectScope cut)
+            throws Exception {
         String topic = lab.name(cut == DisconnectScope.CHANNEL ? "delete.channel.t" : "delete.consumer.t");
         TopicMessageFeed feed = new TopicMessageFeed(lab, topic);
         TestTopicSubscriber slow = subscribe(client, topic, mode, durable, cut);
@@ -134,7 +139,8 @@ class SlowConsumerMatrixTest {
             case CLIENT -> client == ClientKind.QPID_1_0 ? List.of(1, 2) : List.of(1);
             case INDIVIDUAL -> List.of(1);
             // The transaction can still commit only if the channel stays open.
-            case TRANSACTED -> client == ClientKind.QPID_1_0 ? List.of(1, 2) : List.of(cut == DisconnectScope.CONSUMER ? 2 : 1);
+            case TRANSACTED ->
+                client == ClientKind.QPID_1_0 ? List.of(1, 2) : List.of(cut == DisconnectScope.CONSUMER ? 2 : 1);
         };
     }
 

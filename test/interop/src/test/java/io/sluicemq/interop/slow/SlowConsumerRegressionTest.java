@@ -8,15 +8,15 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.Method;
-import io.sluicemq.broker.flow.SlowConsumerPolicy;
 import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.broker.flow.SlowConsumerPolicy;
 import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.campaign.RawAmqp091Client;
 import io.sluicemq.hostile.Amqp10HostileClient;
-import io.sluicemq.interop.lab.InteropFixture;
-import io.sluicemq.interop.lab.DeliveryRecorder;
 import io.sluicemq.interop.lab.AmqpCloseReason;
 import io.sluicemq.interop.lab.BugReport;
+import io.sluicemq.interop.lab.DeliveryRecorder;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.SlowConsumerOptions;
@@ -131,7 +131,8 @@ class SlowConsumerRegressionTest {
         assertThat(broker.counters().slowConsumersFound()).isEqualTo(sentinels.cut());
 
         sendLarge(queue, 300);
-        InteropFixture.until("the consumer is disconnected", () -> broker.counters().consumersCut() == sentinels.cut() + 1);
+        InteropFixture.until("the consumer is disconnected",
+                () -> broker.counters().consumersCut() == sentinels.cut() + 1);
         Method close = client.skipTo(1, AMQP.Channel.Close.class);
         assertThat(((AMQP.Channel.Close) close).getReplyCode()).isEqualTo(506);
         assertThat(((AMQP.Channel.Close) close).getReplyText()).isEqualTo("Consuming too slow.");
@@ -154,7 +155,8 @@ class SlowConsumerRegressionTest {
         rule(AddressOptions.match(queue).slowConsumer(rate(SlowConsumerPolicy.DELETE)));
         Amqp10HostileClient peer = lab.closing(Amqp10HostileClient.open(broker.port(), 32 << 10));
         peer.send(
-                Amqp10TestFrames.frame(0, Amqp10HostileClient.receiver(0, queue).setSenderSettleMode(SenderSettleMode.SETTLED)),
+                Amqp10TestFrames.frame(0,
+                        Amqp10HostileClient.receiver(0, queue).setSenderSettleMode(SenderSettleMode.SETTLED)),
                 Amqp10TestFrames.frame(0, Amqp10HostileClient.credit(0, 1_000_000)));
         peer.skipTo(Attach.class);
 
@@ -170,7 +172,8 @@ class SlowConsumerRegressionTest {
         assertThat(broker.counters().slowConsumersFound()).isEqualTo(sentinels.cut());
 
         sendLarge(queue, 300);
-        InteropFixture.until("the consumer is disconnected", () -> broker.counters().consumersCut() == sentinels.cut() + 1);
+        InteropFixture.until("the consumer is disconnected",
+                () -> broker.counters().consumersCut() == sentinels.cut() + 1);
         Detach detach = peer.skipTo(Detach.class);
         assertThat(detach.getClosed()).isTrue();
         assertThat(detach.getError().getCondition()).hasToString("amqp:resource-limit-exceeded");
@@ -196,7 +199,8 @@ class SlowConsumerRegressionTest {
             channel.basicQos(5);
             DeliveryRecorder mailbox = InteropFixture.consume(channel, queue, false, Map.of());
             mailbox.next(5);
-            InteropFixture.until("the slow consumer is reported", () -> lines(log, queue, "Slow consumer detected") > 0);
+            InteropFixture.until("the slow consumer is reported",
+                    () -> lines(log, queue, "Slow consumer detected") > 0);
             sentinels.awaitChecks();
             assertThat(lines(log, queue, "Slow consumer detected")).as("once an episode").isEqualTo(1);
             String line =
@@ -234,7 +238,8 @@ class SlowConsumerRegressionTest {
             channel.basicConsume(queue, false, "the same tag", mailbox);
             mailbox.next(5);
             long found = broker.counters().slowConsumersFound();
-            InteropFixture.until("the consumer is detected as slow", () -> broker.counters().slowConsumersFound() > found);
+            InteropFixture.until("the consumer is detected as slow",
+                    () -> broker.counters().slowConsumersFound() > found);
             lab.dropSocket(first);
 
             Channel next = lab.connect().createChannel();

@@ -10,9 +10,9 @@ import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.Envelope;
 import io.sluicemq.broker.flow.SlowConsumerPolicy;
 import io.sluicemq.campaign.EmbeddedBroker;
-import io.sluicemq.interop.lab.InteropFixture;
-import io.sluicemq.interop.lab.DeliveryRecorder;
 import io.sluicemq.interop.lab.AmqpCloseReason;
+import io.sluicemq.interop.lab.DeliveryRecorder;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.SlowConsumerOptions;
 import java.io.IOException;
@@ -216,7 +216,8 @@ class SlowConsumerThresholdTest {
             InteropFixture.until("all fast ones have got message " + published,
                     () -> fast.stream().allMatch(each -> each.got.get() == expected));
         }
-        InteropFixture.until("the slow consumers are notified", () -> all.stream().noneMatch(each -> each.slow && each.getChannel().isOpen()));
+        InteropFixture.until("the slow consumers are notified",
+                () -> all.stream().noneMatch(each -> each.slow && each.getChannel().isOpen()));
 
         assertThat(broker.counters().consumersCut()).isEqualTo(10);
         assertThat(broker.counters().slowConsumersFound()).isEqualTo(10);

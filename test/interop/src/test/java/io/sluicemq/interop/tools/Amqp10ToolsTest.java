@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.sluicemq.broker.flow.AddressFullPolicy;
-import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.server.AddressOptions;
 import java.io.IOException;
 import java.io.InputStream;
@@ -57,7 +57,8 @@ class Amqp10ToolsTest {
         assumeTrue(exit == 0, "Proton is not installed for " + PYTHON + ": it is in Debian's python3-qpid-proton");
         Queues queues = Queues.of(lab);
 
-        String printed = ExternalClientProcess.run("", PYTHON, script("proton_client.py"), ExternalClientProcess.uri(lab.broker()), queues.free,
+        String printed = ExternalClientProcess.run("", PYTHON, script("proton_client.py"),
+                ExternalClientProcess.uri(lab.broker()), queues.free,
                 queues.full, queues.failing);
 
         assertThat(printed).isEqualTo("done\n");
@@ -69,8 +70,9 @@ class Amqp10ToolsTest {
         Map<String, String> modules = Map.of("NODE_PATH", NodeClient.RHEA.installed().toString());
         Queues queues = Queues.of(lab);
 
-        ExternalClientProcess tool = lab.closing(ExternalClientProcess.start(modules, "", "node", script("rhea_client.js"), lab.broker().host(),
-                Integer.toString(lab.broker().port()), queues.free, queues.full, queues.failing));
+        ExternalClientProcess tool = lab
+                .closing(ExternalClientProcess.start(modules, "", "node", script("rhea_client.js"), lab.broker().host(),
+                        Integer.toString(lab.broker().port()), queues.free, queues.full, queues.failing));
 
         assertThat(tool.join()).isEqualTo("done\n");
         assertThat(lab.depth(queues.full)).isZero();

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.rabbitmq.client.GetResponse;
-import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import java.time.Duration;
 import java.util.List;
@@ -80,8 +80,9 @@ class AmqpToolsTest {
     @Spec({"0-9-1 queue.bind", "0-9-1 queue.declare exclusive"})
     void shouldConsumeFromAnExchange(InteropFixture lab) throws Exception {
         String topic = lab.exchange("topic", java.util.Map.of());
-        try (ExternalClientProcess consumer = ExternalClientProcess.start("", command(lab, "amqp-consume", "--exchange=" + topic, "--routing-key=a.#",
-                "--exclusive", "--count=1", "cat"))) {
+        try (ExternalClientProcess consumer =
+                ExternalClientProcess.start("", command(lab, "amqp-consume", "--exchange=" + topic, "--routing-key=a.#",
+                        "--exclusive", "--count=1", "cat"))) {
             await().atMost(Duration.ofSeconds(10)).until(() -> {
                 // until its queue is bound, nothing is routed
                 lab.publish(topic, "a.b", "found");
@@ -94,7 +95,8 @@ class AmqpToolsTest {
     @Test
     @Spec("0-9-1 channel.close")
     void shouldReportErrors(InteropFixture lab) throws Exception {
-        try (ExternalClientProcess getting = ExternalClientProcess.start("", command(lab, "amqp-get", "--queue=nothing"))) {
+        try (ExternalClientProcess getting =
+                ExternalClientProcess.start("", command(lab, "amqp-get", "--queue=nothing"))) {
             assertThat(getting.joinFailed()).contains("NOT_FOUND - no queue 'nothing' in vhost '/'");
         }
     }

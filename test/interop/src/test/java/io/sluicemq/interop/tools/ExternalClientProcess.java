@@ -62,7 +62,8 @@ final class ExternalClientProcess implements AutoCloseable {
     }
 
     /** As {@link #start(String, String...)}, with more environment. */
-    static ExternalClientProcess start(Map<String, String> environment, String input, String... command) throws IOException {
+    static ExternalClientProcess start(Map<String, String> environment, String input, String... command)
+            throws IOException {
         ProcessBuilder builder = new ProcessBuilder(command).redirectErrorStream(true);
         builder.environment().putAll(environment);
         Process process = builder.start();
@@ -94,7 +95,8 @@ final class ExternalClientProcess implements AutoCloseable {
             process.destroyForcibly();
         }
         String printed = output.get(TIMEOUT_SECONDS, TimeUnit.SECONDS);
-        assertThat(ended).as("%s has not ended in %s s, and has printed: %s", command, TIMEOUT_SECONDS, printed).isTrue();
+        assertThat(ended).as("%s has not ended in %s s, and has printed: %s", command, TIMEOUT_SECONDS, printed)
+                .isTrue();
         assertThat(process.exitValue()).as("exit code of %s, which has printed: %s", command, printed).isZero();
         return printed;
     }

@@ -3,11 +3,11 @@ package io.sluicemq.interop.tools;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.broker.flow.AddressFullPolicy;
-import io.sluicemq.interop.lab.DisabledOnRabbitMq;
-import io.sluicemq.interop.lab.InteropFixture;
-import io.sluicemq.interop.lab.InteropExtension;
-import io.sluicemq.interop.lab.DeliveryRecorder;
 import io.sluicemq.interop.lab.BackgroundPublisher;
+import io.sluicemq.interop.lab.DeliveryRecorder;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.config.AddressConfigKeys.UncooperativeProducerAction;
@@ -58,19 +58,22 @@ class FullAddressToolsTest {
             this.script = script;
         }
 
-        abstract ExternalClientProcess start(Path script, List<String> arguments) throws IOException, InterruptedException;
+        abstract ExternalClientProcess start(Path script, List<String> arguments)
+                throws IOException, InterruptedException;
     }
 
     @TempDir
     Path dir;
 
-    private ExternalClientProcess start(InteropFixture lab, Client client, String queue, String mode, int count, int bytes) throws Exception {
+    private ExternalClientProcess start(InteropFixture lab, Client client, String queue, String mode, int count,
+            int bytes) throws Exception {
         Path script = dir.resolve(client.script);
         try (InputStream source = FullAddressToolsTest.class.getResourceAsStream(client.script)) {
             Files.copy(source, script);
         }
-        return lab.closing(client.start(script, List.of(ExternalClientProcess.uri(lab.broker()), queue, lab.queue(), mode,
-                Integer.toString(count), Integer.toString(bytes))));
+        return lab
+                .closing(client.start(script, List.of(ExternalClientProcess.uri(lab.broker()), queue, lab.queue(), mode,
+                        Integer.toString(count), Integer.toString(bytes))));
     }
 
     private static AddressOptions limited(String queue, AddressFullPolicy policy) {
@@ -132,7 +135,8 @@ class FullAddressToolsTest {
     @Spec("0-9-1 channel.close")
     void shouldCloseAnUncooperativeChannelIfConfigured(Client client, InteropFixture lab) throws Exception {
         String queue = lab.queue();
-        lab.limit(limited(queue, AddressFullPolicy.BLOCK).uncooperativeProducers(UncooperativeProducerAction.CLOSE_CHANNEL));
+        lab.limit(limited(queue, AddressFullPolicy.BLOCK)
+                .uncooperativeProducers(UncooperativeProducerAction.CLOSE_CHANNEL));
 
         ExternalClientProcess tool = start(lab, client, queue, "uncooperative", 2_000, BODY_BYTES);
 

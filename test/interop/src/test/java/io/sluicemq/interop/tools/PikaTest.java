@@ -3,8 +3,8 @@ package io.sluicemq.interop.tools;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import java.io.IOException;
 import java.io.InputStream;
@@ -39,6 +39,7 @@ class PikaTest {
         try (InputStream source = PikaTest.class.getResourceAsStream("pika_client.py")) {
             Files.copy(source, script);
         }
-        assertThat(ExternalClientProcess.run("", python, script.toString(), ExternalClientProcess.uri(lab.broker()))).isEqualTo("done\n");
+        assertThat(ExternalClientProcess.run("", python, script.toString(), ExternalClientProcess.uri(lab.broker())))
+                .isEqualTo("done\n");
     }
 }

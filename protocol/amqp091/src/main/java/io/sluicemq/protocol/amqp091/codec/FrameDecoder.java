@@ -108,7 +108,8 @@ public final class FrameDecoder {
             throw framingError("unknown frame type " + type);
         }
         if (Integer.compareUnsigned(size, frameMax) > 0) {
-            throw framingError("frame of " + Integer.toUnsignedString(size) + " bytes exceeds the frame-max of " + frameMax);
+            throw framingError(
+                    "frame of " + Integer.toUnsignedString(size) + " bytes exceeds the frame-max of " + frameMax);
         }
     }
 

@@ -51,7 +51,8 @@ public final class Amqp091ToPortableConverter {
         put(Property.USER_ID, userId());
         boolean encoded = MessageConversionConstants.AMQP_1_0_BODY.equals(basic.type());
         put(Property.SUBJECT, text(encoded ? null : basic.type(), MessageConversionConstants.SUBJECT));
-        put(Property.REPLY_TO, text(QpidAddressConverter.toPlain(basic.replyTo()), MessageConversionConstants.REPLY_TO));
+        put(Property.REPLY_TO,
+                text(QpidAddressConverter.toPlain(basic.replyTo()), MessageConversionConstants.REPLY_TO));
         put(Property.CONTENT_TYPE, text(basic.contentType(), MessageConversionConstants.CONTENT_TYPE));
         put(Property.CONTENT_ENCODING, text(basic.contentEncoding(), MessageConversionConstants.CONTENT_ENCODING));
         put(Property.REPLY_TO_GROUP_ID, text(null, MessageConversionConstants.REPLY_TO_GROUP_ID));
@@ -132,7 +133,9 @@ public final class Amqp091ToPortableConverter {
         if (basic.userId() != null) {
             return new Binary(basic.userId().getBytes(StandardCharsets.UTF_8));
         }
-        return annotations.get(MessageConversionConstants.USER_ID) instanceof Binary ? annotations.remove(MessageConversionConstants.USER_ID) : null;
+        return annotations.get(MessageConversionConstants.USER_ID) instanceof Binary
+                ? annotations.remove(MessageConversionConstants.USER_ID)
+                : null;
     }
 
     private String text(String text, String header) {

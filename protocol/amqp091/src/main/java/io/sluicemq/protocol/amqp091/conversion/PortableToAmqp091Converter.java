@@ -50,9 +50,11 @@ public final class PortableToAmqp091Converter {
         }
         writeHeaders();
         text(BasicProperty.CONTENT_TYPE, contentType, MessageConversionConstants.CONTENT_TYPE);
-        text(BasicProperty.CONTENT_ENCODING, message.text(Property.CONTENT_ENCODING), MessageConversionConstants.CONTENT_ENCODING);
+        text(BasicProperty.CONTENT_ENCODING, message.text(Property.CONTENT_ENCODING),
+                MessageConversionConstants.CONTENT_ENCODING);
         String replyTo = message.text(Property.REPLY_TO);
-        text(BasicProperty.REPLY_TO, replyTo == null ? null : QpidAddressConverter.fromAddress(replyTo), MessageConversionConstants.REPLY_TO);
+        text(BasicProperty.REPLY_TO, replyTo == null ? null : QpidAddressConverter.fromAddress(replyTo),
+                MessageConversionConstants.REPLY_TO);
         String subject = message.text(Property.SUBJECT);
         if (encoded) {
             editor.set(BasicProperty.TYPE, MessageConversionConstants.AMQP_1_0_BODY);
@@ -61,7 +63,8 @@ public final class PortableToAmqp091Converter {
             text(BasicProperty.TYPE, subject, MessageConversionConstants.SUBJECT);
         }
         id(BasicProperty.MESSAGE_ID, message.get(Property.MESSAGE_ID), MessageConversionConstants.MESSAGE_ID);
-        id(BasicProperty.CORRELATION_ID, message.get(Property.CORRELATION_ID), MessageConversionConstants.CORRELATION_ID);
+        id(BasicProperty.CORRELATION_ID, message.get(Property.CORRELATION_ID),
+                MessageConversionConstants.CORRELATION_ID);
         userId();
         if (message.get(Property.CREATION_TIME) instanceof Instant time) {
             editor.set(BasicProperty.TIMESTAMP, FieldValueConverter.timestamp(time).epochSeconds());
@@ -100,7 +103,8 @@ public final class PortableToAmqp091Converter {
     }
 
     private void setHeader(String name, Object value) {
-        if (FieldValueConverter.fitsShortString(name) && !MessageConversionConstants.isHistory(name) && !name.equals("BCC")) {
+        if (FieldValueConverter.fitsShortString(name) && !MessageConversionConstants.isHistory(name)
+                && !name.equals("BCC")) {
             editor.setHeader(name, FieldValueConverter.toField(value, 1));
         }
     }
@@ -160,8 +164,10 @@ public final class PortableToAmqp091Converter {
                 contentType = bytesType();
                 yield data;
             }
-            case Body.Fields map -> typedBody(QpidMapListCodec.encode(map.fields()), MessageConversionConstants.QPID_MAP, map.encoded());
-            case Body.Elements list -> typedBody(QpidJmsBodyCodec.encode(list.elements()), MessageConversionConstants.JMS_STREAM, list.encoded());
+            case Body.Fields map ->
+                typedBody(QpidMapListCodec.encode(map.fields()), MessageConversionConstants.QPID_MAP, map.encoded());
+            case Body.Elements list -> typedBody(QpidJmsBodyCodec.encode(list.elements()),
+                    MessageConversionConstants.JMS_STREAM, list.encoded());
             case Body.Encoded sections -> sections(sections);
             case Body.Empty ignored -> {
                 contentType = bytesType();
@@ -190,7 +196,9 @@ public final class PortableToAmqp091Converter {
                     ? MessageConversionConstants.contentType(type)
                     : null;
         }
-        return contentType.equals(MessageConversionConstants.JAVA_OBJECT) ? MessageConversionConstants.QPID_OBJECT : contentType;
+        return contentType.equals(MessageConversionConstants.JAVA_OBJECT)
+                ? MessageConversionConstants.QPID_OBJECT
+                : contentType;
     }
 
     private boolean isImpliedByContentType(Object jmsType) {

@@ -90,7 +90,8 @@ final class QpidBodiesTest {
     void shouldConvertQpidReplyAddresses() {
         assertThat(QpidAddressConverter.toPlain("direct://amq.direct//tmp_1?routingkey='tmp_1'")).isEqualTo("tmp_1");
         assertThat(QpidAddressConverter.toPlain("direct:////answers")).isEqualTo("answers");
-        assertThat(QpidAddressConverter.toPlain("topic://amq.topic//?routingkey='a b'")).isEqualTo("/exchanges/amq.topic/a%20b");
+        assertThat(QpidAddressConverter.toPlain("topic://amq.topic//?routingkey='a b'"))
+                .isEqualTo("/exchanges/amq.topic/a%20b");
         assertThat(QpidAddressConverter.toPlain("plain")).isEqualTo("plain");
         assertThat(QpidAddressConverter.toPlain("http://host/a?b")).isEqualTo("http://host/a?b");
         assertThat(QpidAddressConverter.fromAddress("/queues/a%2Fb+")).isEqualTo("a/b+");

@@ -25,7 +25,9 @@ public final class Amqp10Exception extends Exception {
 
     private Amqp10Exception(Scope scope, Symbol condition, String description, Map<Symbol, Object> info) {
         super(
-                description.length() > MAX_DESCRIPTION_CHARS ? description.substring(0, MAX_DESCRIPTION_CHARS) + '…' : description,
+                description.length() > MAX_DESCRIPTION_CHARS
+                        ? description.substring(0, MAX_DESCRIPTION_CHARS) + '…'
+                        : description,
                 null, false, false);
         this.scope = scope;
         this.condition = condition;

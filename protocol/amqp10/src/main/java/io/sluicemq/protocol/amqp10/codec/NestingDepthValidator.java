@@ -18,7 +18,8 @@ final class NestingDepthValidator {
     /** @return the offset after the value, or {@code end} for malformed input, which the decoder then reports */
     private static int check(ProtonBuffer in, int from, int end, int depth) throws Amqp10Exception {
         if (depth > MAX_DEPTH) {
-            throw Amqp10Exception.connection(AmqpError.DECODE_ERROR, "frame values are nested more than " + MAX_DEPTH + " deep");
+            throw Amqp10Exception.connection(AmqpError.DECODE_ERROR,
+                    "frame values are nested more than " + MAX_DEPTH + " deep");
         }
         if (from >= end) {
             return end;
@@ -52,7 +53,8 @@ final class NestingDepthValidator {
         return (int) Math.min(end, at + width + size);
     }
 
-    private static int compound(ProtonBuffer in, int at, int end, int width, int code, int depth) throws Amqp10Exception {
+    private static int compound(ProtonBuffer in, int at, int end, int width, int code, int depth)
+            throws Amqp10Exception {
         int next = sized(in, at, end, width);
         int value = at + 2 * width; // skip the size and the count
         if (value > next) {
@@ -62,14 +64,16 @@ final class NestingDepthValidator {
         // Require one byte per element: zero-width array elements would let a tiny frame allocate unbounded memory.
         if (count > next - value) {
             throw Amqp10Exception.connection(
-                    AmqpError.DECODE_ERROR, "frame declares " + count + " elements in only " + (next - value) + " bytes");
+                    AmqpError.DECODE_ERROR,
+                    "frame declares " + count + " elements in only " + (next - value) + " bytes");
         }
         if (code >= 0xE0) {
             // An array has a single element constructor, and only compound elements can nest further.
             if (value < next) {
                 int element = in.getByte(value) & 0xFF;
                 if (element == 0 || element >= 0xC0) {
-                    throw Amqp10Exception.connection(AmqpError.DECODE_ERROR, "frame contains an array of compound values");
+                    throw Amqp10Exception.connection(AmqpError.DECODE_ERROR,
+                            "frame contains an array of compound values");
                 }
             }
             return next;

@@ -46,7 +46,8 @@ public final class PerformativeCodec {
         return last;
     }
 
-    private static <T> T read(ProtonBuffer body, Decoder from, DecoderState state, Class<T> expected) throws Amqp10Exception {
+    private static <T> T read(ProtonBuffer body, Decoder from, DecoderState state, Class<T> expected)
+            throws Amqp10Exception {
         NestingDepthValidator.check(body);
         Object value;
         try {

@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.amqp10.message;
 
 import io.netty.buffer.ByteBuf;
-import io.sluicemq.api.Delivery;
 import io.sluicemq.api.ChunkedOutput;
+import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.PortableMessage;
 import java.nio.ByteBuffer;
@@ -73,7 +73,9 @@ public final class Amqp10MessageEncoder implements ChunkedOutput {
         body = message.body();
         bodyFrom = 0;
         bodyTo = body.length;
-        int header = head.length > 0 && EncodedValueReader.section(head, 0) == SectionCode.HEADER ? EncodedValueReader.end(head, 1) : -1;
+        int header = head.length > 0 && EncodedValueReader.section(head, 0) == SectionCode.HEADER
+                ? EncodedValueReader.end(head, 1)
+                : -1;
         int priorityAt = header < 0 ? -1 : EncodedValueReader.field(head, header, SectionCode.PRIORITY);
         header(delivery, priorityAt < 0 ? -1 : message.priority(), nowMillis);
         headFrom = header < 0 ? 0 : EncodedValueReader.end(head, header);

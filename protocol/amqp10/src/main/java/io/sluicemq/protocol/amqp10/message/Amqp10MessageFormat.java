@@ -31,7 +31,8 @@ public final class Amqp10MessageFormat implements MessageFormat {
     @Override
     public List<DeadLetterEvent> senderSuppliedDeaths(Message message) {
         byte[] header = message.header();
-        return DeadLetterAnnotations.read(header, EncodedValueReader.findSection(header, SectionCode.MESSAGE_ANNOTATIONS));
+        return DeadLetterAnnotations.read(header,
+                EncodedValueReader.findSection(header, SectionCode.MESSAGE_ANNOTATIONS));
     }
 
     @Override

@@ -66,7 +66,8 @@ public final class Amqp10MessageParser {
     }
 
     /** Parses a message whose body and footer are in a separate array, and takes ownership of that array. */
-    Amqp10MessageParser read(byte[] head, int headLength, byte[] body, int bodyLength) throws MalformedMessageException {
+    Amqp10MessageParser read(byte[] head, int headLength, byte[] body, int bodyLength)
+            throws MalformedMessageException {
         begin(body, 0, bodyLength);
         scan(SectionCode.APPLICATION_PROPERTIES);
         boolean withBody = hasBody;
@@ -130,10 +131,12 @@ public final class Amqp10MessageParser {
     private static void checkOrder(int last, int section) throws MalformedMessageException {
         boolean repeated = section == last && (section == SectionCode.DATA || section == SectionCode.AMQP_SEQUENCE);
         if (section <= last && !repeated) {
-            throw new MalformedMessageException("message section " + SectionCode.name(section) + " must not follow " + SectionCode.name(last));
+            throw new MalformedMessageException(
+                    "message section " + SectionCode.name(section) + " must not follow " + SectionCode.name(last));
         }
         if (!repeated && SectionCode.isBody(section) && SectionCode.isBody(last)) {
-            throw new MalformedMessageException("message body has both " + SectionCode.name(last) + " and " + SectionCode.name(section));
+            throw new MalformedMessageException(
+                    "message body has both " + SectionCode.name(last) + " and " + SectionCode.name(section));
         }
     }
 
@@ -189,7 +192,8 @@ public final class Amqp10MessageParser {
     }
 
     private static MalformedMessageException wrongType(String section, int field) {
-        return new MalformedMessageException("field " + (field + 1) + " of the message " + section + " has the wrong type");
+        return new MalformedMessageException(
+                "field " + (field + 1) + " of the message " + section + " has the wrong type");
     }
 
     private int properties(int list) throws MalformedMessageException {
@@ -237,7 +241,8 @@ public final class Amqp10MessageParser {
                 throw new MalformedMessageException("key in " + SectionCode.name(section) + " is not a symbol");
             }
             int next = validator.itemEnd(value, end);
-            if (section == SectionCode.MESSAGE_ANNOTATIONS && TypeCode.isSymbol(code) && !EncodedValueReader.isNull(bytes, value)) {
+            if (section == SectionCode.MESSAGE_ANNOTATIONS && TypeCode.isSymbol(code)
+                    && !EncodedValueReader.isNull(bytes, value)) {
                 annotation(at, value);
             }
             at = next;

@@ -75,13 +75,15 @@ final class Amqp10SelectorFields {
         }
         if (code == TypeCode.UUID) {
             return "ID:AMQP_UUID:"
-                    + new UUID(EncodedValueReader.longAt(header, at + 1), EncodedValueReader.longAt(header, at + 1 + Long.BYTES));
+                    + new UUID(EncodedValueReader.longAt(header, at + 1),
+                            EncodedValueReader.longAt(header, at + 1 + Long.BYTES));
         }
         if (TypeCode.isBinary(code)) {
             return "ID:AMQP_BINARY:"
                     + HexFormat.of()
                             .withUpperCase()
-                            .formatHex(header, EncodedValueReader.content(header, at), EncodedValueReader.end(header, at));
+                            .formatHex(header, EncodedValueReader.content(header, at),
+                                    EncodedValueReader.end(header, at));
         }
         String text = EncodedValueReader.text(header, at);
         return ofMessage && !text.startsWith("ID:") ? "ID:AMQP_NO_PREFIX:" + text : text;

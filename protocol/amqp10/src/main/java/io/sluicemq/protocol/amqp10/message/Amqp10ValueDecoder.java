@@ -44,7 +44,8 @@ final class Amqp10ValueDecoder {
             case TypeCode.SHORT -> (short) EncodedValueReader.shortAt(bytes, at);
             case TypeCode.UINT_0 -> new UnsignedInteger.OfInt(0);
             case TypeCode.SMALL_UINT -> new UnsignedInteger.OfInt(bytes[at] & 0xFF);
-            case TypeCode.UINT -> new UnsignedInteger.OfInt(Integer.toUnsignedLong(EncodedValueReader.intAt(bytes, at)));
+            case TypeCode.UINT ->
+                new UnsignedInteger.OfInt(Integer.toUnsignedLong(EncodedValueReader.intAt(bytes, at)));
             case TypeCode.SMALL_INT -> (int) bytes[at];
             case TypeCode.INT -> EncodedValueReader.intAt(bytes, at);
             case TypeCode.ULONG_0 -> new UnsignedLong(0);
@@ -57,10 +58,12 @@ final class Amqp10ValueDecoder {
             case TypeCode.DECIMAL_32 -> DecimalCodec.of32(EncodedValueReader.intAt(bytes, at));
             case TypeCode.DECIMAL_64 -> DecimalCodec.of64(EncodedValueReader.longAt(bytes, at));
             case TypeCode.DECIMAL_128 ->
-                DecimalCodec.of128(EncodedValueReader.longAt(bytes, at), EncodedValueReader.longAt(bytes, at + Long.BYTES));
+                DecimalCodec.of128(EncodedValueReader.longAt(bytes, at),
+                        EncodedValueReader.longAt(bytes, at + Long.BYTES));
             case TypeCode.CHAR -> new CodePoint(EncodedValueReader.intAt(bytes, at));
             case TypeCode.TIMESTAMP -> Instant.ofEpochMilli(EncodedValueReader.longAt(bytes, at));
-            case TypeCode.UUID -> new UUID(EncodedValueReader.longAt(bytes, at), EncodedValueReader.longAt(bytes, at + Long.BYTES));
+            case TypeCode.UUID ->
+                new UUID(EncodedValueReader.longAt(bytes, at), EncodedValueReader.longAt(bytes, at + Long.BYTES));
             case TypeCode.BINARY_8, TypeCode.BINARY_32 ->
                 new Binary(Arrays.copyOfRange(bytes, at + sizeWidth(code), EncodedValueReader.end(bytes, at, code)));
             case TypeCode.STRING_8, TypeCode.STRING_32 -> text(bytes, at, code);

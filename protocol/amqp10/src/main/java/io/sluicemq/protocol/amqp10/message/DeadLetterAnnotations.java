@@ -147,7 +147,8 @@ final class DeadLetterAnnotations {
             int constructor = EncodedValueReader.firstItem(bytes, array);
             int element = EncodedValueReader.code(bytes, constructor);
             int at = constructor + 1;
-            for (int left = TypeCode.isMap(element) ? Math.min(MAX_ENTRIES, EncodedValueReader.items(bytes, array)) : 0; left > 0;
+            for (int left = TypeCode.isMap(element) ? Math.min(MAX_ENTRIES, EncodedValueReader.items(bytes, array)) : 0;
+                    left > 0;
                     left--) {
                 // Array elements have no constructor byte, so pass the offset where it would be.
                 add(deaths, bytes, at - 1, element);
@@ -197,9 +198,11 @@ final class DeadLetterAnnotations {
                 } else if (EncodedValueReader.isText(bytes, at, TTL)) {
                     ttl = Long.toString(EncodedValueReader.integer(bytes, value));
                 }
-            } else if (named && EncodedValueReader.isText(bytes, at, ROUTING_KEYS) && StringListReader.isStringList(bytes, value)) {
-                keys = StringListReader.read(bytes, value);
-            }
+            } else
+                if (named && EncodedValueReader.isText(bytes, at, ROUTING_KEYS)
+                        && StringListReader.isStringList(bytes, value)) {
+                            keys = StringListReader.read(bytes, value);
+                        }
             at = EncodedValueReader.end(bytes, value);
         }
         if (queue != null && reason != null && count > 0) {

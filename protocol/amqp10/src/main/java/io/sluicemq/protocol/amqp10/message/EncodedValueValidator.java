@@ -68,7 +68,8 @@ final class EncodedValueValidator {
         int size = sizeWidth == 1 ? bytes[at] & 0xFF : EncodedValueReader.intAt(bytes, at);
         int from = at + sizeWidth;
         if (size < 0 || size > end - from) {
-            throw new MalformedMessageException("value size " + Integer.toUnsignedString(size) + " exceeds the remaining bytes");
+            throw new MalformedMessageException(
+                    "value size " + Integer.toUnsignedString(size) + " exceeds the remaining bytes");
         }
         return from + size;
     }
@@ -77,7 +78,8 @@ final class EncodedValueValidator {
         require(at, width, end);
         int count = width == 1 ? bytes[at] & 0xFF : EncodedValueReader.intAt(bytes, at);
         if (count < 0) {
-            throw new MalformedMessageException("list, map or array has too many items: " + Integer.toUnsignedString(count));
+            throw new MalformedMessageException(
+                    "list, map or array has too many items: " + Integer.toUnsignedString(count));
         }
         return count;
     }
@@ -112,7 +114,8 @@ final class EncodedValueValidator {
         if (elementWidth == 0) {
             emptyElements += Math.min(count, MAX_EMPTY_ELEMENTS + 1);
             if (emptyElements > MAX_EMPTY_ELEMENTS) {
-                throw new MalformedMessageException("message has more than " + MAX_EMPTY_ELEMENTS + " zero-width array elements");
+                throw new MalformedMessageException(
+                        "message has more than " + MAX_EMPTY_ELEMENTS + " zero-width array elements");
             }
             checkEnd(elements, end);
         } else if (elementWidth > 0) {

@@ -112,7 +112,9 @@ public final class TransferAssembler {
         if (from > headLength) {
             return -1;
         }
-        int size = width == TypeCode.SIZE_8 ? EncodedValueReader.code(head, at + 1) : EncodedValueReader.intAt(head, at + 1);
+        int size = width == TypeCode.SIZE_8
+                ? EncodedValueReader.code(head, at + 1)
+                : EncodedValueReader.intAt(head, at + 1);
         return size < 0 || size > headLength - from ? -1 : from + size;
     }
 
@@ -120,7 +122,8 @@ public final class TransferAssembler {
     private long announced(int at) {
         int value = EncodedValueReader.end(head, at + 1);
         int section = EncodedValueReader.section(head, at);
-        if (section != SectionCode.DATA && section != SectionCode.AMQP_VALUE || headLength - value < 1 + Integer.BYTES) {
+        if (section != SectionCode.DATA && section != SectionCode.AMQP_VALUE
+                || headLength - value < 1 + Integer.BYTES) {
             return 0;
         }
         int code = EncodedValueReader.code(head, value);

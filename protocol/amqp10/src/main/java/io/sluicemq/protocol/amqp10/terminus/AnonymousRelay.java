@@ -24,7 +24,8 @@ public final class AnonymousRelay implements ResolvedTarget {
                 private static final long serialVersionUID = 1L;
 
                 @Override
-                protected boolean removeEldestEntry(Map.Entry<String, Map<DestinationKind, PublishDestination>> eldest) {
+                protected boolean removeEldestEntry(
+                        Map.Entry<String, Map<DestinationKind, PublishDestination>> eldest) {
                     return size() > MAX_CACHED_ADDRESSES;
                 }
             };

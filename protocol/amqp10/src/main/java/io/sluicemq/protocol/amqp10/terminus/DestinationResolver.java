@@ -33,7 +33,8 @@ final class DestinationResolver {
             case LinkAddress.Queue queue -> queue(queue.name(), queue.create(), callback);
             case LinkAddress.Topic topic -> topic(topic, callback);
             case LinkAddress.Exchange exchange -> exchange(
-                    exchange.name(), exchange.key(), exchange.rabbit() ? UnroutableOutcome.RELEASED : UnroutableOutcome.ACCEPTED,
+                    exchange.name(), exchange.key(),
+                    exchange.rabbit() ? UnroutableOutcome.RELEASED : UnroutableOutcome.ACCEPTED,
                     callback);
         }
     }
@@ -70,7 +71,8 @@ final class DestinationResolver {
                 spec -> callback.onSuccess(PublishDestination.queue(name)),
                 missing -> create(
                         name, create, missing,
-                        TerminusCallback.chain(callback, created -> callback.onSuccess(PublishDestination.queue(name))))));
+                        TerminusCallback.chain(callback,
+                                created -> callback.onSuccess(PublishDestination.queue(name))))));
     }
 
     /** Auto-creates a queue if requested and allowed; otherwise fails with {@code missing}. */
@@ -86,11 +88,13 @@ final class DestinationResolver {
         if (topic.exchangeOnly() || exchangeExists(topic.name())) {
             exchange(topic.name(), null, UnroutableOutcome.ACCEPTED, callback);
         } else if (!failIfDenied(LinkAddress.TOPIC_EXCHANGE, topic.name(), callback)) {
-            callback.onSuccess(new PublishDestination(LinkAddress.TOPIC_EXCHANGE, topic.name(), UnroutableOutcome.ACCEPTED));
+            callback.onSuccess(
+                    new PublishDestination(LinkAddress.TOPIC_EXCHANGE, topic.name(), UnroutableOutcome.ACCEPTED));
         }
     }
 
-    private void exchange(String name, String key, UnroutableOutcome unroutable, TerminusCallback<PublishDestination> callback) {
+    private void exchange(String name, String key, UnroutableOutcome unroutable,
+            TerminusCallback<PublishDestination> callback) {
         if (failIfDenied(name, key, callback)) {
             return;
         }

@@ -29,7 +29,9 @@ public final class LinkRetention {
 
     /** Returns the retention time as for a source. The target may be null. */
     public static long seconds(Target requested) {
-        return requested == null || requested.isDynamic() ? 0 : seconds(requested.getExpiryPolicy(), requested.getTimeout());
+        return requested == null || requested.isDynamic()
+                ? 0
+                : seconds(requested.getExpiryPolicy(), requested.getTimeout());
     }
 
     private static long seconds(TerminusExpiryPolicy expiry, UnsignedInteger timeout) {

@@ -31,7 +31,8 @@ final class QueueAutoCreator {
 
     /** Creates a durable, non-exclusive queue unless it already exists. */
     void create(String name, TerminusCallback<Void> callback) {
-        arguments(name, WITH_PRIORITIES, TerminusCallback.chain(callback, arguments -> declare(name, arguments, callback)));
+        arguments(name, WITH_PRIORITIES,
+                TerminusCallback.chain(callback, arguments -> declare(name, arguments, callback)));
     }
 
     /**

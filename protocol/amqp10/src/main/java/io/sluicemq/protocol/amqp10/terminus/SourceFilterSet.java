@@ -51,7 +51,8 @@ record SourceFilterSet(MessageFilter selector, boolean noLocal, String bindingKe
     }
 
     /** @param filters may be null */
-    static SourceFilterSet read(Map<Symbol, Object> filters, Function<String, MessageFilter> selectors) throws InvalidTerminusException {
+    static SourceFilterSet read(Map<Symbol, Object> filters, Function<String, MessageFilter> selectors)
+            throws InvalidTerminusException {
         Map<Kind, Map.Entry<Symbol, Object>> recognized = new LinkedHashMap<>();
         MessageFilter selector = null;
         String bindingKey = null;
@@ -82,7 +83,8 @@ record SourceFilterSet(MessageFilter selector, boolean noLocal, String bindingKe
         if (value instanceof String text) {
             return text;
         }
-        throw new InvalidTerminusException(Amqp10Error.invalid("filter '" + key + "' needs a string, got '" + value + "'"));
+        throw new InvalidTerminusException(
+                Amqp10Error.invalid("filter '" + key + "' needs a string, got '" + value + "'"));
     }
 
     private static MessageFilter selector(Symbol key, String text, Function<String, MessageFilter> selectors)

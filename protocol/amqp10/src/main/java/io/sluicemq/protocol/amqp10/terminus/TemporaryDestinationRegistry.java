@@ -37,7 +37,8 @@ final class TemporaryDestinationRegistry {
         this.names = names;
     }
 
-    void create(DestinationKind kind, Map<Symbol, Object> properties, LinkKey creator, TerminusCallback<TemporaryDestination> callback) {
+    void create(DestinationKind kind, Map<Symbol, Object> properties, LinkKey creator,
+            TerminusCallback<TemporaryDestination> callback) {
         Lifetime lifetime;
         try {
             lifetime = lifetime(properties == null ? null : properties.get(LIFETIME_POLICY));
@@ -49,7 +50,8 @@ final class TemporaryDestinationRegistry {
             String name = BrokerSession.TEMPORARY_TOPIC_PREFIX + names.get();
             client.declareExchange(
                     new ExchangeSpec(name, "fanout", false, false, false, Map.of()),
-                    BrokerCallbackAdapter.chain(callback, declared -> callback.onSuccess(register(new TemporaryDestination(name, true, lifetime, creator)))));
+                    BrokerCallbackAdapter.chain(callback, declared -> callback
+                            .onSuccess(register(new TemporaryDestination(name, true, lifetime, creator)))));
         } else {
             client.declareQueue(
                     new QueueSpec("", false, true, false, QueueAutoCreator.WITH_PRIORITIES),
@@ -68,9 +70,12 @@ final class TemporaryDestinationRegistry {
             case null -> Lifetime.CREATING_LINK;
             case DeleteOnClose close -> Lifetime.CREATING_LINK;
             case DeleteOnNoLinks links -> Lifetime.ANY_LINK;
-            case DeleteOnNoMessages messages -> throw new InvalidTerminusException(unsupported("delete-on-no-messages"));
-            case DeleteOnNoLinksOrMessages either -> throw new InvalidTerminusException(unsupported("delete-on-no-links-or-messages"));
-            default -> throw new InvalidTerminusException(Amqp10Error.invalid("the lifetime policy '" + policy + "' is unknown"));
+            case DeleteOnNoMessages messages ->
+                throw new InvalidTerminusException(unsupported("delete-on-no-messages"));
+            case DeleteOnNoLinksOrMessages either ->
+                throw new InvalidTerminusException(unsupported("delete-on-no-links-or-messages"));
+            default -> throw new InvalidTerminusException(
+                    Amqp10Error.invalid("the lifetime policy '" + policy + "' is unknown"));
         };
     }
 
@@ -97,10 +102,12 @@ final class TemporaryDestinationRegistry {
 
     private void delete(TemporaryDestination node, TerminusCallback<Void> callback) {
         if (node.isTopic()) {
-            client.deleteExchange(node.name(), false, new BrokerCallbackAdapter<>(callback::onSuccess, error -> onDeleteFailed(error, callback)));
+            client.deleteExchange(node.name(), false,
+                    new BrokerCallbackAdapter<>(callback::onSuccess, error -> onDeleteFailed(error, callback)));
         } else {
             client.deleteQueue(
-                    node.name(), false, false, new BrokerCallbackAdapter<>(count -> callback.onSuccess(null), error -> onDeleteFailed(error, callback)));
+                    node.name(), false, false, new BrokerCallbackAdapter<>(count -> callback.onSuccess(null),
+                            error -> onDeleteFailed(error, callback)));
         }
     }
 

@@ -3,8 +3,8 @@ package io.sluicemq.protocol.amqp10.terminus;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.protocol.amqp10.terminus.TemporaryDestination.LinkKey;
 import io.sluicemq.protocol.amqp10.terminus.ResolvedSource.QueueLifetime;
+import io.sluicemq.protocol.amqp10.terminus.TemporaryDestination.LinkKey;
 import java.util.Map;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.UnsignedInteger;
@@ -59,7 +59,8 @@ public final class TerminusResolver {
                         nodeName(destination), new LinkKey(linkName, true), expiry(requested));
                 boolean queue = destination.exchange().isEmpty();
                 Symbol echoed = (queue ? kind.isQueue() : kind.isTopic()) ? kind.capability() : null;
-                callback.onSuccess(new ResolvedTarget.Fixed(linkName, responseTarget(requested, echoed), destination, link));
+                callback.onSuccess(
+                        new ResolvedTarget.Fixed(linkName, responseTarget(requested, echoed), destination, link));
             }
 
             @Override
@@ -69,7 +70,8 @@ public final class TerminusResolver {
         });
     }
 
-    private void dynamicTarget(String linkName, Target requested, DestinationKind kind, TerminusCallback<ResolvedTarget> callback) {
+    private void dynamicTarget(String linkName, Target requested, DestinationKind kind,
+            TerminusCallback<ResolvedTarget> callback) {
         LinkKey creator = new LinkKey(linkName, true);
         dynamicNodes.create(kind, requested.getDynamicNodeProperties(), creator, new TerminusCallback<>() {
             @Override
@@ -84,7 +86,8 @@ public final class TerminusResolver {
                 PublishDestination destination = node.isTopic()
                         ? new PublishDestination(node.name(), null, PublishDestination.UnroutableOutcome.ACCEPTED)
                         : PublishDestination.queue(node.name());
-                callback.onSuccess(new ResolvedTarget.Fixed(linkName, response, destination, node.link(creator, expiry)));
+                callback.onSuccess(
+                        new ResolvedTarget.Fixed(linkName, response, destination, node.link(creator, expiry)));
             }
 
             @Override
@@ -151,7 +154,8 @@ public final class TerminusResolver {
             case LinkAddress.Name name when destinations.isExchangeOnly(name.name()) -> subscriptions.toExchange(
                     linkName, requested, kind, new LinkAddress.Exchange(name.name(), null, false), filters, linked);
             case LinkAddress.Name name -> queue(linkName, requested, kind, name.name(), true, filters, linked);
-            case LinkAddress.Queue queue -> queue(linkName, requested, kind, queue.name(), queue.create(), filters, linked);
+            case LinkAddress.Queue queue ->
+                queue(linkName, requested, kind, queue.name(), queue.create(), filters, linked);
             case LinkAddress.Topic topic -> subscriptions.toTopic(linkName, requested, kind, topic, filters, linked);
             case LinkAddress.Exchange exchange when exchange.rabbit() -> callback.onFailure(Amqp10Error.invalid(
                     "cannot consume from '" + address + "'; use /queues/:queue"));
@@ -161,7 +165,8 @@ public final class TerminusResolver {
     }
 
     private void queue(
-            String linkName, Source requested, DestinationKind kind, String name, boolean create, SourceFilterSet filters,
+            String linkName, Source requested, DestinationKind kind, String name, boolean create,
+            SourceFilterSet filters,
             TerminusCallback<ResolvedSource> callback) {
         Runnable found = () -> callback.onSuccess(queueNode(linkName, requested, kind, name, filters));
         client.findQueue(name, new BrokerCallbackAdapter<>(status -> found.run(), error -> {
@@ -198,11 +203,13 @@ public final class TerminusResolver {
         }
         OutcomeNegotiator.negotiate(requested, response);
         return new ResolvedSource(
-                linkName, queue, response, browses, filters.noLocal(), false, filters.selector(), QueueLifetime.INDEPENDENT, null);
+                linkName, queue, response, browses, filters.noLocal(), false, filters.selector(),
+                QueueLifetime.INDEPENDENT, null);
     }
 
     private void dynamicSource(
-            String linkName, Source requested, DestinationKind kind, SourceFilterSet filters, TerminusCallback<ResolvedSource> callback) {
+            String linkName, Source requested, DestinationKind kind, SourceFilterSet filters,
+            TerminusCallback<ResolvedSource> callback) {
         LinkKey creator = new LinkKey(linkName, false);
         dynamicNodes.create(kind, requested.getDynamicNodeProperties(), creator, new TerminusCallback<>() {
             @Override
@@ -219,7 +226,8 @@ public final class TerminusResolver {
                     return;
                 }
                 subscriptions.toTopic(
-                        linkName, named, kind, new LinkAddress.Topic(node.name(), true), filters, new TerminusCallback<>() {
+                        linkName, named, kind, new LinkAddress.Topic(node.name(), true), filters,
+                        new TerminusCallback<>() {
                             @Override
                             public void onSuccess(ResolvedSource subscription) {
                                 callback.onSuccess(dynamic(subscription, link));
@@ -310,7 +318,6 @@ public final class TerminusResolver {
         dynamicNodes.clear();
         subscriptions.clear();
     }
-
 
     private static String nodeName(PublishDestination destination) {
         return destination.exchange().isEmpty() ? destination.routingKey() : destination.exchange();

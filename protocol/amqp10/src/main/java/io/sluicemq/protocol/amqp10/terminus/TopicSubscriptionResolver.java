@@ -51,11 +51,13 @@ final class TopicSubscriptionResolver {
     private record Binding(String exchange, String key) {}
 
     private record Request(
-            String linkName, Source requested, DestinationKind kind, SubscriptionInfo info, SourceFilterSet filters, boolean keyHonoured,
+            String linkName, Source requested, DestinationKind kind, SubscriptionInfo info, SourceFilterSet filters,
+            boolean keyHonoured,
             Binding binding,
             boolean global) {}
 
-    TopicSubscriptionResolver(BrokerSession client, String container, DestinationResolver destinations, QueueAutoCreator queueCreator) {
+    TopicSubscriptionResolver(BrokerSession client, String container, DestinationResolver destinations,
+            QueueAutoCreator queueCreator) {
         this.client = client;
         this.container = container;
         this.destinations = destinations;
@@ -67,7 +69,8 @@ final class TopicSubscriptionResolver {
             String linkName, Source requested, DestinationKind kind, LinkAddress.Topic topic, SourceFilterSet filters,
             TerminusCallback<ResolvedSource> callback) {
         if (topic.exchangeOnly() || destinations.exchangeExists(topic.name())) {
-            toExchange(linkName, requested, kind, new LinkAddress.Exchange(topic.name(), null, false), filters, callback);
+            toExchange(linkName, requested, kind, new LinkAddress.Exchange(topic.name(), null, false), filters,
+                    callback);
         } else {
             open(request(linkName, requested, kind, topic.name(), null, filters, false,
                     new Binding(LinkAddress.TOPIC_EXCHANGE, topic.name())), callback);
@@ -76,7 +79,8 @@ final class TopicSubscriptionResolver {
 
     /** Subscribes to an exchange with the requested binding key, or with a match-all key by default. */
     void toExchange(
-            String linkName, Source requested, DestinationKind kind, LinkAddress.Exchange address, SourceFilterSet filters,
+            String linkName, Source requested, DestinationKind kind, LinkAddress.Exchange address,
+            SourceFilterSet filters,
             TerminusCallback<ResolvedSource> callback) {
         client.describeExchange(address.name(), BrokerCallbackAdapter.chain(callback, exchange -> {
             boolean byKey = exchange.type().equals("topic") || exchange.type().equals("direct");
@@ -128,18 +132,21 @@ final class TopicSubscriptionResolver {
             openNamed(request, queue, durable ? QueueLifetime.SHARED : QueueLifetime.SHARED_VOLATILE, callback);
         } else if (durable) {
             String name = SubscriptionName.durable(container, request.linkName);
-            openNamed(request, new QueueSpec(name, true, false, false, request.info.arguments()), QueueLifetime.DURABLE, callback);
+            openNamed(request, new QueueSpec(name, true, false, false, request.info.arguments()), QueueLifetime.DURABLE,
+                    callback);
         } else
-            if (request.requested.getExpiryPolicy() == TerminusExpiryPolicy.NEVER || timeoutSeconds(request.requested) > 0) {
-                Map<String, Object> arguments = request.info.arguments();
-                if (request.requested.getExpiryPolicy() != TerminusExpiryPolicy.NEVER) {
-                    arguments.put(EXPIRES, timeoutSeconds(request.requested) * 1_000);
-                }
-                String name = SubscriptionName.resumable(container, request.linkName);
-                openNamed(request, new QueueSpec(name, false, false, false, arguments), QueueLifetime.NAMED, callback);
-            } else {
-                openPrivate(request, callback);
-            }
+            if (request.requested.getExpiryPolicy() == TerminusExpiryPolicy.NEVER
+                    || timeoutSeconds(request.requested) > 0) {
+                        Map<String, Object> arguments = request.info.arguments();
+                        if (request.requested.getExpiryPolicy() != TerminusExpiryPolicy.NEVER) {
+                            arguments.put(EXPIRES, timeoutSeconds(request.requested) * 1_000);
+                        }
+                        String name = SubscriptionName.resumable(container, request.linkName);
+                        openNamed(request, new QueueSpec(name, false, false, false, arguments), QueueLifetime.NAMED,
+                                callback);
+                    } else {
+                        openPrivate(request, callback);
+                    }
     }
 
     private static long timeoutSeconds(Source requested) {
@@ -176,7 +183,8 @@ final class TopicSubscriptionResolver {
     // ---- named subscriptions
 
     /** Resumes the subscription if its definition is unchanged; otherwise replaces it with an empty one. */
-    private void openNamed(Request request, QueueSpec requested, QueueLifetime lifetime, TerminusCallback<ResolvedSource> callback) {
+    private void openNamed(Request request, QueueSpec requested, QueueLifetime lifetime,
+            TerminusCallback<ResolvedSource> callback) {
         client.describeQueue(requested.name(), new BrokerCallbackAdapter<>(
                 found -> {
                     SubscriptionInfo info = SubscriptionInfo.of(found.arguments());
@@ -197,7 +205,8 @@ final class TopicSubscriptionResolver {
                 missing -> createNamed(request, requested, lifetime, callback)));
     }
 
-    private void replace(Request request, QueueSpec requested, QueueLifetime lifetime, TerminusCallback<ResolvedSource> callback) {
+    private void replace(Request request, QueueSpec requested, QueueLifetime lifetime,
+            TerminusCallback<ResolvedSource> callback) {
         client.deleteQueue(requested.name(), true, false, new BrokerCallbackAdapter<>(
                 count -> createNamed(request, requested, lifetime, callback),
                 error -> {
@@ -213,7 +222,8 @@ final class TopicSubscriptionResolver {
                 }));
     }
 
-    private void createNamed(Request request, QueueSpec queue, QueueLifetime lifetime, TerminusCallback<ResolvedSource> callback) {
+    private void createNamed(Request request, QueueSpec queue, QueueLifetime lifetime,
+            TerminusCallback<ResolvedSource> callback) {
         configure(request, queue, callback, configured -> declareNamed(request, configured, lifetime, callback));
     }
 
@@ -225,8 +235,10 @@ final class TopicSubscriptionResolver {
                         queue.name(), queue.durable(), queue.exclusive(), queue.autoDelete(), arguments))));
     }
 
-    private void declareNamed(Request request, QueueSpec queue, QueueLifetime lifetime, TerminusCallback<ResolvedSource> callback) {
-        declare(request, queue, callback, name -> callback.onSuccess(node(request, name, lifetime, expirySeconds(queue))));
+    private void declareNamed(Request request, QueueSpec queue, QueueLifetime lifetime,
+            TerminusCallback<ResolvedSource> callback) {
+        declare(request, queue, callback,
+                name -> callback.onSuccess(node(request, name, lifetime, expirySeconds(queue))));
     }
 
     /**
@@ -292,7 +304,8 @@ final class TopicSubscriptionResolver {
         });
     }
 
-    private void lookup(String linkName, String scope, String name, TerminusCallback<ResolvedSource> callback, Runnable otherwise) {
+    private void lookup(String linkName, String scope, String name, TerminusCallback<ResolvedSource> callback,
+            Runnable otherwise) {
         client.describeQueue(SubscriptionName.durable(scope, name), new BrokerCallbackAdapter<>(
                 found -> {
                     if (SubscriptionInfo.of(found.arguments()).topic() == null) {
@@ -348,14 +361,16 @@ final class TopicSubscriptionResolver {
         if (source.lifetime() == QueueLifetime.PRIVATE) {
             privateByLink.remove(source.linkName());
         }
-        client.deleteQueue(source.queue(), true, false, new BrokerCallbackAdapter<>(count -> callback.onSuccess(null), error -> {
-            boolean othersMayUseIt = error instanceof BrokerError.InUse && source.lifetime() != QueueLifetime.LOOKED_UP;
-            if (othersMayUseIt || error instanceof BrokerError.NotFound) {
-                callback.onSuccess(null);
-            } else {
-                callback.onFailure(Amqp10Error.of(error));
-            }
-        }));
+        client.deleteQueue(source.queue(), true, false,
+                new BrokerCallbackAdapter<>(count -> callback.onSuccess(null), error -> {
+                    boolean othersMayUseIt =
+                            error instanceof BrokerError.InUse && source.lifetime() != QueueLifetime.LOOKED_UP;
+                    if (othersMayUseIt || error instanceof BrokerError.NotFound) {
+                        callback.onSuccess(null);
+                    } else {
+                        callback.onFailure(Amqp10Error.of(error));
+                    }
+                }));
     }
 
     /** Called when the queue was deleted before the link could subscribe. */

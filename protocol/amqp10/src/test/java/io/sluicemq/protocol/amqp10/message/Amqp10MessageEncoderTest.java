@@ -43,7 +43,8 @@ final class Amqp10MessageEncoderTest {
 
     @Test
     void shouldEncodeRemainingTtl() throws MalformedMessageException {
-        Message message = message(SectionBuilder.none().header(true, null, new UnsignedInteger.OfInt(3_000_000_000L)).data());
+        Message message =
+                message(SectionBuilder.none().header(true, null, new UnsignedInteger.OfInt(3_000_000_000L)).data());
 
         Header header =
                 ProtonReader.find(sent(new StubDelivery(message, false, 0, NOW + 2_999_999_000L)), Header.class);
@@ -66,7 +67,8 @@ final class Amqp10MessageEncoderTest {
                         "dlx",
                         "k",
                         List.of(),
-                        List.of(new DeadLetterEvent("q", DeadLetterEvent.Reason.EXPIRED, 2, NOW, "ex", List.of("rk", "cc"), "1000")));
+                        List.of(new DeadLetterEvent("q", DeadLetterEvent.Reason.EXPIRED, 2, NOW, "ex",
+                                List.of("rk", "cc"), "1000")));
 
         byte[] sent = sent(StubDelivery.first(message));
 
@@ -90,12 +92,14 @@ final class Amqp10MessageEncoderTest {
     /** A republished message carries its history. */
     @Test
     void shouldRoundTripDeadLetterHistory() throws MalformedMessageException {
-        DeadLetterEvent death = new DeadLetterEvent("q", DeadLetterEvent.Reason.DELIVERY_LIMIT, 3, NOW, "ex", List.of("rk"), "77");
+        DeadLetterEvent death =
+                new DeadLetterEvent("q", DeadLetterEvent.Reason.DELIVERY_LIMIT, 3, NOW, "ex", List.of("rk"), "77");
         Message dead = message(SectionBuilder.none().data()).deadLettered("", "k", List.of(), List.of(death));
 
         Message again = MessageCodecProperties.read(sent(StubDelivery.first(dead)));
 
         assertThat(Amqp10MessageFormat.INSTANCE.senderSuppliedDeaths(again))
-                .containsExactly(new DeadLetterEvent("q", DeadLetterEvent.Reason.DELIVERY_LIMIT, 3, NOW, "ex", List.of("rk"), "77", true));
+                .containsExactly(new DeadLetterEvent("q", DeadLetterEvent.Reason.DELIVERY_LIMIT, 3, NOW, "ex",
+                        List.of("rk"), "77", true));
     }
 }

@@ -76,14 +76,16 @@ final class Amqp10MessageParserTest {
     @Test
     void shouldReadScheduledDeliveryTime() throws MalformedMessageException {
         assertThat(
-                message(SectionBuilder.none().annotations(Map.of("x-opt-delivery-time", NOW + 7)).data()).notBeforeMillis())
+                message(SectionBuilder.none().annotations(Map.of("x-opt-delivery-time", NOW + 7)).data())
+                        .notBeforeMillis())
                 .isEqualTo(NOW + 7);
         assertThat(message(SectionBuilder.none()
                 .annotations(Map.of("x-opt-delivery-time", Instant.ofEpochMilli(NOW + 8)))
                 .data())
                 .notBeforeMillis())
                 .isEqualTo(NOW + 8);
-        assertThat(message(SectionBuilder.none().annotations(Map.of("x-opt-delivery-delay", 30)).data()).notBeforeMillis())
+        assertThat(
+                message(SectionBuilder.none().annotations(Map.of("x-opt-delivery-delay", 30)).data()).notBeforeMillis())
                 .isEqualTo(NOW + 30);
         assertThat(message(SectionBuilder.none().annotations(Map.of("x-opt-delivery-delay", Long.MAX_VALUE)).data())
                 .notBeforeMillis())
@@ -95,7 +97,8 @@ final class Amqp10MessageParserTest {
         assertThat(message(SectionBuilder.none().annotations(Map.of("x-cc", List.of("a", "b"))).data()).extraKeys())
                 .containsExactly("a", "b");
         assertThat(
-                message(SectionBuilder.none().annotations(Map.of("x-cc", new Array(List.of("a", "b")))).data()).extraKeys())
+                message(SectionBuilder.none().annotations(Map.of("x-cc", new Array(List.of("a", "b")))).data())
+                        .extraKeys())
                 .containsExactly("a", "b");
     }
 

@@ -196,7 +196,8 @@ final class ConversionProperties {
 
     /** A body labelled as AMQP 1.0 sections may contain arbitrary bytes. */
     @Property(tries = 500)
-    void shouldValidateBodyLabelledAsAmqp10(@ForAll byte[] body, @ForAll("messages") byte[] encoded, @ForAll boolean real)
+    void shouldValidateBodyLabelledAsAmqp10(@ForAll byte[] body, @ForAll("messages") byte[] encoded,
+            @ForAll boolean real)
             throws MalformedMessageException {
         BasicPropertiesEditor editor = BasicProperties.EMPTY.edit();
         editor.set(BasicProperty.TYPE, "amqp-1.0");
@@ -237,7 +238,8 @@ final class ConversionProperties {
                 Arbitraries.just(null),
                 Arbitraries.of(true, false),
                 Arbitraries.bytes(), Arbitraries.shorts(), Arbitraries.integers(), Arbitraries.longs(),
-                Arbitraries.floats(), Arbitraries.doubles(), TypedValueArbitraries.texts(), TypedValueArbitraries.binaries(),
+                Arbitraries.floats(), Arbitraries.doubles(), TypedValueArbitraries.texts(),
+                TypedValueArbitraries.binaries(),
                 Arbitraries.integers().between(0, 255).map(CodePoint::new));
         return TypedValueArbitraries.map(
                 Arbitraries.oneOf(kinds.stream().map(kind -> kind.map(value -> (Object) value)).toList()));

@@ -104,7 +104,8 @@ final class MessageCodecProperties {
 
     @Property(tries = 200)
     void shouldWriteTheSameBytesInRangesOfAnySize(
-            @ForAll("messages") byte[] encoded, @ForAll @IntRange(min = 1, max = 50) int range) throws MalformedMessageException {
+            @ForAll("messages") byte[] encoded, @ForAll @IntRange(min = 1, max = 50) int range)
+            throws MalformedMessageException {
         Amqp10MessageEncoder outgoing = new Amqp10MessageEncoder().prepare(StubDelivery.first(read(encoded)), NOW);
         byte[] whole = sent(outgoing);
 

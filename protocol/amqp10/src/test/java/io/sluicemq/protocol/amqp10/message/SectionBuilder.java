@@ -100,7 +100,8 @@ final class SectionBuilder {
                         .section(SectionCode.HEADER, Arrays.asList(durable, priority, ttl).subList(0, fields)).bytes());
         Arbitrary<byte[]> body = Arbitraries.oneOf(
                 Arbitraries.just(new byte[0]),
-                TypedValueArbitraries.binaries().list().ofMinSize(1).ofMaxSize(3).map(list -> all(SectionCode.DATA, list)),
+                TypedValueArbitraries.binaries().list().ofMinSize(1).ofMaxSize(3)
+                        .map(list -> all(SectionCode.DATA, list)),
                 TypedValueArbitraries.any(2).list().ofMaxSize(3).list().ofMinSize(1).ofMaxSize(2)
                         .map(list -> all(SectionCode.AMQP_SEQUENCE, list)),
                 TypedValueArbitraries.any(3).map(value -> none().value(value).bytes()));
@@ -109,7 +110,8 @@ final class SectionBuilder {
                 maybe(annotations.map(map -> none().deliveryAnnotations(map).bytes())),
                 maybe(annotations.map(map -> none().section(SectionCode.MESSAGE_ANNOTATIONS, map).bytes())),
                 maybe(properties()),
-                maybe(TypedValueArbitraries.map(TypedValueArbitraries.simple()).map(map -> none().headers(map).bytes())),
+                maybe(TypedValueArbitraries.map(TypedValueArbitraries.simple())
+                        .map(map -> none().headers(map).bytes())),
                 body,
                 maybe(annotations.map(map -> none().section(SectionCode.FOOTER, map).bytes())))
                 .as((h, d, m, p, a, b, f) -> join(h, d, m, p, a, b, f));
@@ -135,7 +137,8 @@ final class SectionBuilder {
 
     private static Arbitrary<byte[]> properties() {
         Arbitrary<String> text = TypedValueArbitraries.texts().injectNull(0.4);
-        Arbitrary<Symbol> symbol = TypedValueArbitraries.names().map(name -> new Symbol(name.replace('é', 'e'))).injectNull(0.4);
+        Arbitrary<Symbol> symbol =
+                TypedValueArbitraries.names().map(name -> new Symbol(name.replace('é', 'e'))).injectNull(0.4);
         Arbitrary<Instant> time = Arbitraries.longs().between(0, 1L << 44).map(Instant::ofEpochMilli).injectNull(0.4);
         return Combinators.combine(
                 ids().injectNull(0.3),

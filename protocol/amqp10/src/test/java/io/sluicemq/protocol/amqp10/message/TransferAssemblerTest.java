@@ -90,7 +90,8 @@ final class TransferAssemblerTest {
 
         assertThat(little).isLessThan(10_000);
         assertThat(assembly.allocatedBytes()).isEqualTo(bytes.length);
-        assertThat(message.body()).isSameAs(assembly.read(new Amqp10MessageParser()).toMessage("e", "k", null, 0).body());
+        assertThat(message.body())
+                .isSameAs(assembly.read(new Amqp10MessageParser()).toMessage("e", "k", null, 0).body());
         assertThat(message.body()).hasSize(500_000 + 8);
     }
 

@@ -25,7 +25,8 @@ class LinkAddressProperties {
     void shouldDecodePercentEncoding(
             @ForAll @StringLength(min = 1, max = 60) String name, @ForAll @StringLength(max = 60) String key) {
         Assume.that(isText(name) && isText(key));
-        assertThat(LinkAddress.parse("/queues/" + encoded(name), DestinationKind.ANY)).isEqualTo(new LinkAddress.Queue(name, false));
+        assertThat(LinkAddress.parse("/queues/" + encoded(name), DestinationKind.ANY))
+                .isEqualTo(new LinkAddress.Queue(name, false));
         assertThat(LinkAddress.parse("/exchanges/" + encoded(name) + "/" + encoded(key), DestinationKind.ANY))
                 .isEqualTo(new LinkAddress.Exchange(name, key, true));
     }

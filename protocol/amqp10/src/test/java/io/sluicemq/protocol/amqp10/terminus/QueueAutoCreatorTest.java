@@ -21,7 +21,8 @@ class QueueAutoCreatorTest {
     private final TerminusTestClient peer = lab.connect(0, "c");
 
     private static AddressSettings.Rule rule(String match, Integer attempts, String deadLetterAddress, String expired) {
-        return new AddressSettings.Rule(match, null, null, null, null, null, null, null, attempts, deadLetterAddress, expired);
+        return new AddressSettings.Rule(match, null, null, null, null, null, null, null, attempts, deadLetterAddress,
+                expired);
     }
 
     @Test

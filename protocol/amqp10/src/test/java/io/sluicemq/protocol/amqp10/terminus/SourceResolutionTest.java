@@ -3,8 +3,8 @@ package io.sluicemq.protocol.amqp10.terminus;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.protocol.amqp10.terminus.TerminusTestClient.BrokerFixture;
 import io.sluicemq.protocol.amqp10.terminus.ResolvedSource.QueueLifetime;
+import io.sluicemq.protocol.amqp10.terminus.TerminusTestClient.BrokerFixture;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -108,8 +108,9 @@ class SourceResolutionTest {
     void shouldBrowseAQueueInDistributionModeCopy() {
         peer.declareQueue("q");
         peer.publish(PublishDestination.queue("q"), null);
-        ResolvedSource node = peer.source("link", new Source().setAddress("q").setDistributionMode(Symbol.valueOf("copy")))
-                .ok();
+        ResolvedSource node =
+                peer.source("link", new Source().setAddress("q").setDistributionMode(Symbol.valueOf("copy")))
+                        .ok();
         assertThat(node.browses()).isTrue();
         assertThat(node.response().getDistributionMode()).isEqualTo(Symbol.valueOf("copy"));
         assertThat(peer.source("q").ok().response().getDistributionMode()).isEqualTo(Symbol.valueOf("move"));

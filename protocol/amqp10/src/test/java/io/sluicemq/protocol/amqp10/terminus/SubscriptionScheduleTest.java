@@ -51,7 +51,9 @@ class SubscriptionScheduleTest {
                 for (int i = 0; i < 2; i++) {
                     String topic = "t" + random.nextInt(2);
                     String[] more = capabilities.toArray(String[]::new);
-                    Source wanted = seed % 2 == 0 ? TerminusTestClient.durable(topic, more) : TerminusTestClient.nonDurable(topic, more);
+                    Source wanted = seed % 2 == 0
+                            ? TerminusTestClient.durable(topic, more)
+                            : TerminusTestClient.nonDurable(topic, more);
                     source(peer, "S|global" + i, wanted, done, refused);
                     attaches++;
                 }

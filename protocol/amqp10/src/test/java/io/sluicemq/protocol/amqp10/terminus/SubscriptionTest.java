@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession.QueueSpec;
-import io.sluicemq.api.ConsumerHandle;
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.ConsumerHandle;
+import io.sluicemq.protocol.amqp10.terminus.ResolvedSource.QueueLifetime;
 import io.sluicemq.protocol.amqp10.terminus.TerminusTestClient.BrokerFixture;
 import io.sluicemq.protocol.amqp10.terminus.TerminusTestClient.Receiver;
-import io.sluicemq.protocol.amqp10.terminus.ResolvedSource.QueueLifetime;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -314,7 +314,8 @@ class SubscriptionTest {
         PublishDestination topic = publisher.destination("t", "topic");
         assertThat(publisher.publish(topic, null)).isEqualTo(2);
         assertThat(visit(again, "S", wanted).received).isEqualTo(1);
-        assertThat(visit(again, "shared|global2", TerminusTestClient.durable("t", "shared", "global")).received).isEqualTo(1);
+        assertThat(visit(again, "shared|global2", TerminusTestClient.durable("t", "shared", "global")).received)
+                .isEqualTo(1);
         assertThat(publisher.publish(topic, null)).isEqualTo(2);
         assertThat(visit(again, "S", TerminusTestClient.durable("t")).received).isZero();
     }
@@ -343,7 +344,8 @@ class SubscriptionTest {
             assertThat(peer.queueExists(node.queue())).isTrue();
         }
         ResolvedSource own =
-                peer.source("own", TerminusTestClient.nonDurable("t").setExpiryPolicy(TerminusExpiryPolicy.SESSION_END)).ok();
+                peer.source("own", TerminusTestClient.nonDurable("t").setExpiryPolicy(TerminusExpiryPolicy.SESSION_END))
+                        .ok();
         peer.end(own, LinkEndCause.FAILED).ok();
         assertThat(peer.queueExists(own.queue())).isFalse();
     }
@@ -351,7 +353,8 @@ class SubscriptionTest {
     @Test
     void shouldNotModifyNonSubscriptionQueue() {
         peer.declareQueue("subscription:c:S");
-        assertThat(peer.source("S", TerminusTestClient.durable("t")).refusal()).isEqualTo(AmqpError.PRECONDITION_FAILED);
+        assertThat(peer.source("S", TerminusTestClient.durable("t")).refusal())
+                .isEqualTo(AmqpError.PRECONDITION_FAILED);
         assertThat(peer.<ResolvedSource>ask(answer -> peer.termini.lookup("S", answer)).refusal())
                 .isEqualTo(AmqpError.NOT_FOUND);
         assertThat(peer.queueExists("subscription:c:S")).isTrue();
@@ -418,7 +421,9 @@ class SubscriptionTest {
     @CsvSource({"S,S,false", "S|2,S,false", "S|global,S|global,true", "S|global3,S|global,true",
         "S|global,S|global2,true"})
     void shouldFindSharedSubscriptionsByEachOfTheirLinkNames(String attached, String lookedUp, boolean global) {
-        Source wanted = global ? TerminusTestClient.durable("t", "shared", "global") : TerminusTestClient.durable("t", "shared");
+        Source wanted = global
+                ? TerminusTestClient.durable("t", "shared", "global")
+                : TerminusTestClient.durable("t", "shared");
         visit(peer, attached, wanted);
         ResolvedSource found = lookup(lookedUp).ok();
         assertThat(found.response().getCapabilities()).contains(TerminusTestClient.symbols("shared"));
@@ -486,7 +491,8 @@ class SubscriptionTest {
     @Test
     void shouldRefuseMixingSharedAndUnshared() {
         visit(peer, "U", TerminusTestClient.durable("t"));
-        assertThat(peer.source("U", TerminusTestClient.durable("t", "shared")).refusal()).isEqualTo(AmqpError.NOT_ALLOWED);
+        assertThat(peer.source("U", TerminusTestClient.durable("t", "shared")).refusal())
+                .isEqualTo(AmqpError.NOT_ALLOWED);
         visit(peer, "S", TerminusTestClient.durable("t", "shared"));
         assertThat(peer.source("S", TerminusTestClient.durable("t")).refusal()).isEqualTo(AmqpError.NOT_ALLOWED);
     }
@@ -512,7 +518,8 @@ class SubscriptionTest {
 
     @Test
     void shouldEndAVolatileSharedSubscriptionThatWasNeverConsumedFrom() {
-        ResolvedSource node = peer.source("S|global-volatile1", TerminusTestClient.nonDurable("t", "shared", "global")).ok();
+        ResolvedSource node =
+                peer.source("S|global-volatile1", TerminusTestClient.nonDurable("t", "shared", "global")).ok();
         assertThat(node.response().getExpiryPolicy()).isEqualTo(TerminusExpiryPolicy.LINK_DETACH);
         peer.end(node, LinkEndCause.DETACHED).ok();
         assertThat(peer.queueExists(node.queue())).isFalse();

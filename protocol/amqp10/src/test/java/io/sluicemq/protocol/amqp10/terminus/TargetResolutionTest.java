@@ -143,8 +143,10 @@ class TargetResolutionTest {
         assertThat(answer.getDurable()).isEqualTo(TerminusDurability.NONE);
         assertThat(answer.getExpiryPolicy()).isEqualTo(TerminusExpiryPolicy.CONNECTION_CLOSE);
         assertThat(answer.getTimeout()).isEqualTo(UnsignedInteger.valueOf(9));
-        assertThat(peer.target("q", "queue").ok().response().getCapabilities()).isEqualTo(TerminusTestClient.symbols("queue"));
-        assertThat(peer.target("t", "topic").ok().response().getCapabilities()).isEqualTo(TerminusTestClient.symbols("topic"));
+        assertThat(peer.target("q", "queue").ok().response().getCapabilities())
+                .isEqualTo(TerminusTestClient.symbols("queue"));
+        assertThat(peer.target("t", "topic").ok().response().getCapabilities())
+                .isEqualTo(TerminusTestClient.symbols("topic"));
     }
 
     // ---- the anonymous relay

@@ -83,8 +83,10 @@ class TemporaryDestinationTest {
     void shouldFanOutTemporaryTopic() {
         ResolvedTarget creating = temporary("temporary-topic");
         String name = creating.response().getAddress();
-        TerminusTestClient.Receiver first = owner.consume(owner.source("one", TerminusTestClient.nonDurable(name, "temporary-topic")).ok());
-        TerminusTestClient.Receiver second = owner.consume(owner.source("two", TerminusTestClient.nonDurable(name, "temporary-topic")).ok());
+        TerminusTestClient.Receiver first =
+                owner.consume(owner.source("one", TerminusTestClient.nonDurable(name, "temporary-topic")).ok());
+        TerminusTestClient.Receiver second =
+                owner.consume(owner.source("two", TerminusTestClient.nonDurable(name, "temporary-topic")).ok());
         assertThat(other.publish(other.destination(name, "temporary-topic"), "any")).isEqualTo(2);
         assertThat(other.publish(other.destination(name), null)).isEqualTo(2);
         assertThat(first.received).isEqualTo(2);
@@ -111,7 +113,8 @@ class TemporaryDestinationTest {
     @Test
     void shouldCreateTopicForReceivingLink() {
         ResolvedSource topic = owner.source(
-                "link", new Source().setDynamic(true).setCapabilities(TerminusTestClient.symbols("temporary-topic"))).ok();
+                "link", new Source().setDynamic(true).setCapabilities(TerminusTestClient.symbols("temporary-topic")))
+                .ok();
         String name = topic.response().getAddress();
         assertThat(topic.response().isDynamic()).isTrue();
         assertThat(topic.response().getCapabilities()).isEqualTo(TerminusTestClient.symbols("temporary-topic"));
@@ -147,7 +150,8 @@ class TemporaryDestinationTest {
     void shouldKeepANodeAsLongAsLinksOfItsConnectionUseIt() {
         ResolvedTarget creating = owner.target(wanted(DeleteOnNoLinks.getInstance())).ok();
         String name = creating.response().getAddress();
-        assertThat(creating.response().getDynamicNodeProperties()).containsEntry(LIFETIME, DeleteOnNoLinks.getInstance());
+        assertThat(creating.response().getDynamicNodeProperties()).containsEntry(LIFETIME,
+                DeleteOnNoLinks.getInstance());
         ResolvedSource source = owner.source(name).ok();
         ResolvedTarget sender = owner.target(name).ok();
         owner.end(creating, LinkEndCause.CLOSED).ok();

@@ -2,14 +2,13 @@ package io.sluicemq.protocol.amqp10.terminus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.Broker.SessionSpec;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.BrokerSession.ExchangeSpec;
 import io.sluicemq.api.BrokerSession.QueueSpec;
 import io.sluicemq.api.BrokerSession.QueueStatus;
-import io.sluicemq.api.SessionListener;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.ConsumerHandle;
 import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.DeadLetterEvent;
@@ -17,8 +16,9 @@ import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFilter;
 import io.sluicemq.api.MessageFormat;
+import io.sluicemq.api.SessionListener;
+import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.UserPrincipal;
-import io.sluicemq.api.Callback;
 import io.sluicemq.broker.engine.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.engine.BrokerStore;
@@ -71,7 +71,8 @@ final class TerminusTestClient {
             this.disk = disk;
             try {
                 store = BrokerStore.open(
-                        disk, JournalOptions.defaults().withSegmentBytes(64 << 10).withMaxRecordBytes(64 << 10), workers);
+                        disk, JournalOptions.defaults().withSegmentBytes(64 << 10).withMaxRecordBytes(64 << 10),
+                        workers);
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }
@@ -153,9 +154,12 @@ final class TerminusTestClient {
         this.lab = lab;
         this.loop = loop;
         this.client = this.<BrokerSession>reply(reply -> lab.broker.connect(
-                new SessionSpec("/", UserPrincipal.named("guest", UserAccess.ALL), container, "AMQP 1.0", "", new NoOpListener()), loop,
+                new SessionSpec("/", UserPrincipal.named("guest", UserAccess.ALL), container, "AMQP 1.0", "",
+                        new NoOpListener()),
+                loop,
                 reply));
-        this.termini = new TerminusResolver(client, container, new TerminusOptions(autoCreateQueues, Selector::of, lab::name));
+        this.termini =
+                new TerminusResolver(client, container, new TerminusOptions(autoCreateQueues, Selector::of, lab::name));
     }
 
     private static final class NoOpListener implements SessionListener {
@@ -332,7 +336,8 @@ final class TerminusTestClient {
     /** Subscribes to the source and accepts every delivery. */
     Receiver consume(ResolvedSource node) {
         Receiver receiver = new Receiver();
-        receiver.consumer = this.<ConsumerHandle>reply(reply -> client.subscribe(node.consumer(false, 0), receiver, reply));
+        receiver.consumer =
+                this.<ConsumerHandle>reply(reply -> client.subscribe(node.consumer(false, 0), receiver, reply));
         loop.run(() -> receiver.consumer.limit(1_000));
         lab.settle();
         return receiver;
