@@ -52,49 +52,33 @@ public final class TerminusResolver {
             callback.onSuccess(new AnonymousRelay(linkName, responseTarget(requested, null), destinations));
             return;
         }
-        destinations.resolve(address, kind, new TerminusCallback<>() {
-            @Override
-            public void onSuccess(PublishDestination destination) {
-                TemporaryDestination.LinkRef link = dynamicNodes.link(
-                        nodeName(destination), new LinkKey(linkName, true), expiry(requested));
-                boolean queue = destination.exchange().isEmpty();
-                Symbol echoed = (queue ? kind.isQueue() : kind.isTopic()) ? kind.capability() : null;
-                callback.onSuccess(
-                        new ResolvedTarget.Fixed(linkName, responseTarget(requested, echoed), destination, link));
-            }
-
-            @Override
-            public void onFailure(Amqp10Error error) {
-                callback.onFailure(error);
-            }
-        });
+        destinations.resolve(address, kind, TerminusCallback.chain(callback, destination -> {
+            TemporaryDestination.LinkRef link = dynamicNodes.link(
+                    nodeName(destination), new LinkKey(linkName, true), expiry(requested));
+            boolean queue = destination.exchange().isEmpty();
+            Symbol echoed = (queue ? kind.isQueue() : kind.isTopic()) ? kind.capability() : null;
+            callback.onSuccess(
+                    new ResolvedTarget.Fixed(linkName, responseTarget(requested, echoed), destination, link));
+        }));
     }
 
     private void dynamicTarget(String linkName, Target requested, DestinationKind kind,
             TerminusCallback<ResolvedTarget> callback) {
         LinkKey creator = new LinkKey(linkName, true);
-        dynamicNodes.create(kind, requested.getDynamicNodeProperties(), creator, new TerminusCallback<>() {
-            @Override
-            public void onSuccess(TemporaryDestination node) {
-                TerminusExpiryPolicy expiry = dynamicExpiry(expiry(requested));
-                Target response = responseTarget(requested, kind.capability());
-                response.setAddress(node.name());
-                response.setDynamic(true);
-                response.setDynamicNodeProperties(lifetime(node));
-                response.setExpiryPolicy(expiry);
-                response.setTimeout(UnsignedInteger.ZERO);
-                PublishDestination destination = node.isTopic()
-                        ? new PublishDestination(node.name(), null, PublishDestination.UnroutableOutcome.ACCEPTED)
-                        : PublishDestination.queue(node.name());
-                callback.onSuccess(
-                        new ResolvedTarget.Fixed(linkName, response, destination, node.link(creator, expiry)));
-            }
-
-            @Override
-            public void onFailure(Amqp10Error error) {
-                callback.onFailure(error);
-            }
-        });
+        dynamicNodes.create(kind, requested.getDynamicNodeProperties(), creator, TerminusCallback.chain(callback, node -> {
+            TerminusExpiryPolicy expiry = dynamicExpiry(expiry(requested));
+            Target response = responseTarget(requested, kind.capability());
+            response.setAddress(node.name());
+            response.setDynamic(true);
+            response.setDynamicNodeProperties(lifetime(node));
+            response.setExpiryPolicy(expiry);
+            response.setTimeout(UnsignedInteger.ZERO);
+            PublishDestination destination = node.isTopic()
+                    ? new PublishDestination(node.name(), null, PublishDestination.UnroutableOutcome.ACCEPTED)
+                    : PublishDestination.queue(node.name());
+            callback.onSuccess(
+                    new ResolvedTarget.Fixed(linkName, response, destination, node.link(creator, expiry)));
+        }));
     }
 
     /** Targets are never durable: their only state is unsettled deliveries, which are retained in memory. */
@@ -135,20 +119,12 @@ public final class TerminusResolver {
             callback.onFailure(Amqp10Error.invalid("a link source must have an address or be dynamic"));
             return;
         }
-        TerminusCallback<ResolvedSource> linked = new TerminusCallback<>() {
-            @Override
-            public void onSuccess(ResolvedSource node) {
-                String name = node.lifetime() == QueueLifetime.INDEPENDENT ? node.queue() : address;
-                TemporaryDestination.LinkRef link = dynamicNodes.link(
-                        name, new LinkKey(linkName, false), node.response().getExpiryPolicy());
-                callback.onSuccess(link == null ? node : withLink(node, link));
-            }
-
-            @Override
-            public void onFailure(Amqp10Error error) {
-                callback.onFailure(error);
-            }
-        };
+        TerminusCallback<ResolvedSource> linked = TerminusCallback.chain(callback, node -> {
+            String name = node.lifetime() == QueueLifetime.INDEPENDENT ? node.queue() : address;
+            TemporaryDestination.LinkRef link = dynamicNodes.link(
+                    name, new LinkKey(linkName, false), node.response().getExpiryPolicy());
+            callback.onSuccess(link == null ? node : withLink(node, link));
+        });
         switch (LinkAddress.parse(address, kind)) {
             case LinkAddress.Invalid invalid -> callback.onFailure(Amqp10Error.invalid(invalid.reason()));
             case LinkAddress.Name name when destinations.isExchangeOnly(name.name()) -> subscriptions.toExchange(
@@ -174,17 +150,7 @@ public final class TerminusResolver {
                 callback.onFailure(Amqp10Error.of(error));
                 return;
             }
-            destinations.create(name, create, error, new TerminusCallback<>() {
-                @Override
-                public void onSuccess(Void result) {
-                    found.run();
-                }
-
-                @Override
-                public void onFailure(Amqp10Error refusal) {
-                    callback.onFailure(refusal);
-                }
-            });
+            destinations.create(name, create, error, TerminusCallback.chain(callback, result -> found.run()));
         }));
     }
 
@@ -211,50 +177,42 @@ public final class TerminusResolver {
             String linkName, Source requested, DestinationKind kind, SourceFilterSet filters,
             TerminusCallback<ResolvedSource> callback) {
         LinkKey creator = new LinkKey(linkName, false);
-        dynamicNodes.create(kind, requested.getDynamicNodeProperties(), creator, new TerminusCallback<>() {
-            @Override
-            public void onSuccess(TemporaryDestination node) {
-                Source named = requested.copy();
-                TerminusExpiryPolicy expiry = dynamicExpiry(expiry(requested));
-                named.setAddress(node.name());
-                named.setDurable(TerminusDurability.NONE);
-                named.setExpiryPolicy(expiry);
-                named.setTimeout(UnsignedInteger.ZERO);
-                TemporaryDestination.LinkRef link = node.link(creator, expiry);
-                if (!node.isTopic()) {
-                    callback.onSuccess(dynamic(queueNode(linkName, named, kind, node.name(), filters), link));
-                    return;
-                }
-                subscriptions.toTopic(
-                        linkName, named, kind, new LinkAddress.Topic(node.name(), true), filters,
-                        new TerminusCallback<>() {
-                            @Override
-                            public void onSuccess(ResolvedSource subscription) {
-                                callback.onSuccess(dynamic(subscription, link));
-                            }
-
-                            @Override
-                            public void onFailure(Amqp10Error error) {
-                                dynamicNodes.onLinkEnded(link, LinkEndCause.CLOSED, new TerminusCallback<>() {
-                                    @Override
-                                    public void onSuccess(Void result) {
-                                        callback.onFailure(error);
-                                    }
-
-                                    @Override
-                                    public void onFailure(Amqp10Error second) {
-                                        callback.onFailure(error);
-                                    }
-                                });
-                            }
-                        });
+        dynamicNodes.create(kind, requested.getDynamicNodeProperties(), creator, TerminusCallback.chain(callback, node -> {
+            Source named = requested.copy();
+            TerminusExpiryPolicy expiry = dynamicExpiry(expiry(requested));
+            named.setAddress(node.name());
+            named.setDurable(TerminusDurability.NONE);
+            named.setExpiryPolicy(expiry);
+            named.setTimeout(UnsignedInteger.ZERO);
+            TemporaryDestination.LinkRef link = node.link(creator, expiry);
+            if (!node.isTopic()) {
+                callback.onSuccess(dynamic(queueNode(linkName, named, kind, node.name(), filters), link));
+                return;
             }
+            subscriptions.toTopic(
+                    linkName, named, kind, new LinkAddress.Topic(node.name(), true), filters,
+                    new TerminusCallback<>() {
+                        @Override
+                        public void onSuccess(ResolvedSource subscription) {
+                            callback.onSuccess(dynamic(subscription, link));
+                        }
 
-            @Override
-            public void onFailure(Amqp10Error error) {
-                callback.onFailure(error);
-            }
-        });
+                        @Override
+                        public void onFailure(Amqp10Error error) {
+                            dynamicNodes.onLinkEnded(link, LinkEndCause.CLOSED, new TerminusCallback<>() {
+                                @Override
+                                public void onSuccess(Void result) {
+                                    callback.onFailure(error);
+                                }
+
+                                @Override
+                                public void onFailure(Amqp10Error second) {
+                                    callback.onFailure(error);
+                                }
+                            });
+                        }
+                    });
+        }));
     }
 
     private static ResolvedSource dynamic(ResolvedSource node, TemporaryDestination.LinkRef link) {
@@ -292,17 +250,7 @@ public final class TerminusResolver {
      * again at session end if the link was not closed.
      */
     public void onLinkEnded(ResolvedSource source, LinkEndCause cause, TerminusCallback<Void> callback) {
-        subscriptions.onLinkEnded(source, cause, new TerminusCallback<>() {
-            @Override
-            public void onSuccess(Void result) {
-                dynamicNodes.onLinkEnded(source.dynamic(), cause, callback);
-            }
-
-            @Override
-            public void onFailure(Amqp10Error error) {
-                callback.onFailure(error);
-            }
-        });
+        subscriptions.onLinkEnded(source, cause, TerminusCallback.chain(callback, result -> dynamicNodes.onLinkEnded(source.dynamic(), cause, callback)));
     }
 
     /** Deletes the resources that expire with a producer link. Called at the same points as for a source. */
