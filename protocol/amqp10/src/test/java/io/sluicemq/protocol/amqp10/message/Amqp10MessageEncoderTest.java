@@ -21,11 +21,11 @@ final class Amqp10MessageEncoderTest {
     private static final long NOW = 1_700_000_000_000L;
 
     private static byte[] sent(Delivery delivery) {
-        return MessageCodecProperties.sent(new Amqp10MessageEncoder().prepare(delivery, NOW));
+        return MessageCodecPropertiesIT.sent(new Amqp10MessageEncoder().prepare(delivery, NOW));
     }
 
     private static Message message(SectionBuilder sections) throws MalformedMessageException {
-        return MessageCodecProperties.read(sections.bytes());
+        return MessageCodecPropertiesIT.read(sections.bytes());
     }
 
     @Test
@@ -96,7 +96,7 @@ final class Amqp10MessageEncoderTest {
                 new DeadLetterEvent("q", DeadLetterEvent.Reason.DELIVERY_LIMIT, 3, NOW, "ex", List.of("rk"), "77");
         Message dead = message(SectionBuilder.none().data()).deadLettered("", "k", List.of(), List.of(death));
 
-        Message again = MessageCodecProperties.read(sent(StubDelivery.first(dead)));
+        Message again = MessageCodecPropertiesIT.read(sent(StubDelivery.first(dead)));
 
         assertThat(Amqp10MessageFormat.INSTANCE.senderSuppliedDeaths(again))
                 .containsExactly(new DeadLetterEvent("q", DeadLetterEvent.Reason.DELIVERY_LIMIT, 3, NOW, "ex",

@@ -124,7 +124,7 @@ final class Amqp10MessageParserTest {
 
         Message message =
                 new Amqp10MessageParser().read(whole, 0, whole.length).toMessage("", "q", null, NOW);
-        byte[] sent = MessageCodecProperties.sent(message);
+        byte[] sent = MessageCodecPropertiesIT.sent(message);
 
         assertThat(sent).endsWith(whole);
     }

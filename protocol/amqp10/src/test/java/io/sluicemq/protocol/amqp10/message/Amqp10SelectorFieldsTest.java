@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 final class Amqp10SelectorFieldsTest {
 
     private static Object of(SectionBuilder sections, String identifier) throws MalformedMessageException {
-        Message message = MessageCodecProperties.read(sections.bytes());
+        Message message = MessageCodecPropertiesIT.read(sections.bytes());
         return Amqp10MessageFormat.INSTANCE.selectorValue(message, identifier);
     }
 

@@ -14,7 +14,7 @@ import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
 
 /** Compares compiled selectors with a naive reference evaluator. */
-class CompiledSelectorProperties {
+class SelectorPropertiesIT {
 
     /** A generated expression and its reference evaluation. Null represents SQL NULL. */
     record Meaning(String text, Evaluation evaluation) {
@@ -92,15 +92,15 @@ class CompiledSelectorProperties {
     private static Arbitrary<Meaning> conditions(int depth) {
         Arbitrary<Meaning> tests = Arbitraries.oneOf(
                 Combinators.combine(values(2), Arbitraries.of("=", "<>"), values(2))
-                        .as(CompiledSelectorProperties::compared),
+                        .as(SelectorPropertiesIT::compared),
                 Combinators.combine(numbers(2), Arbitraries.of("<", "<=", ">", ">="), numbers(2))
-                        .as(CompiledSelectorProperties::compared),
+                        .as(SelectorPropertiesIT::compared),
                 Combinators.combine(numbers(1), Arbitraries.of(false, true), numbers(1), numbers(1))
-                        .as(CompiledSelectorProperties::between),
+                        .as(SelectorPropertiesIT::between),
                 Combinators.combine(names(), Arbitraries.of(false, true),
                         Arbitraries.of("x", "y", "").list().ofMinSize(1)
                                 .ofMaxSize(3))
-                        .as(CompiledSelectorProperties::in),
+                        .as(SelectorPropertiesIT::in),
                 Combinators.combine(names(), Arbitraries.of(false, true)).as(
                         (name, not) -> new Meaning(
                                 name + (not ? " IS NOT NULL" : " is null"), p -> (p.get(name) == null) != not)),

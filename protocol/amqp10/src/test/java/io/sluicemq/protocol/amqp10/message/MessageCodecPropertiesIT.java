@@ -18,7 +18,7 @@ import org.apache.qpid.protonj2.types.messaging.DeliveryAnnotations;
 import org.apache.qpid.protonj2.types.messaging.Header;
 
 /** Generated valid and invalid messages (AMQP 1.0 part 3 §3.2). */
-final class MessageCodecProperties {
+final class MessageCodecPropertiesIT {
 
     private static final long NOW = 1_700_000_000_000L;
 

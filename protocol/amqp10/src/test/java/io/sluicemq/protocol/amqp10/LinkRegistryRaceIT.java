@@ -30,7 +30,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Connections on two event loops steal links from each other under random schedules. No claim may hang or leak. */
-class LinkRegistryRaceTest {
+class LinkRegistryRaceIT {
 
     private static final int RECEIVER = 0;
     private static final int SENDER = 1;
@@ -202,8 +202,8 @@ class LinkRegistryRaceTest {
                 assertThat(client.unanswered).as("attaches without a response").containsOnly(0);
             }
         }
-        clients.forEach(LinkRegistryRaceTest::cut);
-        spare.forEach(LinkRegistryRaceTest::cut);
+        clients.forEach(LinkRegistryRaceIT::cut);
+        spare.forEach(LinkRegistryRaceIT::cut);
         lab.loops.runAll(random);
         Amqp10TestPeer last = Amqp10TestPeer.connected(lab, 0);
         for (int handle : new int[] {RECEIVER, SENDER}) {

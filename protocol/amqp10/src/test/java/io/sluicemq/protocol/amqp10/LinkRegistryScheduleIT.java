@@ -25,7 +25,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Connections attach, steal, detach and lose a receiving link in random order. Each message is consumed once. */
-class LinkRegistryScheduleTest {
+class LinkRegistryScheduleIT {
 
     private static final int MESSAGES = 40;
 

@@ -28,7 +28,7 @@ import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
 
 /** Round-trip conversion of generated messages between AMQP 0-9-1 and 1.0; see docs/conversion.md. */
-final class ConversionProperties {
+final class ConversionPropertiesIT {
 
     private static final long NOW = 1_700_000_000_000L;
 
@@ -58,12 +58,12 @@ final class ConversionProperties {
 
     /** Returns the message as an AMQP 1.0 client receives it. */
     static Message to10(Message message) throws MalformedMessageException {
-        return MessageCodecProperties.read(MessageCodecProperties.sent(message));
+        return MessageCodecPropertiesIT.read(MessageCodecPropertiesIT.sent(message));
     }
 
     @Property(tries = 500)
     void shouldConvertEveryMessageTo091(@ForAll("messages") byte[] encoded) throws MalformedMessageException {
-        Message message = MessageCodecProperties.read(encoded);
+        Message message = MessageCodecPropertiesIT.read(encoded);
 
         BasicProperties properties = BasicProperties.of(to091(message).header());
 
@@ -73,7 +73,7 @@ final class ConversionProperties {
 
     @Property(tries = 500)
     void shouldRoundTripAmqp10Messages(@ForAll("messages") byte[] encoded) throws MalformedMessageException {
-        Message message = MessageCodecProperties.read(encoded);
+        Message message = MessageCodecPropertiesIT.read(encoded);
         PortableMessage before = Amqp10MessageFormat.INSTANCE.toPortable(message);
 
         Message back = to10(to091(message));
@@ -176,7 +176,7 @@ final class ConversionProperties {
                 Amqp091Format.INSTANCE, "e", "k", List.of(), properties.bytes(), body, true, 0, Message.NO_TTL, null);
 
         Message converted = to10(message);
-        ProtonReader.sections(MessageCodecProperties.sent(converted));
+        ProtonReader.sections(MessageCodecPropertiesIT.sent(converted));
         Message back = to091(converted);
 
         BasicProperties after = BasicProperties.of(back.header());
@@ -222,7 +222,7 @@ final class ConversionProperties {
                 .annotations(Map.of("x-opt-jms-msg-type", (byte) 2))
                 .value(fields)
                 .bytes();
-        Message message = MessageCodecProperties.read(encoded);
+        Message message = MessageCodecPropertiesIT.read(encoded);
 
         Message there = to091(message);
         Message back = to10(there);

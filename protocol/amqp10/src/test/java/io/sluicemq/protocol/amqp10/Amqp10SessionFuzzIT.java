@@ -7,7 +7,7 @@ import net.jqwik.api.Property;
 import org.slf4j.LoggerFactory;
 
 /** A few seconds of {@link Amqp10SessionFuzzer}. */
-class Amqp10SessionFuzzProperties {
+class Amqp10SessionFuzzIT {
 
     static {
         ((Logger) LoggerFactory.getLogger(Amqp10Connection.class)).setLevel(Level.OFF);
