@@ -448,6 +448,7 @@
                   <include>*.md</include>
                   <include>*.xml</include>
                   <include>bin/*</include>
+                  <include>test/run</include>
                   <include>.ci/*</include>
                   <include>.mvn/*.*</include>
                   <include>docs/**/*.md</include>

@@ -9,7 +9,7 @@
     <version>0.1.0-SNAPSHOT</version>
   </parent>
   <artifactId>sluicemq-test-bench</artifactId>
-  <description>Runs the load tool against SluiceMQ and other brokers in turn: what bin/compare starts. And the log alone: bin/store-bench.</description>
+  <description>Runs the load tool against SluiceMQ and other brokers in turn: what test/run compare starts. And the log alone: test/run store-bench.</description>
   <properties>
     <!-- Of the broker that is measured: its distribution has the classes that the load runs with. -->
     <artemis.version>2.40.0</artemis.version>

@@ -10,7 +10,7 @@
   </parent>
   <artifactId>sluicemq-test-crash</artifactId>
   <name>SluiceMQ test: crashes</name>
-  <description>Kills brokers in processes of their own and checks what they have kept; what bin/crash runs.</description>
+  <description>Kills brokers in processes of their own and checks what they have kept; what test/run crash runs.</description>
   <dependencies>
     <dependency>
       <groupId>io.sluicemq</groupId>

@@ -10,7 +10,7 @@
   </parent>
   <artifactId>sluicemq-test-hostile</artifactId>
   <name>SluiceMQ test: hostile</name>
-  <description>Broken and malicious peers against a whole broker, over real sockets; what bin/fuzz runs.</description>
+  <description>Broken and malicious peers against a whole broker, over real sockets; what test/run fuzz runs.</description>
   <dependencies>
     <dependency>
       <groupId>io.sluicemq</groupId>

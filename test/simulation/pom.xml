@@ -10,7 +10,7 @@
   </parent>
   <artifactId>sluicemq-test-simulation</artifactId>
   <name>SluiceMQ test: simulation</name>
-  <description>The broker core and its log on simulated loops, clock and disk, by seeds; what bin/simulate runs.</description>
+  <description>The broker core and its log on simulated loops, clock and disk, by seeds; what test/run simulate runs.</description>
   <dependencies>
     <dependency>
       <groupId>io.sluicemq</groupId>

@@ -136,7 +136,7 @@ class DocLintTest {
         if (words.length == 0) {
             return 0;
         }
-        if (words[0].matches("(\\S*/)?bin/[a-z-]+") && !words[0].endsWith("bin/sluicemq")) {
+        if (words[0].matches("(\\S*/)?(bin/[a-z-]+|test/run)") && !words[0].endsWith("bin/sluicemq")) {
             checkScript(page, line, words);
             return 1;
         }
@@ -166,12 +166,12 @@ class DocLintTest {
 
     /** A script accepts the options of the program it starts. */
     private void checkScript(DocPage page, int line, String[] words) {
-        Path script = DocPage.ROOT.resolve(words[0].substring(words[0].indexOf("bin/")));
-        if (!Files.isExecutable(script)) {
-            check(false, page, line, "there is no " + words[0]);
+        String name = words.length > 1 && words[1].matches("[a-z][a-z-]*") ? words[1] : "";
+        String sources = SOURCES.computeIfAbsent(name, DocLintTest::sources);
+        if (!words[0].endsWith("test/run") || sources.isEmpty()) {
+            check(false, page, line, "unknown command: " + words[0] + " " + name);
             return;
         }
-        String sources = SOURCES.computeIfAbsent(script, DocLintTest::sources);
         for (String word : words) {
             if (word.startsWith("--")) {
                 check(sources.contains(word.replaceAll("=.*", "")), page, line, words[0] + " knows no " + word);
@@ -179,13 +179,14 @@ class DocLintTest {
         }
     }
 
-    private static final Map<Path, String> SOURCES = new HashMap<>();
+    private static final Map<String, String> SOURCES = new HashMap<>();
 
-    /** The source of a script and of the package of its main class. */
-    private static String sources(Path script) {
+    /** The source of test/run and of the command's package; empty if the command or its main class is missing. */
+    private static String sources(String name) {
         try {
-            String text = Files.readString(script);
-            Matcher type = Pattern.compile("(io\\.sluicemq\\.[a-z.]+)\\.([A-Z]\\w+)").matcher(text);
+            String text = Files.readString(DocPage.ROOT.resolve("test/run"));
+            Matcher type = Pattern.compile("(?m)^" + name + " +\\w+ +(io\\.sluicemq\\.[a-z.]+)\\.([A-Z]\\w+)")
+                    .matcher(text);
             StringBuilder all = new StringBuilder(text);
             while (type.find()) {
                 Path file = Path.of(type.group(1).replace('.', '/'), type.group(2) + ".java");
@@ -198,7 +199,7 @@ class DocLintTest {
                     }
                 }
             }
-            return all.toString();
+            return name.isEmpty() || all.length() > text.length() ? all.toString() : "";
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -117,7 +117,7 @@ public final class CrashCampaign implements Callable<Integer> {
         checkOptions();
         long chosen = seed == null ? System.nanoTime() : seed;
         Path workDir = dir == null ? Files.createTempDirectory("sluicemq-crash-") : Files.createDirectories(dir);
-        String repeat = "bin/crash --rounds " + rounds + " --seed " + chosen + " --max-load-millis " + maxLoadMillis
+        String repeat = "test/run crash --rounds " + rounds + " --seed " + chosen + " --max-load-millis " + maxLoadMillis
                 + (sync == null ? "" : " --sync " + sync.name().toLowerCase(Locale.ROOT))
                 + (config == null ? "" : " --config " + config);
         out.println("Running in " + workDir + "; to repeat: " + repeat);

@@ -18,7 +18,7 @@ final class SimulationFailureReport {
                 .append(first instanceof InvariantViolationError ? first.getMessage() : first.toString()).append('\n')
                 .append("  ").append(simulation.summary()).append('\n')
                 .append("  ").append(simulation.plan).append('\n')
-                .append("  repeat with: bin/simulate --seed ").append(simulation.seed).append(" --steps ")
+                .append("  repeat with: test/run simulate --seed ").append(simulation.seed).append(" --steps ")
                 .append(steps).append(simulation.limits.isOn() ? "" : " --no-limits")
                 .append(simulation.credit == null ? "" : " --credit")
                 .append(simulation.filters == null ? "" : " --filters");

@@ -84,6 +84,6 @@ class SeededBugTest {
         assertThat(found).hasSizeGreaterThan(SEEDS / 2);
         assertThat(found).anySatisfy(report -> assertThat(report)
                 .contains("was not found")
-                .containsPattern("repeat with: bin/simulate --seed \\d+ --steps " + STEPS));
+                .containsPattern("repeat with: test/run simulate --seed \\d+ --steps " + STEPS));
     }
 }
