@@ -28,7 +28,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** The address-full policies as observed by a publisher. */
 @ExtendWith(InteropExtension.class)
-@DisabledOnRabbitMq("has no limits of addresses")
+@DisabledOnRabbitMq("has no address limits")
 class AddressFullPolicyInteropTest {
 
     private static final int LIMIT = 10;

@@ -35,7 +35,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Blocked RabbitMQ Java publishers, released by freed capacity, a close from either side or connection loss. */
 @ExtendWith(InteropExtension.class)
-@DisabledOnRabbitMq("has no limit that producers wait for")
+@DisabledOnRabbitMq("has no blocking address limit")
 class BlockedPublisherTest {
 
     private static final int LIMIT = 50;
@@ -51,7 +51,7 @@ class BlockedPublisherTest {
         BackgroundPublisher sender =
                 BackgroundPublisher.start(channel, full, mode, MessageProperties.MINIMAL_PERSISTENT_BASIC, MESSAGES,
                         BODY_BYTES);
-        InteropFixture.until("it is held", () -> lab.counters().parkedMessages() > 0 && sender.isBlocked());
+        InteropFixture.until("the publisher is blocked", () -> lab.counters().parkedMessages() > 0 && sender.isBlocked());
         return sender;
     }
 

@@ -31,7 +31,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** A channel blocked on a full queue must not delay other traffic on its connection. */
 @ExtendWith(InteropExtension.class)
-@DisabledOnRabbitMq("has no limit that producers wait for")
+@DisabledOnRabbitMq("has no blocking address limit")
 class HeadOfLineBlockingTest {
 
     private static final int LIMIT = 100;
@@ -73,7 +73,7 @@ class HeadOfLineBlockingTest {
         Channel held = connection.createChannel();
         BackgroundPublisher sender =
                 BackgroundPublisher.start(held, full, mode, properties(persistent), MESSAGES, BODY_BYTES);
-        InteropFixture.until("it is held", () -> lab.counters().parkedMessages() > 0 && sender.isBlocked());
+        InteropFixture.until("the publisher is blocked", () -> lab.counters().parkedMessages() > 0 && sender.isBlocked());
         assertThat(sender.isDone()).isFalse();
 
         // Another channel publishes to another queue, and its consumer is on this connection, too.
@@ -96,7 +96,7 @@ class HeadOfLineBlockingTest {
             channel.basicQos(10);
             channel.queueDelete(queue);
         }
-        InteropFixture.until("it is still held", sender::isBlocked);
+        InteropFixture.until("the publisher is still blocked", sender::isBlocked);
         assertThat(lab.depth(full)).isEqualTo(LIMIT);
 
         drain(connection.createChannel(), full, 0, MESSAGES);
@@ -117,7 +117,7 @@ class HeadOfLineBlockingTest {
         BackgroundPublisher sender =
                 BackgroundPublisher.start(connection.createChannel(), full, Mode.PLAIN, properties(false), MESSAGES,
                         BODY_BYTES);
-        InteropFixture.until("it is held", () -> lab.counters().parkedMessages() > 0 && sender.isBlocked());
+        InteropFixture.until("the publisher is blocked", () -> lab.counters().parkedMessages() > 0 && sender.isBlocked());
 
         // Longer than the heartbeat timeout of either side.
         await().during(Duration.ofMillis(3_200)).atMost(Duration.ofSeconds(5))

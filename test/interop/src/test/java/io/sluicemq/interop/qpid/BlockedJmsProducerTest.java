@@ -125,7 +125,7 @@ class BlockedJmsProducerTest {
                     count.incrementAndGet();
                 }
             });
-            InteropFixture.until("it is held", () -> lab.counters().parkedMessages() > 0);
+            InteropFixture.until("the publisher is blocked", () -> lab.counters().parkedMessages() > 0);
             long end = System.nanoTime() + CLIENT_LIMIT.plusSeconds(5).toNanos();
             while (System.nanoTime() < end) {
                 assertThat(sending).isNotDone();

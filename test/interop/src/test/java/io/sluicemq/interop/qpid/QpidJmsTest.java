@@ -410,7 +410,7 @@ class QpidJmsTest {
 
     @Test
     @Spec("0-9-1 connection.start-ok")
-    @DisabledOnRabbitMq("ends the stream without a word, for which the client waits half a minute")
+    @DisabledOnRabbitMq("closes the socket without a reason, for which the client waits half a minute")
     @Timeout(10)
     void shouldRefuseAWrongPassword(InteropFixture lab) {
         String url =

@@ -220,7 +220,7 @@ class ConnectionsTest {
 
     @Test
     @Spec("0-9-1 connection.start-ok mechanism")
-    @DisabledOnRabbitMq("ends the stream without a word")
+    @DisabledOnRabbitMq("closes the socket without a reason")
     void shouldRefuseAnUnknownMechanism(InteropFixture lab) throws Exception {
         try (RawAmqp091Client raw = lab.dial()) {
             raw.send(RawAmqp091Client.HEADER);

@@ -67,7 +67,7 @@ class PrioritiesTest {
     }
 
     @Test
-    @DisabledOnRabbitMq("drops the most important, and warns of it")
+    @DisabledOnRabbitMq("drops the highest priority first")
     void shouldDropTheLowestPriorityOnOverflow(InteropFixture lab) throws Exception {
         String queue = lab.queue(table("x-max-priority", 2, "x-max-length", 2));
         lab.send(queue, priority(2), "2");

@@ -87,7 +87,7 @@ class ProtocolErrorsTest {
 
     @Test
     @Spec("0-9-1 §4.2.4")
-    @DisabledOnRabbitMq("ends the stream without a word")
+    @DisabledOnRabbitMq("closes the socket without a reason")
     void shouldRefuseAnUnknownMethod(InteropFixture lab) throws Exception {
         try (RawAmqp091Client raw = lab.raw()) {
             raw.openChannel(1);
@@ -115,7 +115,7 @@ class ProtocolErrorsTest {
 
     @Test
     @Spec("0-9-1 §4.2.5.5")
-    @DisabledOnRabbitMq("ends the stream without a word")
+    @DisabledOnRabbitMq("closes the socket without a reason")
     void shouldRefuseATableWithAnUnknownFieldType(InteropFixture lab) throws Exception {
         try (RawAmqp091Client raw = lab.raw()) {
             raw.openChannel(1);

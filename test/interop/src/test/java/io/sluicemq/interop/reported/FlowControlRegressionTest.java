@@ -45,7 +45,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Regression tests for limits, producer blocking and blocked notifications. */
 @ExtendWith(InteropExtension.class)
-@DisabledOnRabbitMq("has no limits of addresses")
+@DisabledOnRabbitMq("has no address limits")
 class FlowControlRegressionTest {
 
     private static final BasicProperties PERSISTENT = MessageProperties.MINIMAL_PERSISTENT_BASIC;
@@ -57,8 +57,16 @@ class FlowControlRegressionTest {
 
     private static String command(String... words) throws IOException, InterruptedException {
         Process process = new ProcessBuilder(words).redirectErrorStream(true).start();
-        String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-        return process.waitFor() == 0 ? "" : "exit code " + process.exitValue() + ": " + said.strip();
+        String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+        return process.waitFor() == 0 ? "" : "exit code " + process.exitValue() + ": " + output.strip();
+    }
+
+    private static boolean mountTmpfs(Path dir) throws InterruptedException {
+        try {
+            return command("mount", "-t", "tmpfs", "-o", "size=32m", "none", dir.toString()).isEmpty();
+        } catch (IOException e) {
+            return false; // mount is not installed
+        }
     }
 
     /** There is no consumer: an unrelated file fills the disk and is then deleted. */
@@ -67,8 +75,7 @@ class FlowControlRegressionTest {
     @Spec("RabbitMQ connection.blocked")
     void shouldUnblockAllProducersWhenDiskSpaceIsFreed() throws Exception {
         Path disk = Files.createDirectory(temp.resolve("disk"));
-        String refusal = command("mount", "-t", "tmpfs", "-o", "size=32m", "none", disk.toString());
-        assumeTrue(refusal.isEmpty(), "a small file system can't be mounted here: " + refusal);
+        assumeTrue(mountTmpfs(disk), "Missing prerequisite: permission to mount a tmpfs (Debian package mount)");
         try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(disk.resolve("data"))
                 .storage(StorageConfigKeys.SEGMENT_SIZE, 1L << 20)
                 .storage(StorageConfigKeys.DISK_FREE_LIMIT, 8L << 20))) {
@@ -84,11 +91,11 @@ class FlowControlRegressionTest {
             Path filler = Files.write(disk.resolve("filler"), new byte[18 << 20]);
 
             for (BlockedProducer producer : producers) {
-                assertThat(producer.told.poll(5, TimeUnit.SECONDS)).as("%s is told", producer.mode).contains("disk");
+                assertThat(producer.notifications.poll(5, TimeUnit.SECONDS)).as("%s is notified", producer.mode).contains("disk");
             }
             Files.delete(filler);
             for (BlockedProducer producer : producers) {
-                assertThat(producer.told.poll(5, TimeUnit.SECONDS)).isEqualTo("unblocked");
+                assertThat(producer.notifications.poll(5, TimeUnit.SECONDS)).isEqualTo("unblocked");
                 producer.shouldResume(Duration.ofSeconds(5));
             }
             for (BlockedProducer producer : producers) {
@@ -97,7 +104,7 @@ class FlowControlRegressionTest {
             }
             lab.cleanUp();
         } finally {
-            assertThat(command("umount", disk.toString())).as("the end of the small disk").isEmpty();
+            assertThat(command("umount", disk.toString())).as("umount error").isEmpty();
         }
     }
 
@@ -105,7 +112,7 @@ class FlowControlRegressionTest {
     private static final class BlockedProducer {
         private final String queue;
         private final Mode mode;
-        private final BlockingQueue<String> told = new LinkedBlockingQueue<>();
+        private final BlockingQueue<String> notifications = new LinkedBlockingQueue<>();
         private final Thread thread;
         private volatile boolean ending;
         private volatile int answered;
@@ -115,7 +122,7 @@ class FlowControlRegressionTest {
             this.queue = queue;
             this.mode = mode;
             Connection connection = lab.connect(factory -> factory.setChannelRpcTimeout(0));
-            connection.addBlockedListener(told::add, () -> told.add("unblocked"));
+            connection.addBlockedListener(notifications::add, () -> notifications.add("unblocked"));
             Channel channel = connection.createChannel();
             thread = Thread.ofPlatform().daemon().start(() -> run(channel));
         }
@@ -273,16 +280,16 @@ class FlowControlRegressionTest {
                 properties.put("product", "another client");
                 factory.setClientProperties(properties);
             });
-            BlockingQueue<String> told = new LinkedBlockingQueue<>();
-            connection.addBlockedListener(told::add, () -> told.add("unblocked"));
+            BlockingQueue<String> notifications = new LinkedBlockingQueue<>();
+            connection.addBlockedListener(notifications::add, () -> notifications.add("unblocked"));
             // Unacknowledged messages cannot be paged out.
             Channel consuming = lab.channel();
             DeliveryRecorder taken = memory ? InteropFixture.consume(consuming, "full", false) : null;
             BackgroundPublisher sender = BackgroundPublisher.start(connection.createChannel(), "full", Mode.CONFIRMED,
                     MessageProperties.MINIMAL_BASIC, messages, 4_096);
-            String reason = told.poll(10, TimeUnit.SECONDS);
+            String reason = notifications.poll(10, TimeUnit.SECONDS);
             assertThat(reason).contains(memory ? "memory" : "full").isNotEqualTo("unblocked");
-            assertThat(told).isEmpty();
+            assertThat(notifications).isEmpty();
 
             if (memory) {
                 consuming.basicAck(0, true);
@@ -293,7 +300,7 @@ class FlowControlRegressionTest {
                     taken.next(messages).stream().map(each -> BackgroundPublisher.number(each.getBody())).toList();
             BackgroundPublisher.shouldBeNumbers(numbers, 0, messages);
             sender.shouldFinish();
-            assertThat(told.poll(5, TimeUnit.SECONDS)).isEqualTo("unblocked");
+            assertThat(notifications.poll(5, TimeUnit.SECONDS)).isEqualTo("unblocked");
             lab.cleanUp();
         }
     }

@@ -1,7 +1,6 @@
 package io.sluicemq.interop.tools;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.interop.lab.InteropExtension;
@@ -25,7 +24,6 @@ import org.junit.jupiter.api.io.TempDir;
 class Amqp10ToolsTest {
 
     private static final int LIMIT = 5;
-    private static final String PYTHON = "/usr/bin/python3";
 
     @TempDir
     Path dir;
@@ -51,13 +49,10 @@ class Amqp10ToolsTest {
 
     @Test
     void shouldServeProtonInPython(InteropFixture lab) throws Exception {
-        assumeTrue(Files.isExecutable(Path.of(PYTHON)), PYTHON + " is not installed: it is in Debian's python3");
-        int exit = new ProcessBuilder(PYTHON, "-c", "import proton").redirectErrorStream(true)
-                .redirectOutput(ProcessBuilder.Redirect.DISCARD).start().waitFor();
-        assumeTrue(exit == 0, "Proton is not installed for " + PYTHON + ": it is in Debian's python3-qpid-proton");
+        String python = ExternalClientProcess.pythonWith("proton", "python3-qpid-proton");
         Queues queues = Queues.of(lab);
 
-        String printed = ExternalClientProcess.run("", PYTHON, script("proton_client.py"),
+        String printed = ExternalClientProcess.run("", python, script("proton_client.py"),
                 ExternalClientProcess.uri(lab.broker()), queues.free,
                 queues.full, queues.failing);
 

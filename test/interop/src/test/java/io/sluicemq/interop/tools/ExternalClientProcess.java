@@ -13,8 +13,10 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 
@@ -22,6 +24,7 @@ import java.util.concurrent.TimeUnit;
 final class ExternalClientProcess implements AutoCloseable {
 
     private static final int TIMEOUT_SECONDS = 20;
+    private static final Map<String, Optional<String>> PYTHON_BY_MODULE = new ConcurrentHashMap<>();
 
     private final List<String> command;
     private final Process process;
@@ -51,9 +54,34 @@ final class ExternalClientProcess implements AutoCloseable {
 
     /** Skips the test if the program is not installed. */
     static void assumeInstalled(String program, String debianPackage) {
-        boolean found = Arrays.stream(System.getenv().getOrDefault("PATH", "").split(":"))
-                .anyMatch(dir -> Files.isExecutable(Path.of(dir, program)));
-        assumeTrue(found, program + " is not installed: it is in Debian's " + debianPackage);
+        assumeTrue(!findOnPath(program).isEmpty(), missing(program, debianPackage));
+    }
+
+    /** Returns the first Python on the PATH that can import the module. Skips the test if there is none. */
+    static String pythonWith(String module, String debianPackage) {
+        Optional<String> python = PYTHON_BY_MODULE.computeIfAbsent(module,
+                name -> findOnPath("python3").stream().filter(each -> canImport(each, name)).findFirst());
+        assumeTrue(python.isPresent(), missing(module, debianPackage));
+        return python.orElseThrow();
+    }
+
+    /** Formats a skip reason in the form that the build reports. */
+    static String missing(String prerequisite, String debianPackage) {
+        return "Missing prerequisite: " + prerequisite + " (Debian package " + debianPackage + ")";
+    }
+
+    private static List<String> findOnPath(String program) {
+        return Arrays.stream(System.getenv().getOrDefault("PATH", "").split(":"))
+                .map(dir -> Path.of(dir, program)).filter(Files::isExecutable).map(Path::toString).toList();
+    }
+
+    private static boolean canImport(String python, String module) {
+        try {
+            return new ProcessBuilder(python, "-c", "import " + module).redirectErrorStream(true)
+                    .redirectOutput(ProcessBuilder.Redirect.DISCARD).start().onExit().join().exitValue() == 0;
+        } catch (IOException e) {
+            return false;
+        }
     }
 
     /** Starts a program that is given the bytes as its standard input. */

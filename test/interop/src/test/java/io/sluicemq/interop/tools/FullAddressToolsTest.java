@@ -25,7 +25,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** Full queues with Python and Node.js clients, which do not support channel.flow. */
 @ExtendWith(InteropExtension.class)
-@DisabledOnRabbitMq("has no limits of addresses")
+@DisabledOnRabbitMq("has no address limits")
 class FullAddressToolsTest {
 
     private static final int LIMIT = 50;

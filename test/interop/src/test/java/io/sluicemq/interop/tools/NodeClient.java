@@ -12,12 +12,12 @@ enum NodeClient {
     AMQPLIB("amqplib", "2.3.1"),
     RHEA("rhea", "3.0.5");
 
-    private static final int FETCH_SECONDS = 20;
+    private static final int FETCH_SECONDS = 45;
 
     private final String name;
     private final String version;
     /** Set after a failed download, so that later tests do not wait for it again. */
-    private boolean outOfReach;
+    private boolean unavailable;
 
     NodeClient(String name, String version) {
         this.name = name;
@@ -31,7 +31,8 @@ enum NodeClient {
         Path modules = dir.resolve("node_modules");
         if (!Files.isRegularFile(modules.resolve(name).resolve("package.json"))) {
             ExternalClientProcess.assumeInstalled("npm", "npm");
-            assumeTrue(!outOfReach, "npm can't fetch " + name + " " + version);
+            String missing = ExternalClientProcess.missing(name + " " + version + " from the npm registry", "npm");
+            assumeTrue(!unavailable, missing);
             Files.createDirectories(dir);
             Process npm = new ProcessBuilder("npm", "install", "--no-audit", "--no-fund", "--no-save",
                     "--fetch-retries=0",
@@ -39,9 +40,8 @@ enum NodeClient {
                     .redirectOutput(dir.resolve("npm.log").toFile()).start();
             boolean ended = npm.waitFor(FETCH_SECONDS, TimeUnit.SECONDS);
             npm.destroyForcibly();
-            outOfReach = !ended || npm.exitValue() != 0;
-            assumeTrue(!outOfReach,
-                    "npm can't fetch " + name + " " + version + ": see " + dir.resolve("npm.log"));
+            unavailable = !ended || npm.exitValue() != 0;
+            assumeTrue(!unavailable, missing);
         }
         return modules.toAbsolutePath();
     }

@@ -1,12 +1,10 @@
 package io.sluicemq.interop.tools;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
-import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -18,16 +16,8 @@ import org.junit.jupiter.api.io.TempDir;
 @ExtendWith(InteropExtension.class)
 class PikaTest {
 
-    /** Debian's own Python, for which Debian's package of pika is installed. */
-    private static final String PYTHON = "/usr/bin/python3";
-
-    /** The Python to run; the test is skipped if it has no pika. */
-    static String python() throws IOException, InterruptedException {
-        assumeTrue(Files.isExecutable(Path.of(PYTHON)), PYTHON + " is not installed: it is in Debian's python3");
-        int exit = new ProcessBuilder(PYTHON, "-c", "import pika").redirectErrorStream(true)
-                .redirectOutput(ProcessBuilder.Redirect.DISCARD).start().waitFor();
-        assumeTrue(exit == 0, "pika is not installed for " + PYTHON + ": it is in Debian's python3-pika");
-        return PYTHON;
+    static String python() {
+        return ExternalClientProcess.pythonWith("pika", "python3-pika");
     }
 
     @Test

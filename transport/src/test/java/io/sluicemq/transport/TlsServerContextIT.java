@@ -35,8 +35,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** TLS handshakes and certificate files. {@link TcpListenerTest} covers data transfer over TLS. */
-class TlsServerContextTest {
+/** TLS handshakes and certificate files. {@link TcpListenerIT} covers data transfer over TLS. */
+class TlsServerContextIT {
 
     private static final ListenerOptions OPTIONS = ListenerOptions.of("127.0.0.1", 0);
 

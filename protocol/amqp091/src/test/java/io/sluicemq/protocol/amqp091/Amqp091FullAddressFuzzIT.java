@@ -18,7 +18,7 @@ import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
 
 /** No sequence of publishes, closes, opens and freed capacity loses a message, repeats a notification or leaks. */
-class FullAddressProperties {
+class Amqp091FullAddressFuzzIT {
 
     private static final int MAX_BYTES = 100 * KIB;
 

@@ -28,7 +28,7 @@ import net.jqwik.api.Property;
 import org.junit.jupiter.api.Test;
 
 /** Connections to the real broker engine, on manually driven loops. */
-class Amqp091BrokerIntegrationTest {
+class Amqp091BrokerIT {
 
     private static final Consumer<RawArguments> NONE = out -> {};
 

@@ -52,7 +52,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /** Listeners and connections on real sockets, for every available I/O backend, with and without TLS. */
 @ParameterizedClass(name = "{0}, TLS: {1}")
 @MethodSource("everyWay")
-class TcpListenerTest {
+class TcpListenerIT {
 
     private static final int MEBIBYTE = 1024 * 1024;
 
@@ -175,7 +175,7 @@ class TcpListenerTest {
         for (int i = 0; i < 6; i++) {
             send(connect(), "INDX");
             int expected = i + 1;
-            await().until(() -> indexes.size() == expected);
+            await().pollInterval(Duration.ofMillis(5)).until(() -> indexes.size() == expected);
         }
         assertThat(indexes).containsExactly(0, 1, 0, 1, 0, 1);
     }
@@ -300,11 +300,7 @@ class TcpListenerTest {
         assertThat(allocator.metric().usedDirectMemory()).isLessThan(MEBIBYTE);
 
         var in = new DataInputStream(new BufferedInputStream(socket.getInputStream()));
-        for (long i = 0; i < TOTAL / 8; i++) {
-            if (in.readLong() != i) {
-                throw new AssertionError("the number " + i + " is not in its place");
-            }
-        }
+        expectCounting(in);
         assertThat(produced.get()).isEqualTo(TOTAL);
     }
 
@@ -342,9 +338,13 @@ class TcpListenerTest {
     }
 
     private static void expectCounting(DataInputStream in) throws IOException {
+        ByteBuffer block = ByteBuffer.allocate(64 * 1024).limit(0);
         for (long i = 0; i < TOTAL / 8; i++) {
-            if (in.readLong() != i) {
-                throw new AssertionError("the number " + i + " is not in its place");
+            if (!block.hasRemaining()) {
+                in.readFully(block.clear().array());
+            }
+            if (block.getLong() != i) {
+                throw new AssertionError("number " + i + " is out of order");
             }
         }
     }
@@ -374,6 +374,9 @@ class TcpListenerTest {
         @Override
         public void copy(long position, ByteBuffer target) {
             long at = position;
+            for (; at % 8 == 0 && target.remaining() >= 8 && at + 8 <= length; at += 8) {
+                target.putLong(at / 8);
+            }
             while (target.hasRemaining() && at < length) {
                 target.put((byte) (at / 8 >>> 8 * (7 - at % 8)));
                 at++;
@@ -396,7 +399,7 @@ class TcpListenerTest {
                 }));
         Socket socket = connect();
         send(socket, "LATE");
-        await().until(() -> listener.counters().open() == 0);
+        await().until(() -> listener.counters().accepted() == 1 && listener.counters().open() == 0);
     }
 
     @Test
@@ -425,7 +428,7 @@ class TcpListenerTest {
         for (int i = 0; i < frames; i++) {
             in.skipNBytes(4);
             if (in.readInt() != i) {
-                throw new AssertionError("frame " + i + " is not in its place");
+                throw new AssertionError("frame " + i + " is out of order");
             }
             in.skipNBytes(1016);
         }

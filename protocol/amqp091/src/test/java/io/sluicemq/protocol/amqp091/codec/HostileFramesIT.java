@@ -5,7 +5,7 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 
 /** A few seconds of {@link HostileFramesFuzz} in every build. */
-class HostileFramesTest {
+class HostileFramesIT {
 
     @Property(tries = 20_000, edgeCases = EdgeCasesMode.NONE)
     void shouldThrowOnlyProtocolFaults(@ForAll long seed) {
