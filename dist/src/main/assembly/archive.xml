@@ -1,4 +1,4 @@
-<!-- Contents of sluicemq-VERSION.tar.gz. -->
+<!-- The contents of sluicemq-VERSION.tar.gz. -->
 <assembly xmlns="http://maven.apache.org/ASSEMBLY/2.2.0"
           xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
           xsi:schemaLocation="http://maven.apache.org/ASSEMBLY/2.2.0 http://maven.apache.org/xsd/assembly-2.2.0.xsd">
@@ -40,6 +40,8 @@
         <include>README.md</include>
         <include>CHANGELOG.md</include>
         <include>CONTRIBUTING.md</include>
+        <include>SECURITY.md</include>
+        <include>THIRD-PARTY-NOTICES.md</include>
         <include>LICENSE</include>
       </includes>
       <fileMode>0644</fileMode>

@@ -1,0 +1,44 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+
+permissions:
+  contents: read
+
+jobs:
+  verify:
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    container:
+      image: buildpack-deps:bookworm-scm
+      # The full-disk tests mount a small tmpfs. The init process reaps the brokers that crash tests kill.
+      options: --init --cap-add SYS_ADMIN --security-opt apparmor=unconfined --shm-size 1g
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: "25"
+      - name: Build and test
+        if: github.event_name != 'schedule'
+        run: .ci/run
+      - name: Build and test with coverage, then run the campaigns
+        if: github.event_name == 'schedule'
+        run: |
+          .ci/run -Pcoverage,sbom -Dtest.jit=
+          test/run simulate --seeds 5000
+          test/run crash --rounds 50
+          test/run fuzz --seconds 300
+      - uses: actions/upload-artifact@v4
+        if: always()
+        with:
+          name: reports
+          path: |
+            **/target/*-reports
+            test/report/target/site
+            dist/target/bom.json
