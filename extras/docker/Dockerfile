@@ -12,7 +12,7 @@ RUN mv /opt/sluicemq-* /opt/sluicemq \
     && mkdir -p /etc/sluicemq /var/lib/sluicemq \
     && cp /opt/sluicemq/conf/sluicemq.yaml /etc/sluicemq/ \
     && chown sluicemq:sluicemq /var/lib/sluicemq \
-    && /opt/sluicemq/bin/sluicemq prepare
+    && /opt/sluicemq/bin/sluicemq aot-cache
 USER sluicemq
 WORKDIR /var/lib/sluicemq
 VOLUME /var/lib/sluicemq

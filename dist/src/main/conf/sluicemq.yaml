@@ -19,7 +19,7 @@ storage:
   #sync-interval: 200ms
   # How much of the disk must stay free. While less is, no messages are taken: those who publish are held back
   # until there is room again; consumers never are.
-  #free-space-floor: 64MiB
+  #disk-free-limit: 64MiB
   # The size of the files that the log is made of. Space is given back by whole files.
   #segment-size: 64MiB
   # How much of the disk the log's segments may take together. When they do, no messages are taken, as on a
@@ -66,17 +66,17 @@ http:
   # The size of the largest body of a request, such as one that publishes a message.
   #max-request-size: 8MiB
   # How long a request may take to arrive, and a connection may be idle. One that takes longer is closed.
-  #request-time-limit: 30s
+  #request-timeout: 30s
   # Who may read `/metrics`, which has the names of queues. `loopback`: everybody without a login if `host` is
   # this machine's loopback interface, else as `monitor`. `monitor`: a user who is a monitor and may use all
   # virtual hosts. `everyone`: whoever reaches the server.
   #metrics-access: loopback
   # How many queues `/metrics` tells of by themselves: those that producers wait for, and the longest and the
   # busiest, by turns. The others are added up.
-  #metrics-queues: 100
+  #metrics-max-queues: 100
   # How many addresses with limits `/metrics` tells of by themselves: those that producers wait for, the
   # fullest, and those that drop or refuse, by turns. The others are added up.
-  #metrics-addresses: 100
+  #metrics-max-addresses: 100
   # If it is there, nothing but TLS is spoken on the port, 1.2 or 1.3. Browsers and tools are asked for no
   # certificate.
   #tls:
@@ -130,7 +130,7 @@ users:
     #max-message-size: none
     # AMQP 1.0: of how many links of theirs that have ended, on all connections, the deliveries may be kept
     # for links that come back.
-    #max-kept-links: none
+    #max-suspended-links: none
 
 # The file with the users that `sluicemq user` has made, their passwords stored as salted slow hashes.
 # `users.yaml` in the data folder if this is left out, where it need not be there.
@@ -140,12 +140,12 @@ users:
 #anonymous-login: false
 
 # How many event loops share the connections and queues, with a thread each.
-#loops: 4
+#io-threads: 4
 
 # How long an event loop may rest before it looks at its sockets again, while busy peers send many small
 # writes without being answered: they are handled together then, which takes a fraction of the CPU time. It
 # rests only as long as that slows nobody down; a message can take longer by a rest or two. `0s`: never.
-#longest-rest: 1ms
+#max-read-delay: 1ms
 
 # How much the broker takes on.
 limits:
@@ -154,11 +154,11 @@ limits:
   # How many of those may be yet to log in. One more is closed as soon as it is accepted.
   #max-unauthenticated-connections: 4096
   # How long a peer may take from connecting to having logged in and entered a virtual host.
-  #handshake-time-limit: 10s
+  #handshake-timeout: 10s
   # How many logins may fail from one address at once, and a minute after that (IPv6: from one /64). Then
   # nobody is let in from there for a while but who has logged in from there before. With one name ten times
   # as many may fail from anywhere; then logins with it have to wait a second.
-  #login-failures: 20
+  #max-login-failures: 20
   # How many channels a connection may have open, or sessions with AMQP 1.0; clients may ask for fewer.
   #channel-max: 2047
   # The size of the largest frame on a connection; clients may ask for a smaller one.
@@ -180,9 +180,9 @@ amqp10:
   #auto-create-queues: true
   # How many bytes of messages a sending link may have under way: its credit is as many messages as fit, by
   # the size of those that came before, and one at least.
-  #window: 256KiB
+  #producer-window-size: 256KiB
   # How many messages a sending link has credit for at most, however small they are.
-  #window-messages: 1000
+  #producer-window-messages: 1000
 
 # What addresses may hold, what happens when one is full, and where messages go that nobody takes. Can be
 # changed while the broker runs.
@@ -194,19 +194,19 @@ address-settings:
     # included. With the policy `page`, how many of them in memory.
     #max-size-bytes: 10MiB
     # How many messages such an address may hold. With the policy `page`, how many of them in memory.
-    #max-messages: 100000
+    #max-size-messages: 100000
     # What happens to a message for which there is no room. `block`: it waits, and its producer with it.
     # `page`: its body goes to the disk. `drop`: it is dropped. `fail`: it is refused. `ring`: the oldest
     # messages are dropped to make room for it. `page` if no match says anything.
     #address-full-policy: page
     # When an address was full, its producers go on when no more than this part of its limits is used. `80%`
     # if no match says anything.
-    #low-water: 80%
+    #resume-threshold: 80%
     # With the policy `page`, how many bytes of messages it may hold in memory and on the disk together.
     # Beyond that producers wait as with `block`.
     #page-limit-bytes: 1GiB
     # How long a message may wait for room. One that has waited longer is refused.
-    #hold-limit: none
+    #block-timeout: none
     # What happens to a producer that goes on publishing although its messages have to wait. `pause`: its
     # connection is read from no faster than there is room. `close-channel`: its channel is closed. `pause` if
     # no match says anything.
@@ -224,7 +224,7 @@ address-settings:
     #expiry-address: EXPIRED
     # When a consumer of such a queue is too slow, and what happens then. Of several matches the most specific
     # that has this key decides, with all of it.
-    #consumer:
+    #slow-consumer:
       # How many bytes of messages may wait for a consumer or be held by it, headers and a little more for
       # each message included.
       #depth: 10MiB
@@ -247,7 +247,7 @@ address-settings:
         #delete-persistent: false
         # With `delete`, what is cut with AMQP 0-9-1: the `channel`, with 506; or the `consumer` alone, by
         # basic.cancel, for clients that know that. With AMQP 1.0 it is the link in any case.
-        #cut: channel
+        #disconnect-scope: channel
 
 # Slow consumers of topics: of queues that are bound to topic exchanges, and of which `address-settings` say
 # nothing about consumers. Can be changed while the broker runs.
@@ -258,7 +258,7 @@ topics:
   #- key: "stocks.us.*"
     # When a consumer of such a queue is too slow, and what happens then. Of several matches the most specific
     # that has this key decides, with all of it.
-    #consumer:
+    #slow-consumer:
       # How many bytes of messages may wait for a consumer or be held by it, headers and a little more for
       # each message included.
       #depth: 10MiB
@@ -281,7 +281,7 @@ topics:
         #delete-persistent: false
         # With `delete`, what is cut with AMQP 0-9-1: the `channel`, with 506; or the `consumer` alone, by
         # basic.cancel, for clients that know that. With AMQP 1.0 it is the link in any case.
-        #cut: channel
+        #disconnect-scope: channel
 
 # What virtual hosts may hold. Can be changed while the broker runs: sizes and messages for those that have
 # had such limits since its start.
@@ -291,7 +291,7 @@ virtual-host-limits:
     # How many bytes of messages all its addresses may hold together. Beyond that producers wait.
     #max-size-bytes: 1GiB
     # How many messages all its addresses may hold together. Beyond that producers wait.
-    #max-messages: 1000000
+    #max-size-messages: 1000000
     # How many connections into it there may be.
     #max-connections: 1000
     # How many queues it may have. Those that are there stay.

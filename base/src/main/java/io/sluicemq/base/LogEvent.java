@@ -36,6 +36,8 @@ public enum LogEvent {
     RELOAD_SKIPPED(1104, Level.WARN,
             "SIGHUP was ignored because there is no file to reload or the broker is shutting down.",
             "Start the broker with `--config` to enable reloading."),
+    DEPRECATED_KEY(1105, Level.WARN, "A configuration key was given by a deprecated name. Its value still applies.",
+            "Rename the key; see [deprecated names](configuration.md#deprecated-names)."),
     CERTIFICATE_RENEWED(1201, Level.INFO,
             "A listener or the HTTP server loaded a new TLS certificate for new connections.", "None."),
     CERTIFICATE_EXPIRING(1202, Level.WARN,

@@ -24,7 +24,7 @@ import picocli.CommandLine.Spec;
  * startup time of {@code bin/sluicemq}.
  */
 @Command(
-        name = "prepare",
+        name = "aot-cache",
         mixinStandardHelpOptions = true,
         description = "Create a JVM ahead-of-time cache for faster startup.",
         footer = {

@@ -22,7 +22,7 @@ final class ConfigOptionsMixin {
             description = "Port to listen on; 0 picks a free port (default: 5672).")
     private Integer port;
 
-    @Option(names = "--loops", paramLabel = "N", description = "Event loop threads (default: one per processor).")
+    @Option(names = "--io-threads", paramLabel = "N", description = "Event loop threads (default: one per processor).")
     private Integer ioThreads;
 
     @Option(names = "--set", paramLabel = "KEY=VALUE",

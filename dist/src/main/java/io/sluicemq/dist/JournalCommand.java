@@ -13,7 +13,7 @@ import picocli.CommandLine.TypeConversionException;
 
 /** {@code sluicemq journal verify} and {@code dump}: read-only inspection of a stopped broker's journal. */
 @Command(
-        name = "log",
+        name = "journal",
         mixinStandardHelpOptions = true,
         description = "Inspect the journal of a stopped broker.",
         synopsisSubcommandLabel = "COMMAND",
@@ -22,10 +22,10 @@ import picocli.CommandLine.TypeConversionException;
             "DIR is the broker's data directory or a directory of .log segment files.",
             "The directory is not modified. A broker cannot start on it while the command runs.",
             "",
-            "  sluicemq log verify data",
-            "  sluicemq log dump data --from 0x4000000",
+            "  sluicemq journal verify data",
+            "  sluicemq journal dump data --from 0x4000000",
             "",
-            "'sluicemq log COMMAND --help' lists the options of a command; docs/storage.md explains the files."
+            "'sluicemq journal COMMAND --help' lists the options of a command; docs/storage.md explains the files."
         })
 final class JournalCommand implements Runnable {
 
@@ -46,7 +46,7 @@ final class JournalCommand implements Runnable {
                 "Prints one line per file, and the file and offset of any corruption.",
                 "Exit codes: 0 intact, 1 corrupt or missing data, 2 no readable journal.",
                 "",
-                "  sluicemq log verify data"
+                "  sluicemq journal verify data"
             })
     int verify(@Parameters(paramLabel = "DIR", description = "Data or segment directory.") Path dir) {
         return DataDirectoryInspector.verify(
@@ -63,8 +63,8 @@ final class JournalCommand implements Runnable {
                 "A position is a byte offset in the journal; segments are named by their first, in hexadecimal.",
                 "After corruption the dump continues with the next segment. Exit codes are as for verify.",
                 "",
-                "  sluicemq log dump data",
-                "  sluicemq log dump data --from 0x4000000 --payload"
+                "  sluicemq journal dump data",
+                "  sluicemq journal dump data --from 0x4000000 --payload"
             })
     int dump(
             @Parameters(paramLabel = "DIR", description = "Data or segment directory.") Path dir,

@@ -1,5 +1,6 @@
 package io.sluicemq.dist;
 
+import io.sluicemq.base.option.DeprecatedNames;
 import io.sluicemq.cli.BenchCommand;
 import io.sluicemq.cli.HelpRenderer;
 import io.sluicemq.cli.UsageErrorHandler;
@@ -24,6 +25,8 @@ import io.sluicemq.cli.operate.SendCommand;
 import io.sluicemq.cli.operate.StatusCommand;
 import io.sluicemq.cli.operate.TopCommand;
 import java.io.PrintWriter;
+import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Set;
 import picocli.CommandLine;
@@ -59,7 +62,7 @@ public final class Main implements Runnable {
     private static final List<String> COMMANDS = List.of(
             "serve", "user", "status", "get", "describe", "top", "why", "addresses", "declare", "delete", "send",
             "receive", "browse", "purge", "move", "retry", "pause", "resume", "close", "limit", "reload",
-            "bench", "config", "log", "prepare", "completion", "help", "version");
+            "bench", "config", "journal", "aot-cache", "completion", "help", "version");
 
     /** Commands that need all other commands loaded. */
     private static final Set<String> NEED_ALL_COMMANDS = Set.of("completion", "help");
@@ -72,15 +75,34 @@ public final class Main implements Runnable {
     }
 
     static int run(PrintWriter out, PrintWriter err, String... arguments) {
+        List<String> args = new ArrayList<>(List.of(arguments));
+        int command = args.indexOf("help") == 0 ? 1 : 0;
+        if (command < args.size()) {
+            args.addAll(command, List.of(currentName(args.remove(command), COMMANDS, err).split(" ", -1)));
+        }
         // Load only the named command: introspecting all of them takes longer than most commands run.
-        boolean named =
-                arguments.length > 0 && COMMANDS.contains(arguments[0]) && !NEED_ALL_COMMANDS.contains(arguments[0]);
-        return commandLine(named ? List.of(arguments[0]) : COMMANDS)
-                .setOut(out)
+        boolean named = !args.isEmpty() && COMMANDS.contains(args.get(0)) && !NEED_ALL_COMMANDS.contains(args.get(0));
+        CommandLine main = commandLine(named ? List.of(args.get(0)) : COMMANDS);
+        CommandLine current = main;
+        for (int i = 0; i < args.size() && !args.get(i).equals("--"); i++) {
+            current = current.getSubcommands().getOrDefault(args.get(i), current);
+            String[] option = args.get(i).split("=", 2);
+            option[0] = currentName(option[0], current.getCommandSpec().optionsMap().keySet(), err);
+            args.set(i, String.join("=", option));
+        }
+        return main.setOut(out)
                 .setErr(err)
                 .setParameterExceptionHandler(new UsageErrorHandler())
                 .setCaseInsensitiveEnumValuesAllowed(true)
-                .execute(arguments);
+                .execute(args.toArray(String[]::new));
+    }
+
+    private static String currentName(String name, Collection<String> valid, PrintWriter err) {
+        String current = DeprecatedNames.resolve(name, valid);
+        if (!current.equals(name)) {
+            err.println("sluicemq: '" + name + "' is deprecated; use '" + current + "'");
+        }
+        return current;
     }
 
     static CommandLine commandLine(List<String> commands) {
@@ -118,8 +140,8 @@ public final class Main implements Runnable {
             case "reload" -> new ReloadCommand();
             case "bench" -> new BenchCommand();
             case "config" -> new ConfigCommand();
-            case "log" -> new JournalCommand();
-            case "prepare" -> new AotCacheCommand();
+            case "journal" -> new JournalCommand();
+            case "aot-cache" -> new AotCacheCommand();
             case "completion" -> new CompletionCommand();
             case "help" -> new HelpCommand();
             case "version" -> new VersionCommand();

@@ -237,7 +237,7 @@ final class UserCommand implements Runnable {
         @Option(names = "--max-message-size", paramLabel = "SIZE", description = "Maximum message size, such as 64KiB.")
         private String maxMessageSize;
 
-        @Option(names = "--max-kept-links", paramLabel = "N",
+        @Option(names = "--max-suspended-links", paramLabel = "N",
                 description = "Maximum detached AMQP 1.0 links retained for resumption.")
         private String maxSuspendedLinks;
 
@@ -290,7 +290,7 @@ final class UserCommand implements Runnable {
         @Parameters(paramLabel = "NAME", description = "User name.")
         private String name;
 
-        @Option(names = "--virtual-host", paramLabel = "VHOST", defaultValue = "/",
+        @Option(names = "--vhost", paramLabel = "VHOST", defaultValue = "/",
                 description = "Virtual host (default: ${DEFAULT-VALUE}).")
         private String virtualHost;
 
@@ -320,7 +320,7 @@ final class UserCommand implements Runnable {
         @Parameters(paramLabel = "NAME", description = "User name.")
         private String name;
 
-        @Option(names = "--virtual-host", paramLabel = "VHOST", defaultValue = "/",
+        @Option(names = "--vhost", paramLabel = "VHOST", defaultValue = "/",
                 description = "Virtual host (default: ${DEFAULT-VALUE}).")
         private String virtualHost;
 

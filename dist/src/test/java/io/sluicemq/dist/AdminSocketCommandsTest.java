@@ -24,7 +24,7 @@ class AdminSocketCommandsTest {
 
     @BeforeEach
     void start() throws Exception {
-        file = Files.writeString(dir.resolve("broker.yaml"), "loops: 1\n");
+        file = Files.writeString(dir.resolve("broker.yaml"), "io-threads: 1\n");
         broker = SluiceMQ.builder().config(file).port(0).data(dir.resolve("d")).start();
     }
 
@@ -53,7 +53,7 @@ class AdminSocketCommandsTest {
     @Test
     void shouldReload() throws Exception {
         Files.writeString(file, """
-                loops: 2
+                io-threads: 2
                 address-settings:
                   - match: "orders.#"
                     max-size-bytes: 10MiB
@@ -63,7 +63,7 @@ class AdminSocketCommandsTest {
         assertThat(run("reload")).isZero();
 
         assertThat(out.toString().lines())
-                .containsExactly("Reloaded " + file + ": changed address-settings.", "Restart required for: loops.");
+                .containsExactly("Reloaded " + file + ": changed address-settings.", "Restart required for: io-threads.");
     }
 
     @Test

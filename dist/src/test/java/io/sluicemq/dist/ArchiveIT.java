@@ -144,14 +144,14 @@ class ArchiveIT {
         // Only the shell handles the path, because this JVM may itself run in the C locale.
         Path command = Files.writeString(temp.resolve("command.sh"), """
                 mkdir -p 'dätä'
-                echo 'loops: many' > 'dätä/ö.yaml'
+                echo 'io-threads: many' > 'dätä/ö.yaml'
                 exec "$SCRIPT" serve --config 'dätä/ö.yaml'
                 """);
         Map<String, String> environment = Map.of("JAVA_HOME", JAVA, "LC_ALL", "C", "SCRIPT", script());
         ScriptRunner.Result result = ScriptRunner.run(elsewhere, environment, "sh", command.toString());
         assertThat(result.exitCode()).isEqualTo(2);
         assertThat(result.err())
-                .containsExactly("dätä/ö.yaml:1:8: loops is 'many': expected a whole number from 1 to 1024");
+                .containsExactly("dätä/ö.yaml:1:13: io-threads is 'many': expected a whole number from 1 to 1024");
     }
 
     @Test

@@ -47,13 +47,13 @@ class BrokerCommandsTest {
     @BeforeEach
     void start() throws Exception {
         Path config = Files.writeString(dir.resolve("broker.yaml"), """
-                loops: 1
+                io-threads: 1
                 virtual-hosts: ["/", "other"]
                 address-settings:
                   - match: narrow
-                    max-messages: 2
+                    max-size-messages: 2
                     address-full-policy: block
-                    consumer: {message-count: 1, policy: {name: notify}}
+                    slow-consumer: {message-count: 1, policy: {name: notify}}
                 users:
                   - {name: guest, password: guest, role: administrator}
                   - {name: ann, password: espresso, virtual-hosts: [other], role: administrator}
@@ -220,7 +220,7 @@ class BrokerCommandsTest {
                     "Incoming bindings:", "Flow control:",
                     "  queue narrow in virtual host /: 1 producer blocked");
             assertThat(described.out())
-                    .contains("blocked for").contains("by max-messages 2").contains("message-count 2 of 1");
+                    .contains("blocked for").contains("by max-size-messages 2").contains("message-count 2 of 1");
             JsonNode json = shell.runOk("describe", "queue", "narrow", "-o", "json").json();
             assertThat(json.path("queue").path("messages_unacknowledged").asInt()).isOne();
             JsonNode holder = json.path("address").get(0).path("queues").get(0);
@@ -231,7 +231,7 @@ class BrokerCommandsTest {
             String port = "127.0.0.1:" + ((NetworkConnection) connection).getLocalPort();
             InProcessCli.Result client = shell.runOk("describe", "connection", port);
             assertThat(client.lines()).contains("Channels:", "Consumers:", "Flow control:");
-            assertThat(client.out()).contains("capacity in 'narrow' (max-messages 2)");
+            assertThat(client.out()).contains("capacity in 'narrow' (max-size-messages 2)");
             assertThat(shell.runOk("describe", "address", "narrow").out()).contains("1 producer blocked");
             InProcessCli.Result none = shell.run("describe", "connection", "127.0.0.1:1 ");
             assertThat(none.code()).isEqualTo(1);
@@ -493,14 +493,14 @@ class BrokerCommandsTest {
     void shouldRaiseALimitAndLeaveTheOthers() {
         shell.runOk("declare", "queue", "narrow");
 
-        shell.runOk("limit", "narrow", "max-messages=5", "hold-limit=10s");
+        shell.runOk("limit", "narrow", "max-size-messages=5", "block-timeout=10s");
 
         JsonNode limits = shell.runOk("get", "queue", "narrow", "-o", "json").json().path("limits");
         assertThat(limits.path("max_messages").asInt()).isEqualTo(5);
         assertThat(limits.path("policy").asString()).isEqualTo("block");
         InProcessCli.Result wrong = shell.run("limit", "narrow", "max-massages=1");
         assertThat(wrong.code()).isEqualTo(1);
-        assertThat(wrong.err()).contains("did you mean 'max-messages'?");
+        assertThat(wrong.err()).contains("did you mean 'max-size-messages'?");
         assertThat(shell.run("limit", "narrow").code()).isEqualTo(2);
     }
 
@@ -578,7 +578,7 @@ class BrokerCommandsTest {
         assertThat(as(monitor, "get", "queues").code()).isZero();
         for (String[] act : new String[][] {
             {"declare", "queue", "q"}, {"purge", "theirs"}, {"send", "theirs", "x"}, {"browse", "theirs"},
-            {"pause", "theirs"}, {"delete", "queue", "theirs"}, {"limit", "a", "max-messages=1"}, {"get", "users"}
+            {"pause", "theirs"}, {"delete", "queue", "theirs"}, {"limit", "a", "max-size-messages=1"}, {"get", "users"}
         }) {
             InProcessCli.Result refused = as(monitor, act);
             assertThat(refused.code()).as(String.join(" ", act)).isEqualTo(1);

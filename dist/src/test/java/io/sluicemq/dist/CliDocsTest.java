@@ -31,7 +31,7 @@ class CliDocsTest {
 
     /** Local commands, which are documented on other pages. */
     private static final Set<String> ELSEWHERE =
-            Set.of("serve", "reload", "addresses", "log", "config", "prepare", "bench", "user", "help", "version");
+            Set.of("serve", "reload", "addresses", "journal", "config", "aot-cache", "bench", "user", "help", "version");
 
     private static final String FUNCTION = """
             sluicemq() {
@@ -52,7 +52,7 @@ class CliDocsTest {
         Files.writeString(dir.resolve("order.json"), "{\"cups\": 2}");
         Files.writeString(dir.resolve("orders.txt"), "one\ntwo\n");
         Path config = Files.writeString(dir.resolve("broker.yaml"), """
-                loops: 1
+                io-threads: 1
                 users:
                   - {name: guest, password: guest, role: administrator}
                   - {name: ann, password: espresso, role: monitor}

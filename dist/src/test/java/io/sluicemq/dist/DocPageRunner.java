@@ -125,7 +125,7 @@ final class DocPageRunner {
                 "SLUICEMQ__LISTENERS__AMQP__PORT", substitute("5672"),
                 "SLUICEMQ__HTTP__PORT", substitute("15672"),
                 // The first password check can be slow on a loaded machine.
-                "SLUICEMQ__LIMITS__HANDSHAKE_TIME_LIMIT", "60s");
+                "SLUICEMQ__LIMITS__HANDSHAKE_TIMEOUT", "60s");
     }
 
     private void prepare() throws IOException {

@@ -29,7 +29,7 @@ class DocPageRunnerTest {
                 <!-- saved as a.yaml -->
 
                 ```yaml
-                loops: 1
+                io-threads: 1
                 ```
                 <!-- prints -->
                 Text.
@@ -41,7 +41,7 @@ class DocPageRunnerTest {
         assertThat(page.blocks()).containsExactly(
                 new Block(3, "sh", Mark.NOT_RUN, "it takes long", "sleep 100\n"),
                 new Block(6, "sh", Mark.GOES_ON, "", "sluicemq serve\n"),
-                new Block(11, "yaml", Mark.SAVED_AS, "a.yaml", "loops: 1\n"),
+                new Block(11, "yaml", Mark.SAVED_AS, "a.yaml", "io-threads: 1\n"),
                 new Block(16, "", Mark.NONE, "", "no language\n"));
         assertThat(page.prose()).element(14).isEqualTo("Text.");
     }
@@ -51,14 +51,14 @@ class DocPageRunnerTest {
         assertThat(problems("""
                 <!-- saved as broker.yaml -->
                 ```yaml
-                loops: 1
+                io-threads: 1
                 ```
                 ```sh
                 cat broker.yaml; echo 'took 20 ms'; echo 'and more'
                 ```
                 <!-- prints -->
                 ```text
-                loops: 7
+                io-threads: 7
                 took 1.5 s
                 an…e
                 ```
@@ -98,7 +98,7 @@ class DocPageRunnerTest {
                 ```yaml
                 lops: 4
                 ```
-                """)).singleElement().asString().contains("page.md:1: ", "unknown key 'lops': did you mean 'loops'?");
+                """)).singleElement().asString().contains("page.md:1: ", "unknown key 'lops': did you mean 'io-threads'?");
     }
 
     private List<String> problems(String text) throws Exception {

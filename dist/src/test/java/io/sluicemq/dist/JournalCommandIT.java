@@ -40,12 +40,12 @@ class JournalCommandIT {
     void shouldVerifyAndDump() throws Exception {
         Path log = unpackGolden();
 
-        ScriptRunner.Result verified = run("log", "verify", data.toString());
+        ScriptRunner.Result verified = run("journal", "verify", data.toString());
         assertThat(verified.exitCode()).isZero();
         assertThat(verified.out()).endsWith("intact").anyMatch(line -> line.startsWith(FIRST_SEGMENT + ": "));
         assertThat(verified.err()).isEmpty();
 
-        ScriptRunner.Result dumped = run("log", "dump", log.toString(), "--from", "0x1000", "--payload");
+        ScriptRunner.Result dumped = run("journal", "dump", log.toString(), "--from", "0x1000", "--payload");
         assertThat(dumped.exitCode()).isZero();
         assertThat(dumped.out().getFirst()).matches("4096 type 1, 5 bytes, .*: 6669727374");
         assertThat(dumped.out()).endsWith("intact");
@@ -58,7 +58,7 @@ class JournalCommandIT {
         bytes[4096 + 14] ^= 1;
         Files.write(segment, bytes);
 
-        ScriptRunner.Result result = run("log", "verify", data.toString());
+        ScriptRunner.Result result = run("journal", "verify", data.toString());
 
         assertThat(result.exitCode()).isEqualTo(1);
         assertThat(result.out())
@@ -77,7 +77,7 @@ class JournalCommandIT {
         try (BufferedReader out = broker.inputReader()) {
             assertThat(out.readLine()).startsWith("SluiceMQ ready");
 
-            ScriptRunner.Result result = run("log", "verify", data.toString());
+            ScriptRunner.Result result = run("journal", "verify", data.toString());
 
             assertThat(result.exitCode()).isEqualTo(2);
             assertThat(result.out()).isEmpty();
@@ -93,7 +93,7 @@ class JournalCommandIT {
 
     @Test
     void shouldExitWithTwoForMissingJournal() throws Exception {
-        ScriptRunner.Result result = run("log", "verify", data.toString());
+        ScriptRunner.Result result = run("journal", "verify", data.toString());
 
         assertThat(result.exitCode()).isEqualTo(2);
         assertThat(result.err())

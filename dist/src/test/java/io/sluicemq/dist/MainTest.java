@@ -20,7 +20,7 @@ class MainTest {
     @Test
     void shouldListItsCommands() {
         assertThat(run("--help")).isZero();
-        assertThat(out.toString()).contains("serve", "user", "reload", "why", "addresses", "bench", "log");
+        assertThat(out.toString()).contains("serve", "user", "reload", "why", "addresses", "bench", "journal");
     }
 
     @Test
@@ -75,24 +75,24 @@ class MainTest {
 
     @Test
     void shouldShowJournalHelp() {
-        assertThat(run("log", "--help")).isZero();
+        assertThat(run("journal", "--help")).isZero();
         assertThat(out.toString()).contains("verify", "dump");
-        assertThat(run("log", "verify", "--help")).isZero();
-        assertThat(out.toString()).contains("Usage: sluicemq log verify [-hV] DIR");
-        assertThat(run("log", "dump", "--help")).isZero();
+        assertThat(run("journal", "verify", "--help")).isZero();
+        assertThat(out.toString()).contains("Usage: sluicemq journal verify [-hV] DIR");
+        assertThat(run("journal", "dump", "--help")).isZero();
         assertThat(out.toString()).contains("--from=POSITION", "--payload");
     }
 
     @Test
     void shouldRequireJournalSubcommandAndDirectory() {
-        assertThat(run("log")).isEqualTo(2);
-        assertThat(run("log", "verify")).isEqualTo(2);
+        assertThat(run("journal")).isEqualTo(2);
+        assertThat(run("journal", "verify")).isEqualTo(2);
         assertThat(err.toString().lines())
                 .containsExactly(
-                        "sluicemq log: missing command: verify or dump",
-                        "Run 'sluicemq log --help' for the commands.",
-                        "sluicemq log verify: DIR is missing",
-                        "Run 'sluicemq log verify --help' for the options.");
+                        "sluicemq journal: missing command: verify or dump",
+                        "Run 'sluicemq journal --help' for the commands.",
+                        "sluicemq journal verify: DIR is missing",
+                        "Run 'sluicemq journal verify --help' for the options.");
     }
 
     @Test
@@ -100,7 +100,7 @@ class MainTest {
         assertThat(new JournalCommand.PositionConverter().convert("0x4000000")).isEqualTo(0x4000000);
         assertThat(new JournalCommand.PositionConverter().convert("0000010")).isEqualTo(10);
         for (String wrong : new String[] {"-1", "0x", "4g", ""}) {
-            assertThat(run("log", "dump", "none", "--from", wrong)).as(wrong).isEqualTo(2);
+            assertThat(run("journal", "dump", "none", "--from", wrong)).as(wrong).isEqualTo(2);
             assertThat(err.toString()).contains("invalid position '" + wrong + "': expected a decimal number");
         }
     }

@@ -104,19 +104,19 @@ class ServeIT {
 
         assertThat(result.exitCode()).isEqualTo(2);
         assertThat(result.out()).isEmpty();
-        assertThat(result.err()).containsExactly(file + ":1:1: unknown key 'lops': did you mean 'loops'?");
+        assertThat(result.err()).containsExactly(file + ":1:1: unknown key 'lops': did you mean 'io-threads'?");
     }
 
     @Test
     void shouldApplyEnvironmentAndCommandLineOverrides() throws Exception {
         ScriptRunner.Result result =
                 ScriptRunner.run(temp, Map.of("SLUICEMQ__LIMITS__HEARTBEAT", "7s", "SLUICEMQ_PORT", "tcp://x"),
-                        home.resolve("bin/sluicemq").toString(), "config", "show-effective", "--set", "loops=3");
+                        home.resolve("bin/sluicemq").toString(), "config", "show-effective", "--set", "io-threads=3");
 
         assertThat(result.exitCode()).isZero();
         assertThat(result.out())
                 .anySatisfy(line -> assertThat(line).matches(" *heartbeat: 7s +# SLUICEMQ__LIMITS__HEARTBEAT"));
-        assertThat(result.out()).anySatisfy(line -> assertThat(line).matches("loops: 3 +# --set"));
+        assertThat(result.out()).anySatisfy(line -> assertThat(line).matches("io-threads: 3 +# --set"));
     }
 
     @Test

@@ -29,7 +29,7 @@ final class TestInstallation {
             throw new IllegalStateException("can't unpack " + archive() + ": " + unpacked.err());
         }
         prepared = ScriptRunner.run(
-                dir, Map.of("JAVA_HOME", System.getProperty("java.home")), script(), "prepare");
+                dir, Map.of("JAVA_HOME", System.getProperty("java.home")), script(), "aot-cache");
     }
 
     static synchronized TestInstallation get() throws IOException, InterruptedException {

@@ -83,19 +83,19 @@ class UserCommandTest {
             assertThat(broker.users().find("app").orElseThrow().role()).isPresent();
             assertThat(user("alter", "app", "--max-queues", "3", "--max-message-size", "64KiB", "--max-channels", "5"))
                     .isZero();
-            assertThat(user("alter", "app", "--max-channels", "-1", "--max-kept-links", "0")).isZero();
+            assertThat(user("alter", "app", "--max-channels", "-1", "--max-suspended-links", "0")).isZero();
             assertThat(broker.users().find("app").orElseThrow().limits().limits()).isEqualTo(Map.of(
                     UserLimit.QUEUES, 3L, UserLimit.MESSAGE_BYTES, 65_536L, UserLimit.SUSPENDED_LINKS, 0L));
             assertThat(user("list")).isZero();
             assertThat(out.toString())
-                    .contains("app: monitor, no password, max-queues 3, max-message-size 64KiB, max-kept-links 0\n");
+                    .contains("app: monitor, no password, max-queues 3, max-message-size 64KiB, max-suspended-links 0\n");
             assertThat(user("alter", "app", "--max-queues", "many")).isEqualTo(2);
             assertThat(err.toString())
                     .isEqualTo(
                             "sluicemq user: max-queues cannot be 'many': expected a whole number, or none, at least 0\n");
-            assertThat(user("grant", "app", "--virtual-host", "shop", "--read", "#")).isZero();
+            assertThat(user("grant", "app", "--vhost", "shop", "--read", "#")).isZero();
             assertThat(broker.users().find("app").orElseThrow().permissions().orElseThrow()).containsKey("shop");
-            assertThat(user("revoke", "app", "--virtual-host", "shop")).isZero();
+            assertThat(user("revoke", "app", "--vhost", "shop")).isZero();
             assertThat(broker.users().find("app").orElseThrow().permissions().orElseThrow()).isEmpty();
             assertThat(user("remove", "app")).isZero();
             assertThat(broker.users().list()).isEmpty();

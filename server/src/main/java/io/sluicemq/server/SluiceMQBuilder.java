@@ -126,12 +126,12 @@ public final class SluiceMQBuilder {
 
     /** Sets the number of event loop threads. */
     public SluiceMQBuilder ioThreads(int count) {
-        return set("loops", ROOT, ServerConfigKeys.IO_THREADS, count);
+        return set("io-threads", ROOT, ServerConfigKeys.IO_THREADS, count);
     }
 
     /** Sets how long an event loop may delay socket reads to batch small writes; zero disables this. */
     public SluiceMQBuilder maxReadDelay(Duration limit) {
-        return set("longestRest", ROOT, ServerConfigKeys.MAX_READ_DELAY, limit);
+        return set("maxReadDelay", ROOT, ServerConfigKeys.MAX_READ_DELAY, limit);
     }
 
     /** Sets a {@code limits} option, such as {@link LimitConfigKeys#MAX_MESSAGE_SIZE}. */

@@ -1,6 +1,8 @@
 package io.sluicemq.server;
 
 import io.sluicemq.base.Quota;
+import io.sluicemq.base.option.ConfigLocation;
+import io.sluicemq.base.option.DeprecatedNames;
 import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.broker.engine.BrokerEngine;
@@ -106,9 +108,11 @@ final class VirtualHostLimitRegistry {
         if (values == null) {
             throw new IllegalArgumentException("unknown vhost '" + virtualHost + "'");
         }
-        Option<Long> option = OPTIONS.stream().filter(each -> each.key().equals(key)).findFirst()
+        List<String> keys = OPTIONS.stream().map(Option::key).toList();
+        String current = DeprecatedNames.resolveKey(key, keys, ConfigLocation.of("the request"));
+        Option<Long> option = OPTIONS.stream().filter(each -> each.key().equals(current)).findFirst()
                 .orElseThrow(() -> new IllegalArgumentException("unknown vhost limit '" + key + "': expected one of "
-                        + OPTIONS.stream().map(Option::key).collect(Collectors.joining(", "))));
+                        + String.join(", ", keys)));
         Long before = values.get(option);
         try {
             if (max.isPresent()) {

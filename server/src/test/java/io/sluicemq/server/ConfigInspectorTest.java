@@ -53,13 +53,13 @@ class ConfigInspectorTest {
               - match: "#"
                 max-size-bytes: 10MiB
                 address-full-policy: BLOCK
-                hold-limit: none
-                consumer: {message-count: 5, policy: {name: delete, cut: consumer}}
+                block-timeout: none
+                slow-consumer: {message-count: 5, policy: {name: delete, disconnect-scope: consumer}}
             topics:
               - key: "stocks.*"
-                consumer: {rate: 5, policy: {name: notify}}
+                slow-consumer: {rate: 5, policy: {name: notify}}
             virtual-host-limits:
-              - {name: "a b", max-messages: 5}
+              - {name: "a b", max-size-messages: 5}
             """;
 
     @TempDir
@@ -120,13 +120,13 @@ class ConfigInspectorTest {
     @Test
     void shouldShowCommandLineAndEnvironmentOverrides() {
         ServeOptions options = new ServeOptions(null, null, null, 7, null, List.of("limits.heartbeat=5s"),
-                Map.of("SLUICEMQ__LOOPS", "3"));
+                Map.of("SLUICEMQ__IO_THREADS", "3"));
 
         ConfigInspector.showEffective(options, new PrintWriter(out), new PrintWriter(err));
 
         assertThat(out.toString())
                 .containsPattern("heartbeat: 5s +# --set\n")
-                .containsPattern("loops: 3 +# SLUICEMQ__LOOPS\n")
+                .containsPattern("io-threads: 3 +# SLUICEMQ__IO_THREADS\n")
                 .containsPattern("port: 7 +# command line\n")
                 .doesNotContain("tls:");
     }
@@ -153,7 +153,7 @@ class ConfigInspectorTest {
                 .contains("  default   60s\n")
                 .contains("  changes   after a restart\n")
                 .contains("  variable  SLUICEMQ__LIMITS__HEARTBEAT\n");
-        assertThat(ConfigKeyExplainer.explain("address-settings[orders.#].max-messages"))
+        assertThat(ConfigKeyExplainer.explain("address-settings[orders.#].max-size-messages"))
                 .contains("  changes   on sluicemq reload");
         assertThat(ConfigKeyExplainer.explain("listeners.amqp.port")).contains("SLUICEMQ__LISTENERS__AMQP__PORT");
         assertThat(ConfigKeyExplainer.explain("")).contains("virtual-hosts");
@@ -171,9 +171,9 @@ class ConfigInspectorTest {
 
     @Test
     void shouldSuggestFullKeysForSuffix() {
-        assertThat(ConfigInspector.explain("max-messages", new PrintWriter(out), new PrintWriter(err))).isEqualTo(2);
-        assertThat(err.toString()).startsWith("sluicemq config explain: incomplete key 'max-messages': use ")
-                .contains("address-settings.max-messages or ").contains("virtual-host-limits.max-messages");
+        assertThat(ConfigInspector.explain("max-size-messages", new PrintWriter(out), new PrintWriter(err))).isEqualTo(2);
+        assertThat(err.toString()).startsWith("sluicemq config explain: incomplete key 'max-size-messages': use ")
+                .contains("address-settings.max-size-messages or ").contains("virtual-host-limits.max-size-messages");
     }
 
     @Test
@@ -194,10 +194,10 @@ class ConfigInspectorTest {
     @ValueSource(strings = {
         "limits: {heartbeat: soon}", "limits: {channel-max: 0}", "limitz: {}", "virtual-hosts: /",
         "anonymous-login: yes please",
-        "address-settings: [{max-messages: 5}]", "address-settings: [{match: a, address-full-policy: explode}]",
+        "address-settings: [{max-size-messages: 5}]", "address-settings: [{match: a, address-full-policy: explode}]",
         "address-settings: [{match: a, max-size-bytes: 10 bananas}]", "listeners: {a: {tls: {key: x}}}",
         "users: [{name: a}]",
-        "storage: {sync: sometimes}", "address-settings: [{match: a, low-water: 80}]"
+        "storage: {sync: sometimes}", "address-settings: [{match: a, resume-threshold: 80}]"
     })
     void shouldRejectInvalidConfigsInSchema(String yaml) throws Exception {
         assertThat(violations(yaml)).isNotEmpty();

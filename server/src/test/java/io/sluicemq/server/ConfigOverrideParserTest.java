@@ -25,7 +25,7 @@ class ConfigOverrideParserTest {
 
     @Test
     void shouldSetSingleKeys() {
-        commandLine("loops=3", "limits.heartbeat=30s", "listeners[a.b].port=0", "virtual-hosts=/, other");
+        commandLine("io-threads=3", "limits.heartbeat=30s", "listeners[a.b].port=0", "virtual-hosts=/, other");
 
         assertThat(problems).isEmpty();
         assertThat(settings.get(ServerConfigKeys.IO_THREADS)).isEqualTo(3);
@@ -37,9 +37,9 @@ class ConfigOverrideParserTest {
 
     @Test
     void shouldUpdateOrAddListElements() {
-        read("address-settings: [{match: orders.#, max-messages: 5, low-water: 50%}]");
+        read("address-settings: [{match: orders.#, max-size-messages: 5, resume-threshold: 50%}]");
 
-        commandLine("address-settings[orders.#].max-messages=6", "address-settings[a=b].max-messages=7");
+        commandLine("address-settings[orders.#].max-size-messages=6", "address-settings[a=b].max-size-messages=7");
 
         assertThat(problems).isEmpty();
         List<ConfigValues> rules = settings.list(AddressConfigKeys.ADDRESS_SETTINGS);
@@ -87,9 +87,9 @@ class ConfigOverrideParserTest {
             users.ann.loopback-only=true | users is a list: select an element with users[name].KEY
             users[ann].password=x | users[ann].password is secret and command lines are visible to all local users: set it in the configuration file or an environment variable
             users=[] | users is secret and command lines are visible to all local users: set it in the configuration file or an environment variable
-            limits..heartbeat=1s | invalid key 'limits..heartbeat': expected a key such as limits.heartbeat or address-settings[orders.#].max-messages
+            limits..heartbeat=1s | invalid key 'limits..heartbeat': expected a key such as limits.heartbeat or address-settings[orders.#].max-size-messages
             limits.=1s | invalid key 'limits.': expected a key that does not end with a dot
-            [a]=1s | invalid key '[a]': expected a key such as limits.heartbeat or address-settings[orders.#].max-messages
+            [a]=1s | invalid key '[a]': expected a key such as limits.heartbeat or address-settings[orders.#].max-size-messages
             limits={ | invalid YAML: expected the node content, but found '<stream end>'
             """)
     void shouldReportInvalidAssignment(String assignment, String problem) {

@@ -39,7 +39,7 @@ class ConfigReloadTest {
             Files.writeString(file, """
                     limits: {heartbeat: 30s}
                     users: [{name: a, password: b}]
-                    address-settings: [{match: a, max-messages: 1, address-full-policy: block}]
+                    address-settings: [{match: a, max-size-messages: 1, address-full-policy: block}]
                     """);
             assertThat(broker.reload())
                     .isEqualTo(
@@ -50,7 +50,7 @@ class ConfigReloadTest {
                     .hasToString(
                             "Reloaded " + file + ": no changes applied; restart required for: limits.heartbeat");
 
-            Files.writeString(file, "virtual-host-limits: [{name: /, max-messages: 10}]");
+            Files.writeString(file, "virtual-host-limits: [{name: /, max-size-messages: 10}]");
             assertThat(broker.reload())
                     .isEqualTo(new ReloadResult(file, List.of("users", "address-settings", "virtual-host-limits"),
                             List.of("virtual-host-limits of '/', which had none")));
@@ -60,24 +60,24 @@ class ConfigReloadTest {
     @Test
     void shouldReportRevertedRuntimeLimits() throws Exception {
         Path file = Files.writeString(dir.resolve("a.yaml"),
-                "address-settings: [{match: orders, max-messages: 10, address-full-policy: block}]\n");
+                "address-settings: [{match: orders, max-size-messages: 10, address-full-policy: block}]\n");
         try (SluiceMQ broker = SluiceMQ.builder().config(file).port(0).start()) {
-            broker.limitAddresses("orders", Map.of("max-messages", "40"));
+            broker.limitAddresses("orders", Map.of("max-size-messages", "40"));
             broker.limitAddresses("bills", Map.of("max-size-bytes", "1MiB"));
             broker.hostLimits().set("/", "max-queues", Optional.of(5L));
             assertThat(broker.runtimeLimits()).isEqualTo(
-                    Map.of("orders", Map.of("max-messages", "40"), "bills", Map.of("max-size-bytes", "1MiB")));
+                    Map.of("orders", Map.of("max-size-messages", "40"), "bills", Map.of("max-size-bytes", "1MiB")));
 
             assertThat(broker.reload()).hasToString("Reloaded " + file + ": changed address-settings of orders"
-                    + " (reverted: max-messages=40, set at run time), address-settings of bills (reverted:"
+                    + " (reverted: max-size-messages=40, set at run time), address-settings of bills (reverted:"
                     + " max-size-bytes=1MiB, set at run time), virtual-host-limits of / (reverted: max-queues=5, set at"
                     + " run time)");
             assertThat(broker.runtimeLimits()).isEmpty();
             assertThat(broker.hostLimits().all().get("/")).isEmpty();
 
-            broker.limitAddresses("orders", Map.of("max-messages", "20"));
+            broker.limitAddresses("orders", Map.of("max-size-messages", "20"));
             Files.writeString(file,
-                    "address-settings: [{match: orders, max-messages: 20, address-full-policy: block}]\n");
+                    "address-settings: [{match: orders, max-size-messages: 20, address-full-policy: block}]\n");
             assertThat(broker.reload().applied()).as("an override that matches the file is not reverted")
                     .containsExactly("address-settings");
 
@@ -89,9 +89,9 @@ class ConfigReloadTest {
 
     @Test
     void shouldChangeNothingForInvalidFile() throws Exception {
-        Path file = Files.writeString(dir.resolve("a.yaml"), "loops: 1\n");
+        Path file = Files.writeString(dir.resolve("a.yaml"), "io-threads: 1\n");
         try (SluiceMQ broker = SluiceMQ.builder().config(file).port(0).data(dir.resolve("d")).start()) {
-            Files.writeString(file, "loops: 1\naddress-settings: [{match: a*, max-messages: 1}, {match: b}]");
+            Files.writeString(file, "io-threads: 1\naddress-settings: [{match: a*, max-size-messages: 1}, {match: b}]");
 
             assertThatThrownBy(broker::reload)
                     .isInstanceOf(ConfigException.class)
@@ -100,7 +100,7 @@ class ConfigReloadTest {
             assertThat(response.get("problems").get(0).asString())
                     .startsWith(file + ":2:28: address-settings[0].match");
 
-            Files.writeString(file, "loops: 1\naddress-settings: [{match: b, max-messages: 1}]");
+            Files.writeString(file, "io-threads: 1\naddress-settings: [{match: b, max-size-messages: 1}]");
             assertThat(ask("{\"command\": \"reload\"}"))
                     .isEqualTo(JSON.readTree("{\"file\": \"" + file
                             + "\", \"applied\": [\"address-settings\"], \"needRestart\": []}"));
@@ -135,7 +135,7 @@ class ConfigReloadTest {
                     .hasMessage("the call: address-settings has 'a.#' twice");
             assertThatThrownBy(() -> broker.addressSettings(List.of(AddressOptions.match("a").maxSizeMessages(0))))
                     .isInstanceOf(IllegalArgumentException.class)
-                    .hasMessage("the call: max-messages of 'a' is '0': expected a whole number, or none, at least 1");
+                    .hasMessage("the call: max-size-messages of 'a' is '0': expected a whole number, or none, at least 1");
         }
         assertThatThrownBy(() -> SluiceMQ.builder().addressSettings(one, one).start())
                 .isInstanceOf(StartupException.class)
@@ -189,14 +189,14 @@ class ConfigReloadTest {
 
     @Test
     void shouldReloadOnSighup() throws Exception {
-        Path file = Files.writeString(dir.resolve("a.yaml"), "loops: 1\n");
+        Path file = Files.writeString(dir.resolve("a.yaml"), "io-threads: 1\n");
         try (JavaProcess process = JavaProcess.start(dir, ServeMain.class, "port=0", "config=" + file)) {
             assertThat(process.nextLine()).startsWith("SluiceMQ ready");
-            Files.writeString(file, "loops: none\n");
+            Files.writeString(file, "io-threads: none\n");
 
             assertThat(new ProcessBuilder("kill", "-HUP", Long.toString(process.pid())).start().waitFor()).isZero();
             // The file is invalid, so the error is logged. The log is complete once the process exits.
-            String problem = file + ":1:8: loops is 'none'";
+            String problem = file + ":1:13: io-threads is 'none'";
             process.awaitErr(problem);
 
             process.terminate();

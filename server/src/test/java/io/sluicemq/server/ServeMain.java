@@ -21,7 +21,7 @@ final class ServeMain {
                 path(given.get("data")),
                 given.get("host"),
                 number(given.get("port")),
-                number(given.get("loops")),
+                number(given.get("io-threads")),
                 List.of("http.port=0"),
                 System.getenv());
         System.exit(

@@ -189,7 +189,7 @@ class SluiceMQTest {
         assertThatThrownBy(builder::start)
                 .isInstanceOf(StartupException.class)
                 .hasMessage("the builder: port is '-1': expected a whole number from 0 to 65535;"
-                        + " the builder: loops is '0': expected a whole number from 1 to 1024;"
+                        + " the builder: io-threads is '0': expected a whole number from 1 to 1024;"
                         + " the builder: user name is '': expected a name of 1 to 255 bytes without control characters;"
                         + " the builder: frame-max is '1': expected a size such as 64KiB, 10MiB or a plain number of bytes,"
                         + " from 4KiB to 16MiB;"
@@ -251,7 +251,7 @@ class SluiceMQTest {
     void shouldRejectOptionOfAnotherSection() {
         assertThatThrownBy(() -> SluiceMQ.builder().limit(ServerConfigKeys.IO_THREADS, 1))
                 .isInstanceOf(IllegalArgumentException.class)
-                .hasMessage("loops is not an option of section limits");
+                .hasMessage("io-threads is not an option of section limits");
     }
 
     @Test

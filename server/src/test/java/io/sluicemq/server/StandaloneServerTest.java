@@ -109,7 +109,7 @@ class StandaloneServerTest {
 
     @Test
     void shouldReportAllErrorsWithoutSideEffects() throws Exception {
-        Path file = Files.writeString(dir.resolve("broker.yaml"), "loops: none\nlistners: {}\n");
+        Path file = Files.writeString(dir.resolve("broker.yaml"), "io-threads: none\nlistners: {}\n");
         StringWriter err = new StringWriter();
         StringWriter out = new StringWriter();
         Path data = dir.resolve("data");
@@ -122,7 +122,7 @@ class StandaloneServerTest {
         assertThat(err.toString().lines())
                 .containsExactly(
                         "sluicemq: --port is '70000': expected a whole number from 0 to 65535",
-                        file + ":1:8: loops is 'none': expected a whole number from 1 to 1024",
+                        file + ":1:13: io-threads is 'none': expected a whole number from 1 to 1024",
                         file + ":2:1: unknown key 'listners': did you mean 'listeners'?");
         assertThat(out.toString()).isEmpty();
         assertThat(data).doesNotExist();
@@ -132,7 +132,7 @@ class StandaloneServerTest {
     void shouldPreferCommandLineToFile() throws Exception {
         Path file = Files.writeString(dir.resolve("broker.yaml"), """
                 data: from-file
-                loops: 2
+                io-threads: 2
                 listeners: {outside: {host: 0.0.0.0, port: 1}}
                 """);
 
@@ -151,16 +151,16 @@ class StandaloneServerTest {
     @Test
     void shouldPreferCommandLineThenEnvironmentThenFile() throws Exception {
         Path file = Files.writeString(dir.resolve("broker.yaml"), """
-                loops: 2
+                io-threads: 2
                 listeners: {outside: {host: 0.0.0.0, port: 1}}
                 limits: {heartbeat: 1s, channel-max: 1, frame-max: 5KiB}
                 """);
         Map<String, String> environment = Map.of(
-                "SLUICEMQ__LOOPS", "4", "SLUICEMQ__LIMITS__HEARTBEAT", "2s", "SLUICEMQ__LIMITS__CHANNEL_MAX", "2",
+                "SLUICEMQ__IO_THREADS", "4", "SLUICEMQ__LIMITS__HEARTBEAT", "2s", "SLUICEMQ__LIMITS__CHANNEL_MAX", "2",
                 "SLUICEMQ__LISTENERS__OUTSIDE__PORT", "7", "SLUICEMQ_PORT", "tcp://10.0.0.1:5672");
 
         ServerConfig config = config(new ServeOptions(
-                file, null, null, null, 5, List.of("limits.channel-max=3", "address-settings[a.#].max-messages=10"),
+                file, null, null, null, 5, List.of("limits.channel-max=3", "address-settings[a.#].max-size-messages=10"),
                 environment));
 
         assertThat(config.ioThreads()).isEqualTo(5);

@@ -84,7 +84,7 @@ class TlsFilesTest {
                 http:
                   enabled: true
                   port: 0
-                  request-time-limit: 1s
+                  request-timeout: 1s
                   tls:
                     certificate: '%s'
                     key: '%s'

@@ -13,7 +13,7 @@ public enum UserLimit {
     /** The size of a published message. */
     MESSAGE_BYTES("max-message-size"),
     /** Detached AMQP 1.0 links whose deliveries are retained for resumption. */
-    SUSPENDED_LINKS("max-kept-links");
+    SUSPENDED_LINKS("max-suspended-links");
 
     private final String key;
 

@@ -410,7 +410,7 @@ public final class CapacityAccount {
         }
         boolean byMessages = now.maxMessages() != AddressLimits.NONE
                 && (now.maxBytes() == AddressLimits.NONE || usage.usedMessages() >= now.maxMessages());
-        return prefix + (byMessages ? "max-messages " + now.maxMessages() : "max-size-bytes " + now.maxBytes());
+        return prefix + (byMessages ? "max-size-messages " + now.maxMessages() : "max-size-bytes " + now.maxBytes());
     }
 
     public BlockedReason blockedReason() {
@@ -423,7 +423,7 @@ public final class CapacityAccount {
 
     public BrokerError blockTimeoutError() {
         return new BrokerError.AddressFull(
-                name, virtualHost, reason() + ", and no capacity was freed within the hold-limit of "
+                name, virtualHost, reason() + ", and no capacity was freed within the block-timeout of "
                         + limits.get().blockTimeoutNanos() / 1_000_000 + " ms");
     }
 
@@ -441,7 +441,7 @@ public final class CapacityAccount {
         String prefix = kind == Kind.VIRTUAL_HOST ? "virtual-host-limits " : "";
         List<String> parts = new ArrayList<>();
         if (now.maxMessages() != AddressLimits.NONE) {
-            parts.add(usage.usedMessages() + " of " + now.maxMessages() + " messages (" + prefix + "max-messages)");
+            parts.add(usage.usedMessages() + " of " + now.maxMessages() + " messages (" + prefix + "max-size-messages)");
         }
         if (now.policy() == AddressFullPolicy.PAGE && now.pageLimitBytes() != AddressLimits.NONE) {
             parts.add(usage.usedBytes() + " of " + now.pageLimitBytes() + " bytes (page-limit-bytes)");

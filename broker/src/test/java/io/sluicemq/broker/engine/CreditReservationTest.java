@@ -572,7 +572,7 @@ class CreditReservationTest {
         assertThat(full.waiting()).extracting(AddressState.BlockedProducer::producer)
                 .containsExactly("publisher", "credit of channel 1");
         AddressState.BlockedProducer link = full.waiting().getLast();
-        assertThat(link.limit()).isEqualTo("max-messages 4");
+        assertThat(link.limit()).isEqualTo("max-size-messages 4");
         assertThat(link.position()).isEqualTo(2);
         assertThat(link.parkedMessages()).isZero();
         assertThat(ahead.done).isFalse();

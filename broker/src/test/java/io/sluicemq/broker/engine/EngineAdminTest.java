@@ -254,7 +254,7 @@ class EngineAdminTest {
         assertThatThrownBy(refused::join).cause()
                 .isInstanceOfSatisfying(OperationRejectedException.class, why -> assertThat(why.error())
                         .isEqualTo(new BrokerError.AddressFull("held", "/",
-                                "queue 'held' holds 1 of 1 messages (max-messages), policy block, and no capacity"
+                                "queue 'held' holds 1 of 1 messages (max-size-messages), policy block, and no capacity"
                                         + " was freed within " + millis + " ms")));
     }
 

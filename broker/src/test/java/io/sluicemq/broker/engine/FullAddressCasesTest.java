@@ -224,7 +224,7 @@ class FullAddressCasesTest {
         broker.loops.advance(30 * MILLI);
         RecordingCallback<Void> later = publish(second, "q", "later");
         broker.loops.advance(20 * MILLI);
-        assertThat(waiting.error().toString()).contains("hold-limit");
+        assertThat(waiting.error().toString()).contains("block-timeout");
         assertThat(later.done).isFalse();
         accept(first.gets("q"));
         assertThat(later.done && later.error == null).isTrue();
@@ -640,7 +640,7 @@ class FullAddressCasesTest {
         AddressState.BlockedProducer longest = state.waiting().getFirst();
         assertThat(longest.waitingMillis()).isEqualTo(20);
         assertThat(longest.parkedMessages()).isEqualTo(2);
-        assertThat(longest.limit()).isEqualTo("max-messages 1");
+        assertThat(longest.limit()).isEqualTo("max-size-messages 1");
         assertThat(state.waiting().getLast().parkedMessages()).isOne();
         assertThat(state.queues().getFirst().consumers().getFirst().settledPerSecond()).isEqualTo(4);
         limit();

@@ -133,7 +133,7 @@ class SlowConsumerFlowTest {
         assertThat(held.error()).isInstanceOfSatisfying(BrokerError.AddressFull.class, full -> assertThat(full.reason())
                 .startsWith("producers are blocked by consumer 'tag' of ")
                 .endsWith(
-                        " with message-count 20 > 10 (policy flow), and no capacity was freed within the hold-limit of"
+                        " with message-count 20 > 10 (policy flow), and no capacity was freed within the block-timeout of"
                                 + " 2000 ms"));
     }
 

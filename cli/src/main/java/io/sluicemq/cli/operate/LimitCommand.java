@@ -25,7 +25,7 @@ import tools.jackson.databind.node.ObjectNode;
             "Accepts the keys and values of address-settings. Other limits are unchanged.",
             "",
             "  sluicemq limit orders max-size-bytes=20MiB address-full-policy=block",
-            "  sluicemq limit 'orders.#' max-messages=100000"
+            "  sluicemq limit 'orders.#' max-size-messages=100000"
         })
 public final class LimitCommand implements Callable<Integer> {
 

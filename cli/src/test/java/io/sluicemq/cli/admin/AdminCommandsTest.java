@@ -178,7 +178,7 @@ class AdminCommandsTest {
     void shouldTruncateLongLists() {
         List<AddressState.BlockedProducer> many = Stream.iterate(1, i -> i + 1)
                 .limit(50)
-                .map(i -> new AddressState.BlockedProducer("c" + i, "channel 1", "max-messages 1", 5, i, 1, 10))
+                .map(i -> new AddressState.BlockedProducer("c" + i, "channel 1", "max-size-messages 1", 5, i, 1, 10))
                 .toList();
         respond(new AddressState(
                 "orders", "orders", "virtual host",

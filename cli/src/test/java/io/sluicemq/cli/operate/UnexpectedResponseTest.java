@@ -153,7 +153,7 @@ class UnexpectedResponseTest {
                 {"shortage": null, "addresses": [
                   {"vhost": "/", "address": "orders", "kind": "queue", "used_bytes": 900, "used_messages": 20,
                    "limits": {"max_size_bytes": null, "max_messages": 20, "policy": "block"},
-                   "waiting": [{"connection": "HTTP", "producer": "p", "limit": "max-messages 20", "waiting_ms": 9}]}]}
+                   "waiting": [{"connection": "HTTP", "producer": "p", "limit": "max-size-messages 20", "waiting_ms": 9}]}]}
                 """));
         server.createContext("/api/exchanges", exchange -> {
             requests.add("publish");

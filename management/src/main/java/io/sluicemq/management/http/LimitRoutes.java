@@ -9,12 +9,13 @@ import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.api.users.UserView;
 import io.sluicemq.base.Quota;
+import io.sluicemq.base.option.ConfigLocation;
+import io.sluicemq.base.option.DeprecatedNames;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.stream.Collectors;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -104,9 +105,10 @@ final class LimitRoutes {
 
     private ApiResponse change(ApiRequest call, long max) {
         UserView user = user(call);
-        UserLimit limit = UserLimit.fromKey(call.path("limit")).orElseThrow(() -> ApiException.badRequest(
-                "unknown user limit '" + call.path("limit") + "': expected one of "
-                        + Arrays.stream(UserLimit.values()).map(UserLimit::key).collect(Collectors.joining(", "))));
+        List<String> keys = Arrays.stream(UserLimit.values()).map(UserLimit::key).toList();
+        String key = DeprecatedNames.resolveKey(call.path("limit"), keys, ConfigLocation.of("the request"));
+        UserLimit limit = UserLimit.fromKey(key).orElseThrow(() -> ApiException.badRequest(
+                "unknown user limit '" + key + "': expected one of " + String.join(", ", keys)));
         if (limit == UserLimit.MESSAGE_BYTES && max == 0) {
             throw ApiException.badRequest(limit.key() + " is 0: expected at least 1");
         }

@@ -46,7 +46,7 @@ public final class AddressConfigKeys {
             .example("10MiB");
 
     public static final Option<Long> MAX_SIZE_MESSAGES = Option.of(
-            "max-messages",
+            "max-size-messages",
             OptionType.LONG.orNone(AddressLimits.NONE),
             "Maximum number of messages in an address. With the `page` policy, the maximum in memory.")
             .atLeast(1L)
@@ -61,7 +61,7 @@ public final class AddressConfigKeys {
             .example("page");
 
     public static final Option<Integer> RESUME_THRESHOLD = Option.of(
-            "low-water",
+            "resume-threshold",
             OptionType.PERCENT,
             "Blocked producers resume when usage falls to this percentage of the limits. Defaults to `80%` if no"
                     + " matching entry sets it.")
@@ -75,7 +75,7 @@ public final class AddressConfigKeys {
             .example("1GiB");
 
     public static final Option<Duration> BLOCK_TIMEOUT = Option.of(
-            "hold-limit",
+            "block-timeout",
             OptionType.DURATION
                     .where("a duration such as 30s or 5m, 365d at most",
                             duration -> duration.compareTo(Duration.ofDays(365)) <= 0)
@@ -171,7 +171,7 @@ public final class AddressConfigKeys {
             .defaultsTo(false);
 
     public static final Option<ConsumerTarget.DisconnectScope> DISCONNECT_SCOPE = Option.of(
-            "cut",
+            "disconnect-scope",
             OptionType.oneOf(ConsumerTarget.DisconnectScope.class),
             "With `delete`, how an AMQP 0-9-1 consumer is disconnected. `channel`: close its channel with code 506."
                     + " `consumer`: send basic.cancel, if the client supports it. AMQP 1.0 always closes the link.")
@@ -181,7 +181,7 @@ public final class AddressConfigKeys {
             "policy", "Action taken on a slow consumer.", CONSUMER_POLICY, DELETE_PERSISTENT, DISCONNECT_SCOPE);
 
     public static final ConfigSection SLOW_CONSUMER = new ConfigSection(
-            "consumer",
+            "slow-consumer",
             "Slow-consumer thresholds and policy. The section is taken as a whole from one entry, never merged.",
             CONSUMER_DEPTH,
             CONSUMER_MESSAGE_COUNT,

@@ -170,7 +170,7 @@ final class AddressSettingsReader {
         // Avoid a follow-up error if a limit was given but is invalid.
         if (!canAct && all.stream().noneMatch(other -> other.hasInvalidLimit(problems))) {
             section.reject(AddressConfigKeys.ADDRESS_FULL_POLICY, "is '" + format(policy)
-                    + "', but no matching address has a limit: expected max-size-bytes or max-messages here or in"
+                    + "', but no matching address has a limit: expected max-size-bytes or max-size-messages here or in"
                     + " an overlapping entry", problems);
         }
     }
@@ -280,7 +280,7 @@ final class AddressSettingsReader {
             if (bytes.isEmpty() && messages.isEmpty()) {
                 if (!counts) {
                     problems.add(ConfigProblem.of(settings.location(), path,
-                            path + " has no limit: expected max-size-bytes, max-messages, max-connections, max-queues or"
+                            path + " has no limit: expected max-size-bytes, max-size-messages, max-connections, max-queues or"
                                     + " max-message-size"));
                 }
                 continue;

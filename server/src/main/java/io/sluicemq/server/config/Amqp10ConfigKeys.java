@@ -14,7 +14,7 @@ public final class Amqp10ConfigKeys {
             .defaultsTo(true);
 
     public static final Option<Long> PRODUCER_WINDOW_SIZE = Option.of(
-            "window",
+            "producer-window-size",
             OptionType.SIZE,
             "Maximum bytes in flight per producer link. Link credit is this size divided by the recent message size,"
                     + " and at least one.")
@@ -22,7 +22,7 @@ public final class Amqp10ConfigKeys {
             .defaultsTo(256L << 10);
 
     public static final Option<Integer> PRODUCER_WINDOW_MESSAGES = Option.of(
-            "window-messages",
+            "producer-window-messages",
             OptionType.INT,
             "Maximum credit per producer link, regardless of message size.")
             .withUnit("messages")

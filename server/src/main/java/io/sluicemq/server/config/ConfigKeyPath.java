@@ -7,6 +7,7 @@ import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionList;
 import io.sluicemq.base.option.ConfigSectionMap;
 import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.base.option.DeprecatedNames;
 import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.Option;
 import java.util.ArrayList;
@@ -55,7 +56,7 @@ public final class ConfigKeyPath {
             int from = bracketed ? at + 1 : at;
             if (end < 0 || end == from || bracketed && steps.isEmpty()) {
                 throw new InvalidOptionValueException(
-                        "a key such as limits.heartbeat or address-settings[orders.#].max-messages");
+                        "a key such as limits.heartbeat or address-settings[orders.#].max-size-messages");
             }
             steps.add(new PathSegment(text.substring(from, end), bracketed));
             at = bracketed ? end + 1 : end;
@@ -98,22 +99,23 @@ public final class ConfigKeyPath {
                 : key.toUpperCase(Locale.ROOT).replace(".", LEVEL_SEPARATOR).replace('-', '_');
     }
 
-    /** Overrides the entry: an option from plain text, a section or list from YAML. */
-    public void set(ConfigValues root, String value, List<ConfigProblem> problems) {
-        ResolvedEntry target = resolve(root, problems);
+    /** Sets an option from text, or a section or list from YAML. Returns the canonical path; null if unknown. */
+    public String set(ConfigValues root, String value, List<ConfigProblem> problems) {
+        ResolvedEntry target = resolve(root, false, problems);
         if (target == null) {
-            return;
+            return null;
         }
         if (target.entry instanceof Option<?> option) {
             set(target, option, value, problems);
         } else {
             YamlConfigReader.readInto(value, location.source(), target.path, target.entry, target.settings, problems);
         }
+        return target.path;
     }
 
     /** Whether the entry is or contains a secret; false for an unknown key. */
     public boolean isSecret() {
-        ResolvedEntry target = resolve(new ConfigValues(ServerConfigKeys.ROOT, location), new ArrayList<>());
+        ResolvedEntry target = resolve(new ConfigValues(ServerConfigKeys.ROOT, location), true, new ArrayList<>());
         return target != null && containsSecret(target.entry);
     }
 
@@ -134,15 +136,17 @@ public final class ConfigKeyPath {
         }
     }
 
-    /** Reports a problem and returns null if the path does not resolve. */
-    private ResolvedEntry resolve(ConfigValues root, List<ConfigProblem> problems) {
+    /** Reports a problem and returns null if the path does not resolve. A dry run logs no deprecations. */
+    private ResolvedEntry resolve(ConfigValues root, boolean dryRun, List<ConfigProblem> problems) {
         ConfigValues settings = root;
         String prefix = "";
         int at = 0;
         while (true) {
             ConfigSection section = settings.section();
             PathSegment step = steps.get(at);
-            Optional<ConfigEntry> found = section.find(step.word);
+            Optional<ConfigEntry> found = dryRun
+                    ? section.find(DeprecatedNames.resolve(step.word, section.keys()))
+                    : settings.resolve(step.word, location, problems);
             if (step.bracketed || found.isEmpty()) {
                 problems.add(ConfigProblem.unknownKey(location, prefix, step.word, section.keys()));
                 return null;

@@ -35,7 +35,7 @@ public final class HttpConfigKeys {
             .defaultsTo(8L << 20);
 
     public static final Option<Duration> HTTP_REQUEST_TIMEOUT = Option.of(
-            "request-time-limit",
+            "request-timeout",
             OptionType.DURATION,
             "Maximum time to receive a request, and maximum idle time, before a connection is closed.")
             .between(Duration.ofSeconds(1), Duration.ofHours(1))
@@ -59,7 +59,7 @@ public final class HttpConfigKeys {
             .defaultsTo(MetricsAccess.LOOPBACK);
 
     public static final Option<Integer> HTTP_METRICS_MAX_QUEUES = Option.of(
-            "metrics-queues",
+            "metrics-max-queues",
             OptionType.INT,
             "Maximum queues reported individually by `/metrics`. They are picked in rotation from the blocking, the"
                     + " longest and the busiest; the rest are aggregated.")
@@ -67,7 +67,7 @@ public final class HttpConfigKeys {
             .defaultsTo(100);
 
     public static final Option<Integer> HTTP_METRICS_MAX_ADDRESSES = Option.of(
-            "metrics-addresses",
+            "metrics-max-addresses",
             OptionType.INT,
             "Maximum limited addresses reported individually by `/metrics`. They are picked in rotation from the"
                     + " blocking, the fullest and those that drop or reject; the rest are aggregated.")

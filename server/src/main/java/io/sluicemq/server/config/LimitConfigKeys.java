@@ -25,14 +25,14 @@ public final class LimitConfigKeys {
             .defaultsTo(4_096);
 
     public static final Option<Duration> HANDSHAKE_TIMEOUT = Option.of(
-            "handshake-time-limit",
+            "handshake-timeout",
             OptionType.DURATION,
             "Maximum time for a new connection to log in and open a virtual host.")
             .between(Duration.ofMillis(100), Duration.ofMinutes(10))
             .defaultsTo(Duration.ofSeconds(10));
 
     public static final Option<Integer> MAX_LOGIN_FAILURES = Option.of(
-            "login-failures",
+            "max-login-failures",
             OptionType.INT,
             "Failed logins allowed per client address (IPv6: per /64), as a burst and then per minute. Beyond that,"
                     + " only users who have logged in from that address before are accepted. After ten times as many"

@@ -25,7 +25,7 @@ public final class ServerConfigKeys {
             .example("data");
 
     public static final Option<Integer> IO_THREADS = Option.of(
-            "loops",
+            "io-threads",
             OptionType.INT,
             "Number of event loop threads that serve connections and queues.")
             .between(1, 1024)
@@ -33,7 +33,7 @@ public final class ServerConfigKeys {
             .example("4");
 
     public static final Option<Duration> MAX_READ_DELAY = Option.of(
-            "longest-rest",
+            "max-read-delay",
             OptionType.DURATION,
             "Maximum time an event loop may delay socket reads to batch many small pipelined writes, which saves CPU."
                     + " Reads are delayed only while throughput does not suffer; latency can rise by up to twice this"

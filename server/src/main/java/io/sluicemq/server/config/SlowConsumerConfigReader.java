@@ -138,7 +138,7 @@ final class SlowConsumerConfigReader {
             }
             String path = AddressSettingsReader.path(AddressConfigKeys.TOPICS, i);
             if (!settings.has(AddressConfigKeys.SLOW_CONSUMER)) {
-                problems.add(ConfigProblem.of(settings.location(), path, path + " has no 'consumer': expected "
+                problems.add(ConfigProblem.of(settings.location(), path, path + " has no 'slow-consumer': expected "
                         + "thresholds and a policy"));
                 continue;
             }

@@ -27,7 +27,7 @@ public final class StorageConfigKeys {
             .defaultsTo(Duration.ofMillis(200));
 
     public static final Option<Long> DISK_FREE_LIMIT = Option.of(
-            "free-space-floor",
+            "disk-free-limit",
             OptionType.SIZE,
             "Minimum free disk space. Below it producers are blocked; consumers are never blocked.")
             .atLeast(0L)

@@ -113,7 +113,7 @@ public final class UserConfigKeys {
             .defaultsTo(Quota.UNLIMITED);
 
     public static final Option<Long> USER_MAX_SUSPENDED_LINKS = Option.of(
-            "max-kept-links",
+            "max-suspended-links",
             OptionType.LONG.orNone(Quota.UNLIMITED),
             "Maximum detached AMQP 1.0 links of the user whose deliveries are retained for link resumption.")
             .atLeast(0L)

@@ -20,7 +20,7 @@ public final class VhostConfigKeys {
             .example("1GiB");
 
     public static final Option<Long> HOST_MAX_SIZE_MESSAGES = Option.of(
-            "max-messages",
+            "max-size-messages",
             OptionType.LONG,
             "Maximum number of messages in the virtual host. Producers are blocked beyond it.")
             .withUnit("messages")

@@ -104,7 +104,7 @@ public final class YamlConfigReader {
             if (node.get() instanceof MappingNode mapping) {
                 readSection(mapping, "", root, settings);
             } else {
-                String expected = "keys and values, such as 'loops: 4'";
+                String expected = "keys and values, such as 'io-threads: 4'";
                 problems.add(
                         ConfigProblem.wrongShape(location(node.get()), "the file", describe(node.get()), expected));
             }
@@ -139,13 +139,13 @@ public final class YamlConfigReader {
             if (key == null) {
                 continue;
             }
-            Optional<ConfigEntry> entry = section.find(key);
+            ConfigLocation location = location(tuple.getKeyNode());
+            Optional<ConfigEntry> entry = settings.resolve(key, location, problems);
             if (entry.isEmpty()) {
-                problems.add(ConfigProblem.unknownKey(location(tuple.getKeyNode()), prefix, key, section.keys()));
+                problems.add(ConfigProblem.unknownKey(location, prefix, key, section.keys()));
                 continue;
             }
-            String path = prefix.isEmpty() ? key : prefix + "." + key;
-            ConfigLocation location = location(tuple.getKeyNode());
+            String path = path(prefix, entry.get().key());
             Node value = tuple.getValueNode();
             switch (entry.get()) {
                 case Option<?> option -> readOption(value, path, option, settings);

@@ -35,7 +35,7 @@ class ServerConfigTest {
     private static final String NAME = "a name of 1 to 255 bytes without control characters";
 
     private static final String NO_LIMIT =
-            " expected max-size-bytes or max-messages here or in an overlapping entry";
+            " expected max-size-bytes or max-size-messages here or in an overlapping entry";
     private static final String MORE_ON_DISK =
             " page-limit-bytes (memory and disk) must be at least max-size-bytes"
                     + " (memory)";
@@ -68,8 +68,8 @@ class ServerConfigTest {
     void shouldReadExplicitValues() throws ConfigException {
         ServerConfig config = read("""
                 data: /var/lib/sluicemq
-                loops: 3
-                longest-rest: 5ms
+                io-threads: 3
+                max-read-delay: 5ms
                 anonymous-login: true
                 listeners:
                   amqp: {host: 0.0.0.0, port: 0}
@@ -87,8 +87,8 @@ class ServerConfigTest {
                 limits:
                   max-connections: 10
                   max-unauthenticated-connections: 5
-                  handshake-time-limit: 500ms
-                  login-failures: 7
+                  handshake-timeout: 500ms
+                  max-login-failures: 7
                   channel-max: 65535
                   frame-max: 1MiB
                   heartbeat: 2m
@@ -157,20 +157,20 @@ class ServerConfigTest {
                 address-settings:
                   - match: "#"
                     address-full-policy: BLOCK
-                    low-water: 0%
+                    resume-threshold: 0%
                   - match: "jms.queue.#"
                     max-size-bytes: 10MiB
-                    max-messages: 1000
-                    hold-limit: 25s
+                    max-size-messages: 1000
+                    block-timeout: 25s
                     uncooperative-producers: CLOSE_CHANNEL
                   - match: jms.queue.news
-                    max-messages: none
-                    hold-limit: none
+                    max-size-messages: none
+                    block-timeout: none
                     address-full-policy: page
                     page-limit-bytes: 1GiB
                 virtual-host-limits:
                   - name: orders
-                    max-messages: 7
+                    max-size-messages: 7
                 storage:
                   max-size: 1GiB
                 """);
@@ -196,7 +196,7 @@ class ServerConfigTest {
     @Test
     void shouldReadAmqp10Settings() throws ConfigException {
         assertThat(read("").amqp10()).isEqualTo(new Amqp10Config(true, 256 << 10, 1_000));
-        assertThat(read("amqp10: {auto-create-queues: false, window: 1MiB, window-messages: 50}").amqp10())
+        assertThat(read("amqp10: {auto-create-queues: false, producer-window-size: 1MiB, producer-window-messages: 50}").amqp10())
                 .isEqualTo(new Amqp10Config(false, 1 << 20, 50));
     }
 
@@ -222,18 +222,18 @@ class ServerConfigTest {
     @Test
     void shouldDiffConfigurations() {
         ConfigValues one = settings("""
-                loops: 2
+                io-threads: 2
                 limits: {heartbeat: 60s, frame-max: 128KiB}
                 users: [{name: a, password: b}]
                 listeners: {amqp: {port: 1}}
-                address-settings: [{match: a, max-messages: 1}]
+                address-settings: [{match: a, max-size-messages: 1}]
                 """);
         ConfigValues two = settings("""
-                loops: 2
+                io-threads: 2
                 limits: {heartbeat: 30s}
                 users: [{name: a, password: c}]
                 listeners: {amqp: {port: 1, host: 0.0.0.0}}
-                address-settings: [{match: a, max-messages: 2}]
+                address-settings: [{match: a, max-size-messages: 2}]
                 storage: {sync: os}
                 """);
 
@@ -253,13 +253,13 @@ class ServerConfigTest {
     static Stream<Arguments> wrong() {
         return Stream.of(
                 // Values
-                wrong("loops: four", "1:8: loops is 'four': expected a whole number from 1 to 1024"),
-                wrong("loops: 0", "1:8: loops is '0': expected a whole number from 1 to 1024"),
-                wrong("loops: 1.5", "1:8: loops is '1.5': expected a whole number from 1 to 1024"),
-                wrong("loops:", "1:7: loops is empty: expected a whole number from 1 to 1024"),
-                wrong("loops: ~", "1:8: loops is empty: expected a whole number from 1 to 1024"),
-                wrong("loops: [4]", "1:8: loops is a list: expected a whole number from 1 to 1024"),
-                wrong("loops: {a: 4}", "1:8: loops is a section: expected a whole number from 1 to 1024"),
+                wrong("io-threads: four", "1:13: io-threads is 'four': expected a whole number from 1 to 1024"),
+                wrong("io-threads: 0", "1:13: io-threads is '0': expected a whole number from 1 to 1024"),
+                wrong("io-threads: 1.5", "1:13: io-threads is '1.5': expected a whole number from 1 to 1024"),
+                wrong("io-threads:", "1:12: io-threads is empty: expected a whole number from 1 to 1024"),
+                wrong("io-threads: ~", "1:13: io-threads is empty: expected a whole number from 1 to 1024"),
+                wrong("io-threads: [4]", "1:13: io-threads is a list: expected a whole number from 1 to 1024"),
+                wrong("io-threads: {a: 4}", "1:13: io-threads is a section: expected a whole number from 1 to 1024"),
                 wrong("anonymous-login: yes", "1:18: anonymous-login is 'yes': expected true or false"),
                 wrong("data: ''", "1:7: data is '': expected a path"),
                 wrong(
@@ -302,7 +302,7 @@ class ServerConfigTest {
                 wrong(
                         "plugins: []",
                         "1:1: unknown key 'plugins': expected one of data, storage, listeners, http, virtual-hosts, users, users-file,"
-                                + " anonymous-login, loops, longest-rest, limits, amqp10, address-settings, topics, virtual-host-limits"),
+                                + " anonymous-login, io-threads, max-read-delay, limits, amqp10, address-settings, topics, virtual-host-limits"),
                 wrong(
                         "listeners: {amqp: {ssl: true}}",
                         "1:20: unknown key 'ssl' in listeners.amqp: expected one of host, port, tls"),
@@ -327,15 +327,15 @@ class ServerConfigTest {
                         "listeners:\n  a:\n    tls: {certificate: c, key: k, client-ca: i}",
                         "3:46: listeners.a.tls has client-ca but requests no client certificates: set"
                                 + " client-auth to optional or required"),
-                wrong("loops: 1\ndata: a\nloops: 2", "3:1: loops is set twice, first on line 1"),
+                wrong("io-threads: 1\ndata: a\nio-threads: 2", "3:1: io-threads is set twice, first on line 1"),
                 wrong("limits:\n  heartbeat: 1s\n  heartbeat: 1s",
                         "3:3: limits.heartbeat is set twice, first on line 2"),
                 wrong("listeners:\n  a:\n  a:\n", "3:3: listeners.a is set twice, first on line 2"),
                 wrong("[a]: 1", "1:1: a key is a list: expected a word"),
                 wrong("listeners: {\"\": {}}", "1:13: '' in listeners: expected " + NAME),
                 // Shapes
-                wrong("just words", "1:1: the file is a single value: expected keys and values, such as 'loops: 4'"),
-                wrong("- loops: 1", "1:1: the file is a list: expected keys and values, such as 'loops: 4'"),
+                wrong("just words", "1:1: the file is a single value: expected keys and values, such as 'io-threads: 4'"),
+                wrong("- io-threads: 1", "1:1: the file is a list: expected keys and values, such as 'io-threads: 4'"),
                 wrong("limits: 5", "1:9: limits is a single value: expected " + SECTION),
                 wrong("listeners: [amqp]", "1:12: listeners is a list: expected a section for each name"),
                 wrong("listeners: {amqp: 5672}", "1:19: listeners.amqp is a single value: expected " + SECTION),
@@ -362,19 +362,19 @@ class ServerConfigTest {
                         "listeners: {a: {}, b: {port: 5672}}",
                         "1:30: listeners a and b both use 127.0.0.1:5672"),
                 // Limits of addresses and virtual hosts
-                wrong("address-settings:\n- max-messages: 1",
+                wrong("address-settings:\n- max-size-messages: 1",
                         "2:3: address-settings[0] has no 'match': expected a pattern such as \"orders.#\", in quotes if it"
                                 + " begins with # or *"),
-                wrong("address-settings:\n- match: #\n  max-messages: 1",
+                wrong("address-settings:\n- match: #\n  max-size-messages: 1",
                         "2:9: address-settings[0].match is empty: expected a pattern such as \"orders.#\", in quotes if"
                                 + " it begins with # or *"),
-                wrong("address-settings:\n- match: *\n  max-messages: 1",
+                wrong("address-settings:\n- match: *\n  max-size-messages: 1",
                         "2:11: invalid YAML: unexpected character found (10); a value that begins with * must be"
                                 + " quoted"),
-                wrong("address-settings: [{match: a, max-messages: many, address-full-policy: block}]",
-                        "1:45: address-settings[0].max-messages is 'many': expected a whole number, or none, at least 1"),
-                wrong("address-settings: [{match: a, max-message: 5, address-full-policy: block}]",
-                        "1:31: unknown key 'max-message' in address-settings[0]: did you mean 'max-messages'?"),
+                wrong("address-settings: [{match: a, max-size-messages: many, address-full-policy: block}]",
+                        "1:50: address-settings[0].max-size-messages is 'many': expected a whole number, or none, at least 1"),
+                wrong("address-settings: [{match: a, max-size-message: 5, address-full-policy: block}]",
+                        "1:31: unknown key 'max-size-message' in address-settings[0]: did you mean 'max-size-messages'?"),
                 wrong("address-settings: [{match: ''}]",
                         "1:28: address-settings[0].match '' has an empty word: expected dot-separated words,"
                                 + " such as orders.*"),
@@ -389,21 +389,21 @@ class ServerConfigTest {
                 wrong("address-settings: [{match: a, max-size-bytes: 0}]",
                         "1:47: address-settings[0].max-size-bytes is '0': expected a size such as 64KiB, 10MiB or a plain"
                                 + " number of bytes, or none, at least 1"),
-                wrong("address-settings: [{match: a, max-messages: -1}]",
-                        "1:45: address-settings[0].max-messages is '-1': expected a whole number, or none, at"
+                wrong("address-settings: [{match: a, max-size-messages: -1}]",
+                        "1:50: address-settings[0].max-size-messages is '-1': expected a whole number, or none, at"
                                 + " least 1"),
-                wrong("address-settings: [{match: a, max-messages: 1, address-full-policy: stop}]",
-                        "1:69: address-settings[0].address-full-policy is 'stop': expected one of block, page, drop, fail,"
+                wrong("address-settings: [{match: a, max-size-messages: 1, address-full-policy: stop}]",
+                        "1:74: address-settings[0].address-full-policy is 'stop': expected one of block, page, drop, fail,"
                                 + " ring"),
-                wrong("address-settings: [{match: a, low-water: 101%}]",
-                        "1:42: address-settings[0].low-water is '101%': expected a percentage from 0% to 100%"),
-                wrong("address-settings: [{match: a, low-water: 80}]",
-                        "1:42: address-settings[0].low-water is '80': expected a percentage from 0% to 100%"),
-                wrong("address-settings: [{match: a, hold-limit: 10ms}]",
-                        "1:43: address-settings[0].hold-limit is '10ms': expected a duration such as 30s or 5m, 365d at"
+                wrong("address-settings: [{match: a, resume-threshold: 101%}]",
+                        "1:49: address-settings[0].resume-threshold is '101%': expected a percentage from 0% to 100%"),
+                wrong("address-settings: [{match: a, resume-threshold: 80}]",
+                        "1:49: address-settings[0].resume-threshold is '80': expected a percentage from 0% to 100%"),
+                wrong("address-settings: [{match: a, block-timeout: 10ms}]",
+                        "1:46: address-settings[0].block-timeout is '10ms': expected a duration such as 30s or 5m, 365d at"
                                 + " most, or none, at least 1s"),
-                wrong("address-settings: [{match: a, hold-limit: 366d}]",
-                        "1:43: address-settings[0].hold-limit is '366d': expected a duration such as 30s or 5m, 365d at"
+                wrong("address-settings: [{match: a, block-timeout: 366d}]",
+                        "1:46: address-settings[0].block-timeout is '366d': expected a duration such as 30s or 5m, 365d at"
                                 + " most, or none, at least 1s"),
                 wrong("address-settings: [{match: a, uncooperative-producers: close}]",
                         "1:56: address-settings[0].uncooperative-producers is 'close': expected one of pause,"
@@ -411,11 +411,11 @@ class ServerConfigTest {
                 wrong("address-settings: [{match: a, address-full-policy: ring}]",
                         "1:52: address-settings[0].address-full-policy is 'ring', but no matching address has a limit:"
                                 + NO_LIMIT),
-                wrong("address-settings:\n- {match: '#', max-messages: 5}\n"
-                        + "- {match: a, max-messages: none, address-full-policy: FAIL}",
-                        "3:55: address-settings[1].address-full-policy is 'fail', but no matching address has a"
+                wrong("address-settings:\n- {match: '#', max-size-messages: 5}\n"
+                        + "- {match: a, max-size-messages: none, address-full-policy: FAIL}",
+                        "3:60: address-settings[1].address-full-policy is 'fail', but no matching address has a"
                                 + " limit:" + NO_LIMIT),
-                wrong("address-settings:\n- {match: a.#, max-messages: 5}\n- {match: b.#, address-full-policy: DROP}",
+                wrong("address-settings:\n- {match: a.#, max-size-messages: 5}\n- {match: b.#, address-full-policy: DROP}",
                         "3:37: address-settings[1].address-full-policy is 'drop', but no matching address has a"
                                 + " limit:" + NO_LIMIT),
                 wrong("address-settings: [{match: a, max-size-bytes: 10MiB, page-limit-bytes: 1MiB}]",
@@ -431,8 +431,8 @@ class ServerConfigTest {
                 wrong("address-settings:\n- {match: '#', max-size-bytes: 9, page-limit-bytes: 8, address-full-policy: block}",
                         "2:53: address-settings[0].page-limit-bytes has no effect with address-full-policy block: it"
                                 + " requires address-full-policy page"),
-                wrong("address-settings: [{match: a, max-messages: 9, address-full-policy: ring, hold-limit: 5s}]",
-                        "1:87: address-settings[0].hold-limit has no effect with address-full-policy ring, which"
+                wrong("address-settings: [{match: a, max-size-messages: 9, address-full-policy: ring, block-timeout: 5s}]",
+                        "1:95: address-settings[0].block-timeout has no effect with address-full-policy ring, which"
                                 + " never blocks producers: it requires address-full-policy block or page"),
                 wrong("address-settings: [{match: a, max-delivery-attempts: 0}]",
                         "1:54: address-settings[0].max-delivery-attempts is '0': expected a whole number, or none, at"
@@ -440,16 +440,16 @@ class ServerConfigTest {
                 wrong("address-settings: [{match: a, dead-letter-address: amq.x}]",
                         "1:52: address-settings[0].dead-letter-address is 'amq.x': expected a queue name that does not"
                                 + " begin with amq., or none"),
-                wrong("amqp10: {window: 1}",
-                        "1:18: amqp10.window is '1': expected a size such as 64KiB, 10MiB or a plain number of bytes, from"
+                wrong("amqp10: {producer-window-size: 1}",
+                        "1:32: amqp10.producer-window-size is '1': expected a size such as 64KiB, 10MiB or a plain number of bytes, from"
                                 + " 1KiB to 64MiB"),
-                wrong("virtual-host-limits: [{max-messages: 1}]",
+                wrong("virtual-host-limits: [{max-size-messages: 1}]",
                         "1:23: virtual-host-limits[0] has no 'name': expected " + NAME),
                 wrong("virtual-host-limits: [{name: /}]",
-                        "1:23: virtual-host-limits[0] has no limit: expected max-size-bytes, max-messages, max-connections, max-queues or max-message-size"),
-                wrong("virtual-hosts: [orders]\nvirtual-host-limits: [{name: order, max-messages: 1}]",
+                        "1:23: virtual-host-limits[0] has no limit: expected max-size-bytes, max-size-messages, max-connections, max-queues or max-message-size"),
+                wrong("virtual-hosts: [orders]\nvirtual-host-limits: [{name: order, max-size-messages: 1}]",
                         "2:30: virtual-host-limits[0].name is 'order', which does not exist: did you mean 'orders'?"),
-                wrong("virtual-host-limits:\n- {name: /, max-messages: 1}\n- {name: /, max-messages: 2}",
+                wrong("virtual-host-limits:\n- {name: /, max-size-messages: 1}\n- {name: /, max-size-messages: 2}",
                         "3:10: virtual-host-limits contains '/' twice, first on line 2"),
                 wrong("storage: {max-size: 256MiB}",
                         "1:21: storage.max-size is '256MiB': expected at least 384MiB, three segments of 64MiB plus the"
@@ -458,14 +458,14 @@ class ServerConfigTest {
                         "1:21: storage.max-size is '3MiB': expected at least 4MiB, three segments of 1MiB plus the"
                                 + " maximum message size of 1000"),
                 // Invalid YAML
-                wrong("loops: [1", "1:10: invalid YAML: expected ',' or ']', but got <stream end>"),
+                wrong("io-threads: [1", "1:15: invalid YAML: expected ',' or ']', but got <stream end>"),
                 wrong("a: b: c", "1:5: invalid YAML: mapping values are not allowed here"),
-                wrong("loops: 1\n\tdata: x",
+                wrong("io-threads: 1\n\tdata: x",
                         "2:1: invalid YAML: found character '\\t(TAB)' that cannot start any token"
                                 + ". (Do not use \\t(TAB) for indentation)"),
-                wrong("loops: *x",
-                        "1:8: invalid YAML: found undefined alias x; a value that begins with * must be quoted"),
-                wrong("loops: 1\n---\nloops: 2", "2:1: invalid YAML: but found another document"));
+                wrong("io-threads: *x",
+                        "1:13: invalid YAML: found undefined alias x; a value that begins with * must be quoted"),
+                wrong("io-threads: 1\n---\nio-threads: 2", "2:1: invalid YAML: but found another document"));
     }
 
     private static Arguments wrong(String yaml, String error) {
@@ -485,7 +485,7 @@ class ServerConfigTest {
                   - name: ann
                     pasword: x
                     virtual-hosts: [nowhere]
-                loops: none
+                io-threads: none
                 listeners:
                   amqp: {port: -1}
                 """);
@@ -496,7 +496,7 @@ class ServerConfigTest {
                         "2 users[0].password",
                         "3 users[0].pasword",
                         "4 users",
-                        "5 loops",
+                        "5 io-threads",
                         "7 listeners.amqp.port");
         assertThat(problems.get(1).suggestion()).isEqualTo("password");
         assertThat(problems.get(3).value()).isEqualTo("none");
@@ -516,7 +516,7 @@ class ServerConfigTest {
 
     @Test
     void shouldShortenLongValuesAndKeepThemOnOneLine() {
-        List<ConfigProblem> problems = problems("loops: \"" + "x\\n".repeat(500) + "\"");
+        List<ConfigProblem> problems = problems("io-threads: \"" + "x\\n".repeat(500) + "\"");
 
         assertThat(problems).hasSize(1);
         assertThat(problems.getFirst().toString()).hasSizeLessThan(150).doesNotContain("\n");

@@ -29,17 +29,17 @@ class SlowConsumerConfigReaderTest {
         AddressSettings settings = read("""
                 address-settings:
                   - match: "#"
-                    consumer: {rate: 10, policy: {name: notify}}
+                    slow-consumer: {rate: 10, policy: {name: notify}}
                   - match: "orders.#"
-                    consumer:
+                    slow-consumer:
                       depth: 4235264
                       message-age: 10m
                       message-count: 50
                       check-period: 500ms
-                      policy: {name: DELETE, delete-persistent: true, cut: consumer}
+                      policy: {name: DELETE, delete-persistent: true, disconnect-scope: consumer}
                 topics:
                   - key: "stocks.us.*"
-                    consumer: {message-count: 5, policy: {name: cycle}}
+                    slow-consumer: {message-count: 5, policy: {name: cycle}}
                 """);
 
         assertThat(settings.slowConsumerSettingsOf("orders.eu", List.of("stocks.us.ibm")))
@@ -57,10 +57,10 @@ class SlowConsumerConfigReaderTest {
     void shouldFallBackToTopicRules() throws ConfigException {
         AddressSettings settings = read("""
                 address-settings:
-                  - {match: own, consumer: {rate: 1, policy: {name: notify}}}
+                  - {match: own, slow-consumer: {rate: 1, policy: {name: notify}}}
                 topics:
-                  - {key: "stocks.us.*", consumer: {message-count: 5, policy: {name: delete}}}
-                  - {key: "stocks.#", consumer: {message-count: 7, policy: {name: delete}}}
+                  - {key: "stocks.us.*", slow-consumer: {message-count: 5, policy: {name: delete}}}
+                  - {key: "stocks.#", slow-consumer: {message-count: 7, policy: {name: delete}}}
                 """);
 
         assertThat(settings.slowConsumerSettingsOf("own", List.of("stocks.us.*")).policy())
@@ -74,33 +74,33 @@ class SlowConsumerConfigReaderTest {
     void shouldAcceptCompatiblePolicies() throws ConfigException {
         assertThat(read("""
                 address-settings:
-                  - {match: r, max-messages: 9, address-full-policy: ring,
-                     consumer: {message-count: 5, policy: {name: cycle}}}
-                  - {match: p, max-messages: 9,
-                     consumer: {message-count: 5, policy: {name: cycle}}}
-                  - {match: b, max-messages: 9, address-full-policy: block,
-                     consumer: {message-count: 5, policy: {name: flow}}}
+                  - {match: r, max-size-messages: 9, address-full-policy: ring,
+                     slow-consumer: {message-count: 5, policy: {name: cycle}}}
+                  - {match: p, max-size-messages: 9,
+                     slow-consumer: {message-count: 5, policy: {name: cycle}}}
+                  - {match: b, max-size-messages: 9, address-full-policy: block,
+                     slow-consumer: {message-count: 5, policy: {name: flow}}}
                 """).rules()).hasSize(3);
     }
 
     @ParameterizedTest
     @CsvSource(delimiter = ';', value = {
-        "{policy: {name: delete}}; f:3:3: address-settings[0].consumer has no threshold",
-        "{message-count: 1}; f:3:3: address-settings[0].consumer has no 'policy'",
-        "{message-count: 1, policy: {}}; f:3:32: address-settings[0].consumer.policy has no 'name'",
+        "{policy: {name: delete}}; f:3:3: address-settings[0].slow-consumer has no threshold",
+        "{message-count: 1}; f:3:3: address-settings[0].slow-consumer has no 'policy'",
+        "{message-count: 1, policy: {}}; f:3:37: address-settings[0].slow-consumer.policy has no 'name'",
         "{message-count: 1, policy: {name: drop}};"
-                + " f:3:47: address-settings[0].consumer.policy.name is 'drop': expected one of delete, cycle, flow, notify",
-        "{message-count: 0, policy: {name: delete}}; f:3:29: address-settings[0].consumer.message-count is '0'",
-        "{rate: 5, policy: {name: cycle}}; f:3:38: address-settings[0].consumer.policy.name is 'cycle', which needs a size",
-        "{message-age: 1m, policy: {name: cycle}}; f:3:46: address-settings[0].consumer.policy.name is 'cycle', which",
-        "{depth: 1k, policy: {name: flow, cut: consumer}};"
-                + " f:3:51: address-settings[0].consumer.policy.cut has no effect with 'flow'",
+                + " f:3:52: address-settings[0].slow-consumer.policy.name is 'drop': expected one of delete, cycle, flow, notify",
+        "{message-count: 0, policy: {name: delete}}; f:3:34: address-settings[0].slow-consumer.message-count is '0'",
+        "{rate: 5, policy: {name: cycle}}; f:3:43: address-settings[0].slow-consumer.policy.name is 'cycle', which needs a size",
+        "{message-age: 1m, policy: {name: cycle}}; f:3:51: address-settings[0].slow-consumer.policy.name is 'cycle', which",
+        "{depth: 1k, policy: {name: flow, disconnect-scope: consumer}};"
+                + " f:3:69: address-settings[0].slow-consumer.policy.disconnect-scope has no effect with 'flow'",
         "{depth: 1k, policy: {name: notify, delete-persistent: true}};"
-                + " f:3:67: address-settings[0].consumer.policy.delete-persistent has no effect with 'notify'",
-        "{depth: 1k, check-period: 10ms, policy: {name: notify}}; f:3:39: address-settings[0].consumer.check-period is",
+                + " f:3:72: address-settings[0].slow-consumer.policy.delete-persistent has no effect with 'notify'",
+        "{depth: 1k, check-period: 10ms, policy: {name: notify}}; f:3:44: address-settings[0].slow-consumer.check-period is",
     })
     void shouldRejectInvalidRule(String consumer, String problem) {
-        assertThatThrownBy(() -> read("address-settings:\n- match: q\n  consumer: " + consumer))
+        assertThatThrownBy(() -> read("address-settings:\n- match: q\n  slow-consumer: " + consumer))
                 .isInstanceOf(ConfigException.class)
                 .satisfies(refused -> assertThat(((ConfigException) refused).problems())
                         .singleElement()
@@ -116,18 +116,18 @@ class SlowConsumerConfigReaderTest {
         "ring; flow; expected address-full-policy block or page, or no limit",
     })
     void shouldRejectConflictWithAddressFullPolicy(String full, String policy, String expected) {
-        String limits = "address-settings:\n- {match: 'q.*', max-messages: 9, address-full-policy: " + full + "}\n";
+        String limits = "address-settings:\n- {match: 'q.*', max-size-messages: 9, address-full-policy: " + full + "}\n";
         assertThatThrownBy(() -> read(limits
-                + "- match: q.a\n  consumer: {message-count: 5, policy: {name: " + policy + "}}\n"))
-                .hasMessageContaining("4:47: address-settings[1].consumer.policy.name is invalid: '" + policy + "'")
+                + "- match: q.a\n  slow-consumer: {message-count: 5, policy: {name: " + policy + "}}\n"))
+                .hasMessageContaining("4:52: address-settings[1].slow-consumer.policy.name is invalid: '" + policy + "'")
                 .hasMessageContaining(expected);
     }
 
     @ParameterizedTest
     @CsvSource(delimiter = ';', value = {
-        "- key: a.b; f:2:3: topics[0] has no 'consumer'",
-        "- consumer: {rate: 1, policy: {name: notify}}; f:2:3: topics[0] has no 'key'",
-        "- {key: 'a*', consumer: {rate: 1, policy: {name: notify}}}; f:2:9: topics[0].key 'a*' has a wildcard inside",
+        "- key: a.b; f:2:3: topics[0] has no 'slow-consumer'",
+        "- slow-consumer: {rate: 1, policy: {name: notify}}; f:2:3: topics[0] has no 'key'",
+        "- {key: 'a*', slow-consumer: {rate: 1, policy: {name: notify}}}; f:2:9: topics[0].key 'a*' has a wildcard inside",
     })
     void shouldRejectIncompleteTopics(String topics, String problem) {
         assertThatThrownBy(() -> read("topics:\n" + topics)).satisfies(refused -> assertThat(
@@ -138,17 +138,17 @@ class SlowConsumerConfigReaderTest {
     void shouldRejectShadowedTopic() {
         assertThatThrownBy(() -> read("""
                 topics:
-                - {key: "a.#", consumer: {rate: 1, policy: {name: notify}}}
-                - {key: "a.*", consumer: {rate: 2, policy: {name: notify}}}
+                - {key: "a.#", slow-consumer: {rate: 1, policy: {name: notify}}}
+                - {key: "a.*", slow-consumer: {rate: 2, policy: {name: notify}}}
                 """)).hasMessageContaining("3:9: topics[1].key 'a.*' is shadowed by the earlier entry 'a.#'");
     }
 
     @Test
     void shouldRejectTopicConflictingWithCatchAllLimits() {
         assertThatThrownBy(() -> read("""
-                address-settings: [{match: "#", max-messages: 9, address-full-policy: block}]
+                address-settings: [{match: "#", max-size-messages: 9, address-full-policy: block}]
                 topics:
-                - {key: "a.#", consumer: {message-count: 1, policy: {name: cycle}}}
-                """)).hasMessageContaining("3:60: topics[0].consumer.policy.name is invalid: 'cycle'");
+                - {key: "a.#", slow-consumer: {message-count: 1, policy: {name: cycle}}}
+                """)).hasMessageContaining("3:65: topics[0].slow-consumer.policy.name is invalid: 'cycle'");
     }
 }

@@ -102,7 +102,7 @@ class HttpAdminActionsTest {
         assertThat(http.put("/api/vhost-limits/%2F/max-wishes", "{\"value\":1}").status()).isEqualTo(400);
         assertThat(http.put("/api/vhost-limits/%2F/max-message-size", "{\"value\":0}").status()).isEqualTo(400);
         assertThat(http.put("/api/vhost-limits/nowhere/max-queues", "{\"value\":1}").status()).isEqualTo(404);
-        HttpTestClient.Response later = http.put("/api/vhost-limits/%2F/max-messages", "{\"value\":1}");
+        HttpTestClient.Response later = http.put("/api/vhost-limits/%2F/max-size-messages", "{\"value\":1}");
         assertThat(later.status()).isEqualTo(409);
         assertThat(later.reason()).contains("start it again");
         assertThat(http.get("/api/vhost-limits").http().body()).isEqualTo("[]");
@@ -357,9 +357,9 @@ class HttpAdminActionsTest {
     @Test
     void shouldUnblockProducerWhenLimitIsRaised() throws Exception {
         assertThat(http.put("/api/address-settings/small.%23",
-                "{\"max-messages\":1,\"address-full-policy\":\"block\"}").status()).isEqualTo(204);
+                "{\"max-size-messages\":1,\"address-full-policy\":\"block\"}").status()).isEqualTo(204);
         assertThat(http.get("/api/address-settings").http().body()).isEqualTo("[{\"match\":\"small.#\",\"value\":"
-                + "{\"max-messages\":\"1\",\"address-full-policy\":\"block\"}}]");
+                + "{\"max-size-messages\":\"1\",\"address-full-policy\":\"block\"}}]");
         http.put("/api/queues/%2F/small.q", "{}");
         publish("small.q", "first");
         channel.basicPublish("", "small.q", null, bytes("second"));
@@ -368,28 +368,28 @@ class HttpAdminActionsTest {
                 && http.get("/api/why").json().path("addresses").get(0).path("waiting").size() == 1);
         JsonNode waiting = http.get("/api/why").json().path("addresses").get(0).path("waiting").get(0);
         assertThat(waiting.path("producer").asString()).isEqualTo("channel 1");
-        assertThat(waiting.path("limit").asString()).isEqualTo("max-messages 1");
+        assertThat(waiting.path("limit").asString()).isEqualTo("max-size-messages 1");
         JsonNode one = http.get("/api/connections").json().get(0);
         assertThat(one.path("state").asString()).isEqualTo("flow");
-        assertThat(one.path("waits_for").asString()).isEqualTo("capacity in 'small.q' (max-messages 1)");
+        assertThat(one.path("waits_for").asString()).isEqualTo("capacity in 'small.q' (max-size-messages 1)");
         assertThat(http.get("/api/queues/%2F/small.q").json().path("state").asString()).isEqualTo("flow");
 
         assertThat(http.put("/api/address-settings/small.%23",
-                "{\"max-messages\":10}").status()).isEqualTo(204);
+                "{\"max-size-messages\":10}").status()).isEqualTo(204);
         assertThat(http.get("/api/queues/%2F/small.q").json().path("limits").path("policy").asString())
                 .isEqualTo("block");
 
         channel.waitForConfirmsOrDie(10_000);
         assertThat(http.get("/api/why").json().path("addresses")).isEmpty();
         assertThat(http.put("/api/address-settings/a", "{\"max-massages\":1}").reason())
-                .contains("did you mean 'max-messages'?");
+                .contains("did you mean 'max-size-messages'?");
         assertThat(http.put("/api/address-settings/a", "{}").status()).isEqualTo(400);
-        assertThat(http.put("/api/address-settings/a..%23x", "{\"max-messages\":1}").status()).isEqualTo(400);
+        assertThat(http.put("/api/address-settings/a..%23x", "{\"max-size-messages\":1}").status()).isEqualTo(400);
     }
 
     @Test
     void shouldRejectPublishToFullAddress() throws Exception {
-        http.put("/api/address-settings/full", "{\"max-messages\":1,\"address-full-policy\":\"fail\"}");
+        http.put("/api/address-settings/full", "{\"max-size-messages\":1,\"address-full-policy\":\"fail\"}");
         http.put("/api/queues/%2F/full", "{}");
         publish("full", "first");
 

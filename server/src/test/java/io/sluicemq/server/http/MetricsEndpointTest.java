@@ -170,13 +170,13 @@ class MetricsEndpointTest {
                 address-settings:
                 - match: ring
                   address-full-policy: ring
-                  max-messages: 3
+                  max-size-messages: 3
                 - match: fail
                   address-full-policy: fail
-                  max-messages: 3
+                  max-size-messages: 3
                 - match: drop
                   address-full-policy: drop
-                  max-messages: 3
+                  max-size-messages: 3
                 """);
                 HttpTestClient http = new HttpTestClient(broker);
                 Connection connection = connect(broker)) {
@@ -203,7 +203,7 @@ class MetricsEndpointTest {
 
     @Test
     void shouldAggregateQueuesBeyondLimit() throws Exception {
-        try (SluiceMQ broker = start("http: {metrics-queues: 5}");
+        try (SluiceMQ broker = start("http: {metrics-max-queues: 5}");
                 HttpTestClient http = new HttpTestClient(broker);
                 Connection connection = connect(broker)) {
             Channel channel = connection.createChannel();

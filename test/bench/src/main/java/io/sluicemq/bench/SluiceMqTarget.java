@@ -19,7 +19,7 @@ final class SluiceMqTarget implements BenchmarkTarget {
     static final Duration RECOVERY_TIMEOUT = Duration.ofMinutes(10);
 
     private static final String LIMITS = """
-            address-settings: [{match: "#", max-size-bytes: 1000GiB, max-messages: 1000000000, address-full-policy: block}]
+            address-settings: [{match: "#", max-size-bytes: 1000GiB, max-size-messages: 1000000000, address-full-policy: block}]
             """;
 
     private final Path checkout;

@@ -67,7 +67,7 @@ class FullDiskTest {
     private KillableBrokerProcess start(String freeLimit) throws Exception {
         starts++;
         Path config = Files.writeString(temp.resolve("broker.yaml"),
-                "storage:\n  segment-size: 1MiB\n  free-space-floor: " + freeLimit + "\n");
+                "storage:\n  segment-size: 1MiB\n  disk-free-limit: " + freeLimit + "\n");
         return closing(KillableBrokerProcess.start(log(), "--data", data().toString(), "--config", config.toString()));
     }
 

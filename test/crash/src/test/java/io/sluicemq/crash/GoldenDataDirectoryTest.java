@@ -75,7 +75,7 @@ class GoldenDataDirectoryTest {
         Path copy = temp.resolve("copy");
         GoldenDataDirectory.unpack(ARCHIVE, copy);
         Path output = temp.resolve("verify.txt");
-        Process verify = new ProcessBuilder(KillableBrokerProcess.command("log", "verify", copy.toString()))
+        Process verify = new ProcessBuilder(KillableBrokerProcess.command("journal", "verify", copy.toString()))
                 .redirectErrorStream(true)
                 .redirectOutput(output.toFile())
                 .start();

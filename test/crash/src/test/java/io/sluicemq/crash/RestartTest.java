@@ -228,7 +228,7 @@ class RestartTest {
         assertThat(dir.contents()).isEqualTo(before);
 
         Path output = temp.resolve("verify.txt");
-        Process verify = new ProcessBuilder(KillableBrokerProcess.command("log", "verify", dir.path().toString()))
+        Process verify = new ProcessBuilder(KillableBrokerProcess.command("journal", "verify", dir.path().toString()))
                 .redirectOutput(output.toFile())
                 .redirectError(temp.resolve("verify-errors.txt").toFile())
                 .start();

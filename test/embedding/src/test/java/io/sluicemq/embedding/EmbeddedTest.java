@@ -25,7 +25,7 @@ class EmbeddedTest {
         try (SluiceMQ broker = SluiceMQ.builder().port(0).start()) {
             Shop shop = new Shop(broker.amqpUri());
             shop.order("two espressos");
-            System.out.println(shop.next() + " at " + broker.amqpUri());
+            assertThat(shop.next()).isEqualTo("two espressos");
         }
     }
 

@@ -180,7 +180,7 @@ class Amqp091FullAddressTest {
         client.broker.refuseParked();
         assertThat(client.notifications())
                 .containsExactly("closed, 506 RESOURCE_ERROR - address 'q' in vhost '/' is full: max-size 1,"
-                        + " hold-limit 5s on 1");
+                        + " block-timeout 5s on 1");
         client.broker.refuseParked();
         client.peer.send(RawFrames.channelCloseOk(1));
         assertThat(client.notifications()).isEmpty();

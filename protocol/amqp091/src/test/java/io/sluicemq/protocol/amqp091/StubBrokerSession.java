@@ -303,7 +303,7 @@ final class StubBrokerSession implements Broker, BrokerSession {
         loop.run(() -> {
             Parked next = parked.remove();
             BrokerError error =
-                    new BrokerError.AddressFull(next.message.routingKey(), "/", "max-size 1, hold-limit 5s");
+                    new BrokerError.AddressFull(next.message.routingKey(), "/", "max-size 1, block-timeout 5s");
             next.producer.onUnparked(next.bytes());
             if (next.completion != null) {
                 next.completion.fail(loop, error);

@@ -109,7 +109,7 @@ class FlowMapTest {
         assertThat(flow.path("rest").path("queues").asInt()).isEqualTo(1);
         JsonNode waiting = flow.path("waiting").get(0);
         assertThat(waiting.path("address").asString()).isEqualTo("full");
-        assertThat(waiting.path("waiting").get(0).path("limit").asString()).isEqualTo("max-messages 3");
+        assertThat(waiting.path("waiting").get(0).path("limit").asString()).isEqualTo("max-size-messages 3");
         assertThat(flow.path("shortage").isNull()).isTrue();
     }
 

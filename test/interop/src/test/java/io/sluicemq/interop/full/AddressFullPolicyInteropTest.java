@@ -67,7 +67,7 @@ class AddressFullPolicyInteropTest {
         lab.limit(AddressOptions.match(queue).maxSizeMessages(LIMIT).fullPolicy(AddressFullPolicy.FAIL));
         Channel channel = lab.channel();
         AmqpCloseReason.of(channel, () -> publish(channel, "", queue, 1, 11))
-                .shouldBe(AmqpCloseReason.channel(506, fullText(queue, "max-messages 10 is reached"), "60.40"));
+                .shouldBe(AmqpCloseReason.channel(506, fullText(queue, "max-size-messages 10 is reached"), "60.40"));
         assertThat(channel.getConnection().isOpen()).isTrue();
         assertThat(lab.drain(queue)).containsExactly(numbers(1, 10));
     }

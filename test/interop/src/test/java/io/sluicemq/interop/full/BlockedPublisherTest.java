@@ -254,7 +254,7 @@ class BlockedPublisherTest {
             assertThat(sender.failure()).isInstanceOf(ShutdownSignalException.class);
         });
         refusal.shouldBe(AmqpCloseReason.channel(506, "RESOURCE_ERROR - address '" + full
-                + "' in vhost '/' is full: max-messages " + LIMIT, "60.40"));
+                + "' in vhost '/' is full: max-size-messages " + LIMIT, "60.40"));
         assertThat(channel.getConnection().isOpen()).isTrue();
     }
 }

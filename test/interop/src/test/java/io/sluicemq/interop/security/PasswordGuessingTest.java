@@ -34,7 +34,7 @@ class PasswordGuessingTest {
 
     @BeforeEach
     void start() {
-        broker = new SecuredBroker(directory, "limits: {login-failures: " + MAX_FAILURES + "}");
+        broker = new SecuredBroker(directory, "limits: {max-login-failures: " + MAX_FAILURES + "}");
         broker.grant("#", "#", "#");
     }
 

@@ -127,7 +127,7 @@ class FullAddressToolsTest {
         String said = start(lab, client, queue, "failing", LIMIT + 10, SMALL).join();
 
         assertThat(said).startsWith("stored " + LIMIT + "\n").endsWith("\ndone\n")
-                .contains("RESOURCE_ERROR - address '" + queue + "' in vhost '/' is full: max-messages " + LIMIT);
+                .contains("RESOURCE_ERROR - address '" + queue + "' in vhost '/' is full: max-size-messages " + LIMIT);
     }
 
     @ParameterizedTest
@@ -141,7 +141,7 @@ class FullAddressToolsTest {
         ExternalClientProcess tool = start(lab, client, queue, "uncooperative", 2_000, BODY_BYTES);
 
         assertThat(tool.awaitLine("")).contains("RESOURCE_ERROR - address '" + queue
-                + "' in vhost '/' is full: max-messages " + LIMIT + ", and the limit on blocked publishes is exceeded");
+                + "' in vhost '/' is full: max-size-messages " + LIMIT + ", and the limit on blocked publishes is exceeded");
         tool.awaitLine("goes on");
         // Publishes parked before the close are still stored when capacity is freed.
         assertThat(lab.counters().parkedMessages()).isPositive();

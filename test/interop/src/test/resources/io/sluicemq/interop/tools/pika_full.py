@@ -75,7 +75,7 @@ def unconfirmed():
     while len(told) < 2:
         connection.process_data_events(time_limit=1)
     expect(told[1], "unblocked")
-    if queue not in told[0] or "max-messages" not in told[0]:
+    if queue not in told[0] or "max-size-messages" not in told[0]:
         raise AssertionError("the reason is %r" % told[0])
     connection.close()
 
