@@ -1,12 +1,12 @@
 package io.sluicemq.server.users;
 
+import io.sluicemq.base.option.ConfigEntry;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.security.HashedPassword;
 import io.sluicemq.security.PermissionGrant;
-import io.sluicemq.security.ResourceNamePattern;
 import io.sluicemq.server.config.ConfigException;
 import io.sluicemq.server.config.PermissionsReader;
 import io.sluicemq.server.config.UserConfigKeys;
@@ -26,12 +26,25 @@ import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.Base64;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.stream.Collectors;
+import java.util.function.Function;
+import org.snakeyaml.engine.v2.api.DumpSettings;
+import org.snakeyaml.engine.v2.api.lowlevel.Present;
+import org.snakeyaml.engine.v2.api.lowlevel.Serialize;
+import org.snakeyaml.engine.v2.common.FlowStyle;
+import org.snakeyaml.engine.v2.common.ScalarStyle;
+import org.snakeyaml.engine.v2.nodes.MappingNode;
+import org.snakeyaml.engine.v2.nodes.Node;
+import org.snakeyaml.engine.v2.nodes.NodeTuple;
+import org.snakeyaml.engine.v2.nodes.ScalarNode;
+import org.snakeyaml.engine.v2.nodes.SequenceNode;
+import org.snakeyaml.engine.v2.nodes.Tag;
+import org.snakeyaml.engine.v2.schema.FailsafeSchema;
 
 /**
  * The YAML file that stores users, readable only by its owner (mode 600).
@@ -209,70 +222,61 @@ public final class UsersFile {
     }
 
     private static String text(UsersFileContents stored) {
-        StringBuilder out = new StringBuilder();
-        out.append("# The users of SluiceMQ, written by 'sluicemq user' and by the broker: comments are not kept.\n");
-        out.append(UserConfigKeys.DECOY_SECRET.key()).append(": ")
-                .append(quoted(Base64.getEncoder().encodeToString(stored.decoySecret()))).append('\n');
-        out.append(UserConfigKeys.STORED_USERS.key()).append(stored.users().isEmpty() ? ": []\n" : ":\n");
-        for (StoredUser user : stored.users()) {
-            out.append("  - ").append(UserConfigKeys.USER_NAME.key()).append(": ").append(quoted(user.name()))
-                    .append('\n');
-            user.role().ifPresent(
-                    role -> line(out, "    ", UserConfigKeys.USER_ROLE, role.label()));
-            if (user.loopbackOnly()) {
-                line(out, "    ", UserConfigKeys.USER_LOOPBACK_ONLY, "true");
-            }
-            if (user.password() != null) {
-                line(out, "    ", UserConfigKeys.STORED_SHA_256, quoted(user.password().sha256()));
-                line(out, "    ", UserConfigKeys.STORED_SHA_512, quoted(user.password().sha512()));
-            }
-            user.limits().limits().forEach((limit, max) -> {
-                Option<Long> option = UserConfigKeys.USER_LIMITS.get(limit);
-                line(out, "    ", option, option.type().format(max));
-            });
-            permissions(out, user.permissions());
-        }
-        return out.toString();
+        DumpSettings settings = DumpSettings.builder().setSchema(new FailsafeSchema())
+                .setIndicatorIndent(2).setIndentWithIndicator(true).setSplitLines(false).build();
+        Node root = mapping(List.of(
+                entry(UserConfigKeys.DECOY_SECRET, quoted(Base64.getEncoder().encodeToString(stored.decoySecret()))),
+                entry(UserConfigKeys.STORED_USERS, list(stored.users(), UsersFile::user, FlowStyle.BLOCK))));
+        return "# SluiceMQ users. Rewritten by 'sluicemq user' and by the broker; comments are not preserved.\n"
+                + new Present(settings).emitToString(new Serialize(settings).serializeOne(root).iterator());
     }
 
-    private static void permissions(StringBuilder out, Map<String, PermissionGrant> permissions) {
-        if (permissions.isEmpty()) {
-            return;
+    private static Node user(StoredUser user) {
+        List<NodeTuple> entries = new ArrayList<>(List.of(entry(UserConfigKeys.USER_NAME, quoted(user.name()))));
+        user.role().ifPresent(role -> entries.add(entry(UserConfigKeys.USER_ROLE, plain(role.label()))));
+        if (user.loopbackOnly()) {
+            entries.add(entry(UserConfigKeys.USER_LOOPBACK_ONLY, plain("true")));
         }
-        out.append("    ").append(UserConfigKeys.USER_PERMISSIONS.key()).append(":\n");
-        new TreeMap<>(permissions).forEach((host, grant) -> {
-            line(out, "      - ", UserConfigKeys.PERMISSION_HOST, quoted(host));
-            line(out, "        ", UserConfigKeys.CONFIGURE, list(grant.configure()));
-            line(out, "        ", UserConfigKeys.WRITE, list(grant.write()));
-            line(out, "        ", UserConfigKeys.READ, list(grant.read()));
+        if (user.password() != null) {
+            entries.add(entry(UserConfigKeys.STORED_SHA_256, quoted(user.password().sha256())));
+            entries.add(entry(UserConfigKeys.STORED_SHA_512, quoted(user.password().sha512())));
+        }
+        user.limits().limits().forEach((limit, max) -> {
+            Option<Long> option = UserConfigKeys.USER_LIMITS.get(limit);
+            entries.add(entry(option, plain(option.type().format(max))));
         });
-    }
-
-    private static void line(StringBuilder out, String indent, Option<?> option, String value) {
-        out.append(indent).append(option.key()).append(": ").append(value).append('\n');
-    }
-
-    private static String list(List<ResourceNamePattern> patterns) {
-        return patterns.stream()
-                .map(pattern -> quoted(pattern.toString()))
-                .collect(Collectors.joining(", ", "[", "]"));
-    }
-
-    /** A text as a double-quoted scalar of YAML (1.2, §7.3.1). */
-    private static String quoted(String text) {
-        StringBuilder out = new StringBuilder("\"");
-        for (char c : text.toCharArray()) {
-            switch (c) {
-                case '"', '\\' -> out.append('\\').append(c);
-                default -> {
-                    if (c < ' ' || c == 0x7f || c >= 0x80 && !Character.isLetterOrDigit(c)) {
-                        out.append(String.format("\\u%04x", (int) c));
-                    } else {
-                        out.append(c);
-                    }
-                }
-            }
+        if (!user.permissions().isEmpty()) {
+            entries.add(entry(UserConfigKeys.USER_PERMISSIONS,
+                    list(new TreeMap<>(user.permissions()).entrySet(), UsersFile::grant, FlowStyle.BLOCK)));
         }
-        return out.append('"').toString();
+        return mapping(entries);
+    }
+
+    private static Node grant(Map.Entry<String, PermissionGrant> grant) {
+        return mapping(List.of(
+                entry(UserConfigKeys.PERMISSION_HOST, quoted(grant.getKey())),
+                entry(UserConfigKeys.CONFIGURE, list(grant.getValue().configure(), UsersFile::quoted, FlowStyle.FLOW)),
+                entry(UserConfigKeys.WRITE, list(grant.getValue().write(), UsersFile::quoted, FlowStyle.FLOW)),
+                entry(UserConfigKeys.READ, list(grant.getValue().read(), UsersFile::quoted, FlowStyle.FLOW))));
+    }
+
+    private static NodeTuple entry(ConfigEntry key, Node value) {
+        return new NodeTuple(plain(key.key()), value);
+    }
+
+    private static Node mapping(List<NodeTuple> entries) {
+        return new MappingNode(Tag.MAP, entries, FlowStyle.BLOCK);
+    }
+
+    private static <T> Node list(Collection<T> items, Function<T, Node> toNode, FlowStyle style) {
+        return new SequenceNode(Tag.SEQ, items.stream().map(toNode).toList(), style);
+    }
+
+    private static Node plain(String text) {
+        return new ScalarNode(Tag.STR, text, ScalarStyle.PLAIN);
+    }
+
+    private static Node quoted(Object value) {
+        return new ScalarNode(Tag.STR, value.toString(), ScalarStyle.DOUBLE_QUOTED);
     }
 }

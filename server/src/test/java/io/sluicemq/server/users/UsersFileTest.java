@@ -62,6 +62,18 @@ class UsersFileTest {
     }
 
     @Test
+    void shouldRoundTripNamesThatYamlTreatsSpecially() throws Exception {
+        for (String name : List.of("null", "007", " a ", "*a", "a \u2028 b\u2029", "\u00a0\ufeff\uffff", "\ud800")) {
+            assertThat(file.change(users -> users.with(user(name)))).as(name).isEqualTo(file.read());
+        }
+        // Surrogate pairs at many offsets, so that one spans the parser's buffer boundary.
+        for (int i = 0; i < 40; i++) {
+            String name = i + "😀a".repeat(50);
+            assertThat(file.change(users -> users.with(user(name)))).isEqualTo(file.read());
+        }
+    }
+
+    @Test
     void shouldRestrictFileToOwner() throws Exception {
         file.change(users -> users.with(user("ann")));
         assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file.path()))).isEqualTo("rw-------");
