@@ -1,300 +1,275 @@
-# The configuration of SluiceMQ, for `sluicemq serve --config FILE`. `sluicemq config check --config FILE` tells what is wrong.
+# SluiceMQ configuration for `sluicemq serve --config FILE`. Validate it with `sluicemq config check`.
 #
-# What is commented out shows the default, or an example where there is none: take the # away to change it. Of a section
-# take those of its keys' parents away, too.
+# Commented-out keys show the default, or an example if there is none. To set a key, uncomment it
+# and the sections that enclose it.
 # yaml-language-server: $schema=sluicemq.schema.json
 
-# The folder that belongs to this broker alone. It is created if it is missing. A relative path starts at the
-# working folder. `sluicemq serve` takes `data` if none is given; an embedded broker without one keeps
-# everything in memory.
+# Data directory, used by this broker only and created if missing. A relative path is resolved against the
+# working directory. If unset, `sluicemq serve` uses `data` and an embedded broker keeps everything in memory.
 #data: data
 
-# How durable messages are kept in the data folder.
+# Journal settings for durable messages.
 storage:
-  # When what was written is made to survive the loss of power. `always`: before it is confirmed. `interval`:
-  # at least every `sync-interval`. `os`: when the operating system does it. With `interval` and `os` a
-  # confirmed message survives the end of the broker's process, but not always the loss of power.
+  # When the journal is synced to disk. `always`: before each confirm. `interval`: at least every
+  # `sync-interval`. `os`: left to the operating system. With `interval` and `os`, a confirmed message
+  # survives a broker crash but may be lost on power failure.
   #sync: always
-  # How much time the loss of power may cost with `sync: interval`.
+  # With `sync: interval`, the maximum time between syncs, and so the writes at risk on power failure.
   #sync-interval: 200ms
-  # How much of the disk must stay free. While less is, no messages are taken: those who publish are held back
-  # until there is room again; consumers never are.
+  # Minimum free disk space. Below it producers are blocked; consumers are never blocked.
   #disk-free-limit: 64MiB
-  # The size of the files that the log is made of. Space is given back by whole files.
+  # Size of a journal segment file. Disk space is reclaimed one segment at a time.
   #segment-size: 64MiB
-  # How much of the disk the log's segments may take together. When they do, no messages are taken, as on a
-  # full disk, until consumers have made room. At least three segments, and another or the largest message.
+  # Maximum total size of the journal segments. At the limit producers are blocked, as on a full disk. Must
+  # fit three segments plus the largest message, rounded up to whole segments.
   #max-size: none
 
-# Where the broker listens: one section a listener, each under a name of your choice that logs use. If this is
-# left out there is one, named `amqp`.
+# Listeners for client connections, by a name that appears in logs. Defaults to one listener, `amqp`.
 listeners:
   #amqp:
-    # The address to listen on: a host name or an IPv4 or IPv6 address of this machine. `0.0.0.0` or `"::"`
-    # listens on all of them.
+    # Host name or IPv4 or IPv6 address to listen on. `0.0.0.0` or `"::"` listens on all interfaces.
     #host: "127.0.0.1"
-    # The TCP port to listen on. 0 takes any free one.
+    # TCP port to listen on. 0 picks a free port.
     #port: 5672
-    # If it is there, nothing but TLS is spoken on the port, 1.2 or 1.3.
+    # If present, the port accepts only TLS 1.2 or 1.3.
     #tls:
-      # A file with the listener's certificate, and behind it those between it and a root that clients know,
-      # in PEM form. A relative path starts at the working folder.
+      # PEM file with the server certificate, followed by any intermediate certificates. A relative path is
+      # resolved against the working directory.
       #certificate: server.pem
-      # A file with the certificate's key in PEM form: PKCS#8, not encrypted.
+      # PEM file with the private key, in unencrypted PKCS#8 format.
       #key: server.key
-      # A file with the certificates of those who issue clients' certificates, in PEM form.
+      # PEM file with the CA certificates trusted to issue client certificates.
       #client-ca: clients.pem
-      # Whether clients are asked for a certificate of `client-ca`. `none`: they are not. `optional`: one that
-      # has none may log in otherwise. `required`: one that has none is refused. With a certificate they may
-      # log in by the SASL mechanism EXTERNAL.
+      # Client certificate authentication. `none`: not requested. `optional`: requested. `required`: clients
+      # without one are rejected. A certificate issued by `client-ca` enables SASL EXTERNAL.
       #client-auth: optional
-      # The oldest version of TLS that is spoken.
+      # Minimum TLS version.
       #min-version: "1.2"
 
-# Where operators are served over HTTP: the HTTP API, the console, metrics and health. Users and passwords are
-# those of `users`.
+# HTTP server for the API, console, metrics and health checks. It authenticates the broker's users.
 http:
-  # Whether operators are served over HTTP: the HTTP API, the console, metrics and health.
+  # Serve the HTTP API, console, metrics and health checks.
   #enabled: true
-  # The address to listen on: a host name or an IPv4 or IPv6 address of this machine. `0.0.0.0` or `"::"`
-  # listens on all of them.
+  # Host name or IPv4 or IPv6 address to listen on. `0.0.0.0` or `"::"` listens on all interfaces.
   #host: "127.0.0.1"
-  # The TCP port to listen on. 0 takes any free one.
+  # TCP port to listen on. 0 picks a free port.
   #port: 15672
-  # How many connections may be open at the same time. Others wait until they are accepted.
+  # Maximum open connections. Further connections wait to be accepted.
   #max-connections: 256
-  # The size of the largest body of a request, such as one that publishes a message.
+  # Maximum size of a request body, such as a published message.
   #max-request-size: 8MiB
-  # How long a request may take to arrive, and a connection may be idle. One that takes longer is closed.
+  # Maximum time to receive a request, and maximum idle time, before a connection is closed.
   #request-timeout: 30s
-  # Who may read `/metrics`, which has the names of queues. `loopback`: everybody without a login if `host` is
-  # this machine's loopback interface, else as `monitor`. `monitor`: a user who is a monitor and may use all
-  # virtual hosts. `everyone`: whoever reaches the server.
+  # Access to `/metrics`, which exposes queue names. `loopback`: no login if `host` is a loopback address,
+  # otherwise like `monitor`. `monitor`: requires the monitor role and access to all virtual hosts.
+  # `everyone`: no login.
   #metrics-access: loopback
-  # How many queues `/metrics` tells of by themselves: those that producers wait for, and the longest and the
-  # busiest, by turns. The others are added up.
+  # Maximum queues reported individually by `/metrics`. They are picked in rotation from the blocking, the
+  # longest and the busiest; the rest are aggregated.
   #metrics-max-queues: 100
-  # How many addresses with limits `/metrics` tells of by themselves: those that producers wait for, the
-  # fullest, and those that drop or refuse, by turns. The others are added up.
+  # Maximum limited addresses reported individually by `/metrics`. They are picked in rotation from the
+  # blocking, the fullest and those that drop or reject; the rest are aggregated.
   #metrics-max-addresses: 100
-  # If it is there, nothing but TLS is spoken on the port, 1.2 or 1.3. Browsers and tools are asked for no
-  # certificate.
+  # If present, the port accepts only TLS 1.2 or 1.3. Client certificates are not requested.
   #tls:
-    # A file with the listener's certificate, and behind it those between it and a root that clients know, in
-    # PEM form. A relative path starts at the working folder.
+    # PEM file with the server certificate, followed by any intermediate certificates. A relative path is
+    # resolved against the working directory.
     #certificate: server.pem
-    # A file with the certificate's key in PEM form: PKCS#8, not encrypted.
+    # PEM file with the private key, in unencrypted PKCS#8 format.
     #key: server.key
-    # The oldest version of TLS that is spoken.
+    # Minimum TLS version.
     #min-version: "1.2"
 
-# The virtual hosts: worlds of queues and exchanges that share nothing. Clients that name none enter `/`.
+# Virtual hosts: isolated namespaces of queues and exchanges. Clients use `/` by default.
 #virtual-hosts: [/]
 
-# Who may log in, with passwords as they are: for tests, see [security](security.md). If there is none, nor a
-# file of users, `guest` with the password `guest` may, from the loopback interface only.
+# Users with plain-text passwords, intended for tests; see [security](security.md). Without users or a users
+# file, `guest` can log in from loopback with the password `guest`.
 users:
-  # The name they log in with.
+  # User name.
   #- name: ann
-    # The password they log in with. Quote it if it holds `#`, `:` or quotes.
+    # Plain-text password. Quote it if it contains `#`, `:` or quotes.
     #password: "change me"
-    # The virtual hosts they may enter, each one of the broker's. All of them if this is left out.
+    # Virtual hosts the user may access. If unset, all of them.
     #virtual-hosts: [/]
-    # Whether they may log in only from the machine that the broker runs on.
+    # Allow logins only from the broker's machine.
     #loopback-only: false
-    # What they may do as an operator, beside what clients do. `monitor`: to look. `operator`: to act on
-    # queues and connections as well. `administrator`: to change users and permissions as well. Nothing if
-    # this is left out.
+    # Admin role. `monitor`: read-only. `operator`: also manages queues and connections. `administrator`: also
+    # manages users and permissions. If unset, the user has no admin access.
     #role: monitor
-    # What they may do, by virtual host; in others they may do nothing. Everything in all of `virtual-hosts`
-    # if this is left out.
+    # Permissions by virtual host; unlisted hosts allow nothing. If unset, full access to `virtual-hosts`.
     #permissions:
-      # In which virtual host.
+      # Virtual host that the permissions apply to.
       #- virtual-host: /
-        # Names of queues and exchanges that they may make and delete: patterns of words between dots, `*` for
-        # any word, `#` for any number of words, or `regex:` and a regular expression. No pattern, no name.
+        # Queues and exchanges the user may create and delete. Patterns are dot-separated words (`*` matches
+        # one, `#` zero or more) or `regex:` and a regular expression. An empty list allows nothing.
         #configure: []
-        # Names of addresses and exchanges that they may publish to, and of queues and exchanges that they may
-        # bind: patterns as in `configure`.
+        # Addresses and exchanges the user may publish to, and queues and exchanges the user may bind.
+        # Patterns as in `configure`.
         #write: []
-        # Names of queues that they may consume from, and of exchanges and topics that they may bind from or
-        # subscribe to, by patterns as in `configure`.
+        # Queues the user may consume from, and exchanges and topics the user may bind from or subscribe to.
+        # Patterns as in `configure`.
         #read: []
-    # How many connections they may have into virtual hosts.
+    # Maximum connections of the user, across all virtual hosts.
     #max-connections: none
-    # How many channels they may have open on all connections together, or sessions with AMQP 1.0.
+    # Maximum channels (AMQP 1.0: sessions) across the user's connections.
     #max-channels: none
-    # How many queues there may be that they have declared, of all virtual hosts.
+    # Maximum queues declared by the user, across all virtual hosts.
     #max-queues: none
-    # The size of the largest message that they may publish; `limits.max-message-size` holds, too.
+    # Maximum size of a message the user publishes. `limits.max-message-size` also applies.
     #max-message-size: none
-    # AMQP 1.0: of how many links of theirs that have ended, on all connections, the deliveries may be kept
-    # for links that come back.
+    # Maximum detached AMQP 1.0 links of the user whose deliveries are retained for link resumption.
     #max-suspended-links: none
 
-# The file with the users that `sluicemq user` has made, their passwords stored as salted slow hashes.
-# `users.yaml` in the data folder if this is left out, where it need not be there.
+# File of users managed by `sluicemq user`, with salted password hashes. If unset, `users.yaml` in the data
+# directory is used if it exists.
 #users-file: users.yaml
 
-# Whether a peer on the loopback interface may come in without a name, by the SASL mechanism ANONYMOUS.
+# Allow loopback clients to log in with SASL ANONYMOUS.
 #anonymous-login: false
 
-# How many event loops share the connections and queues, with a thread each.
+# Number of event loop threads that serve connections and queues.
 #io-threads: 4
 
-# How long an event loop may rest before it looks at its sockets again, while busy peers send many small
-# writes without being answered: they are handled together then, which takes a fraction of the CPU time. It
-# rests only as long as that slows nobody down; a message can take longer by a rest or two. `0s`: never.
+# Maximum time an event loop may delay socket reads to batch many small pipelined writes, which saves CPU.
+# Reads are delayed only while throughput does not suffer; latency can rise by up to twice this value. `0s`
+# disables it.
 #max-read-delay: 1ms
 
-# How much the broker takes on.
+# Broker-wide resource limits.
 limits:
-  # How many connections each listener may have open. One more is closed as soon as it is accepted.
+  # Maximum open connections per listener. Further connections are closed immediately.
   #max-connections: 65536
-  # How many of those may be yet to log in. One more is closed as soon as it is accepted.
+  # Maximum connections per listener that have not logged in. Further connections are closed immediately.
   #max-unauthenticated-connections: 4096
-  # How long a peer may take from connecting to having logged in and entered a virtual host.
+  # Maximum time for a new connection to log in and open a virtual host.
   #handshake-timeout: 10s
-  # How many logins may fail from one address at once, and a minute after that (IPv6: from one /64). Then
-  # nobody is let in from there for a while but who has logged in from there before. With one name ten times
-  # as many may fail from anywhere; then logins with it have to wait a second.
+  # Failed logins allowed per client address (IPv6: per /64), as a burst and then per minute. Beyond that,
+  # only users who have logged in from that address before are accepted. After ten times as many failures for
+  # one user name, its logins are delayed by a second.
   #max-login-failures: 20
-  # How many channels a connection may have open, or sessions with AMQP 1.0; clients may ask for fewer.
+  # Maximum channels (AMQP 1.0: sessions) per connection. Clients may negotiate fewer.
   #channel-max: 2047
-  # The size of the largest frame on a connection; clients may ask for a smaller one.
+  # Maximum frame size. Clients may negotiate a smaller one.
   #frame-max: 128KiB
-  # The time between heartbeats that the broker suggests. A peer that is silent for two of them is taken for
-  # dead. 0 suggests none; the client has the last word. With AMQP 1.0 it is the time after which a silent
-  # peer is taken for dead.
+  # Heartbeat interval proposed to clients, which may override it; 0 proposes none. A peer that is silent for
+  # two intervals is disconnected. For AMQP 1.0 this is the idle timeout.
   #heartbeat: 60s
-  # The size of the largest message body that is accepted.
+  # Maximum size of a message body.
   #max-message-size: 128MiB
-  # How much memory messages may take. While they take more, connections that publish are held back until
-  # consumers have caught up; consumers never are.
+  # Maximum memory used by messages. Above it producers are blocked; consumers are never blocked.
   #message-memory: 40%
 
-# What is particular to AMQP 1.0.
+# AMQP 1.0 settings.
 amqp10:
-  # Whether a queue that a client of AMQP 1.0 names is made if it isn't there. Otherwise the client is told
-  # `amqp:not-found`.
+  # Create a missing queue when an AMQP 1.0 client uses it. Otherwise the client receives `amqp:not-found`.
   #auto-create-queues: true
-  # How many bytes of messages a sending link may have under way: its credit is as many messages as fit, by
-  # the size of those that came before, and one at least.
+  # Maximum bytes in flight per producer link. Link credit is this size divided by the recent message size,
+  # and at least one.
   #producer-window-size: 256KiB
-  # How many messages a sending link has credit for at most, however small they are.
+  # Maximum credit per producer link, regardless of message size.
   #producer-window-messages: 1000
 
-# What addresses may hold, what happens when one is full, and where messages go that nobody takes. Can be
-# changed while the broker runs.
+# Limits, full policies and dead-letter settings by address pattern. Reloadable.
 address-settings:
-  # The names of addresses (queues and exchanges) that this is about: words between dots, `*` for any word,
-  # `#` for any number of words. The most specific match decides, for each key by itself.
+  # Pattern of address (queue and exchange) names: dot-separated words, where `*` matches one word and `#`
+  # zero or more. Each key is taken from the most specific matching entry that sets it.
   #- match: "orders.#"
-    # How many bytes of messages such an address may hold, headers and a little more for each message
-    # included. With the policy `page`, how many of them in memory.
+    # Maximum total size of the messages in an address, including headers and per-message overhead. With the
+    # `page` policy, the maximum in memory.
     #max-size-bytes: 10MiB
-    # How many messages such an address may hold. With the policy `page`, how many of them in memory.
+    # Maximum number of messages in an address. With the `page` policy, the maximum in memory.
     #max-size-messages: 100000
-    # What happens to a message for which there is no room. `block`: it waits, and its producer with it.
-    # `page`: its body goes to the disk. `drop`: it is dropped. `fail`: it is refused. `ring`: the oldest
-    # messages are dropped to make room for it. `page` if no match says anything.
+    # Action when a message arrives at a full address. `block`: block the producer. `page`: page the body out
+    # to disk. `drop`: discard the message. `fail`: reject it. `ring`: discard the oldest messages. Defaults
+    # to `page` if no matching entry sets it.
     #address-full-policy: page
-    # When an address was full, its producers go on when no more than this part of its limits is used. `80%`
-    # if no match says anything.
+    # Blocked producers resume when usage falls to this percentage of the limits. Defaults to `80%` if no
+    # matching entry sets it.
     #resume-threshold: 80%
-    # With the policy `page`, how many bytes of messages it may hold in memory and on the disk together.
-    # Beyond that producers wait as with `block`.
+    # With the `page` policy, the maximum total size in memory and on disk. Producers are blocked beyond it.
     #page-limit-bytes: 1GiB
-    # How long a message may wait for room. One that has waited longer is refused.
+    # Maximum time a publish may be blocked before it is rejected.
     #block-timeout: none
-    # What happens to a producer that goes on publishing although its messages have to wait. `pause`: its
-    # connection is read from no faster than there is room. `close-channel`: its channel is closed. `pause` if
-    # no match says anything.
+    # Action when a blocked producer keeps publishing. `pause`: read from its connection only as capacity
+    # becomes available. `close-channel`: close its channel. Defaults to `pause` if no matching entry sets it.
     #uncooperative-producers: pause
-    # How often a message is delivered at most. One that comes back from its last delivery is a dead letter.
-    # Like `dead-letter-address` and `expiry-address` it is about queues that clients of AMQP 1.0 make by
-    # naming them, and about subscriptions, by their topic's name, and holds for those that are made from now
-    # on.
+    # Maximum deliveries of a message before it is dead-lettered. Like `dead-letter-address` and
+    # `expiry-address`, it applies to queues auto-created by AMQP 1.0 clients and to subscriptions (matched by
+    # topic name). Changes affect only queues created afterwards.
     #max-delivery-attempts: 10
-    # The queue that messages go to which were rejected, or delivered too often. It is made if it isn't there.
-    # Without one they are dropped.
+    # Queue for messages that are rejected or exceed their delivery attempts; created on demand. If unset,
+    # these messages are discarded.
     #dead-letter-address: DLQ
-    # The queue that expired messages go to. It is made if it isn't there. Without one they go to
-    # `dead-letter-address`.
+    # Queue for expired messages; created on demand. If unset, they go to `dead-letter-address`.
     #expiry-address: EXPIRED
-    # When a consumer of such a queue is too slow, and what happens then. Of several matches the most specific
-    # that has this key decides, with all of it.
+    # Slow-consumer thresholds and policy. The section is taken as a whole from one entry, never merged.
     #slow-consumer:
-      # How many bytes of messages may wait for a consumer or be held by it, headers and a little more for
-      # each message included.
+      # Maximum size of a consumer's pending and unacknowledged messages, including headers and overhead.
       #depth: 10MiB
-      # How many messages may wait for a consumer or be held by it.
+      # Maximum number of a consumer's pending and unacknowledged messages.
       #message-count: 10000
-      # How long the oldest message that waits for a consumer or is held by it may have been there.
+      # Maximum age of a consumer's oldest pending or unacknowledged message.
       #message-age: 10m
-      # How many messages a second a consumer is to deal with at least, while it has some.
+      # Minimum consumption rate while messages are available.
       #rate: 10
-      # How often that is looked at. A consumer is too slow if it was so for all of such a period.
+      # Interval between checks. A consumer is slow if it violates a threshold for an entire period.
       #check-period: 5s
-      # What happens then.
+      # Action taken on a slow consumer.
       #policy:
-        # `delete`: it is cut, and the queue of a transient subscription is deleted. `cycle`: the queue never
-        # holds more than `depth` and `message-count`; its oldest messages are dropped to make room for new
-        # ones. `flow`: who publishes to the queue waits. `notify`: it is told of, no more.
+        # `delete`: disconnect the consumer and delete the queue of a transient subscription. `cycle`: discard
+        # the oldest messages to stay within `depth` and `message-count`. `flow`: block the queue's producers.
+        # `notify`: only report the consumer.
         #name: delete
-        # With `delete`, whether the queue of a durable subscription is deleted, too, also while nobody is
-        # attached to it.
+        # With `delete`, also delete the queue of a durable subscription, even while its subscriber is
+        # offline.
         #delete-persistent: false
-        # With `delete`, what is cut with AMQP 0-9-1: the `channel`, with 506; or the `consumer` alone, by
-        # basic.cancel, for clients that know that. With AMQP 1.0 it is the link in any case.
+        # With `delete`, how an AMQP 0-9-1 consumer is disconnected. `channel`: close its channel with code
+        # 506. `consumer`: send basic.cancel, if the client supports it. AMQP 1.0 always closes the link.
         #disconnect-scope: channel
 
-# Slow consumers of topics: of queues that are bound to topic exchanges, and of which `address-settings` say
-# nothing about consumers. Can be changed while the broker runs.
+# Slow-consumer rules for queues bound to topic exchanges. They apply where `address-settings` has no
+# slow-consumer rule. Reloadable.
 topics:
-  # A topic, with `*` for any word and `#` for any number of words as in bindings to topic exchanges. It is
-  # about queues with a binding that it covers: each topic that such a binding matches is matched by this key,
-  # too. The first key that does decides.
+  # Topic pattern, where `*` matches one word and `#` zero or more. It applies to queues with a binding that
+  # it covers, meaning that it matches every topic the binding matches. The first such entry wins.
   #- key: "stocks.us.*"
-    # When a consumer of such a queue is too slow, and what happens then. Of several matches the most specific
-    # that has this key decides, with all of it.
+    # Slow-consumer thresholds and policy. The section is taken as a whole from one entry, never merged.
     #slow-consumer:
-      # How many bytes of messages may wait for a consumer or be held by it, headers and a little more for
-      # each message included.
+      # Maximum size of a consumer's pending and unacknowledged messages, including headers and overhead.
       #depth: 10MiB
-      # How many messages may wait for a consumer or be held by it.
+      # Maximum number of a consumer's pending and unacknowledged messages.
       #message-count: 10000
-      # How long the oldest message that waits for a consumer or is held by it may have been there.
+      # Maximum age of a consumer's oldest pending or unacknowledged message.
       #message-age: 10m
-      # How many messages a second a consumer is to deal with at least, while it has some.
+      # Minimum consumption rate while messages are available.
       #rate: 10
-      # How often that is looked at. A consumer is too slow if it was so for all of such a period.
+      # Interval between checks. A consumer is slow if it violates a threshold for an entire period.
       #check-period: 5s
-      # What happens then.
+      # Action taken on a slow consumer.
       #policy:
-        # `delete`: it is cut, and the queue of a transient subscription is deleted. `cycle`: the queue never
-        # holds more than `depth` and `message-count`; its oldest messages are dropped to make room for new
-        # ones. `flow`: who publishes to the queue waits. `notify`: it is told of, no more.
+        # `delete`: disconnect the consumer and delete the queue of a transient subscription. `cycle`: discard
+        # the oldest messages to stay within `depth` and `message-count`. `flow`: block the queue's producers.
+        # `notify`: only report the consumer.
         #name: delete
-        # With `delete`, whether the queue of a durable subscription is deleted, too, also while nobody is
-        # attached to it.
+        # With `delete`, also delete the queue of a durable subscription, even while its subscriber is
+        # offline.
         #delete-persistent: false
-        # With `delete`, what is cut with AMQP 0-9-1: the `channel`, with 506; or the `consumer` alone, by
-        # basic.cancel, for clients that know that. With AMQP 1.0 it is the link in any case.
+        # With `delete`, how an AMQP 0-9-1 consumer is disconnected. `channel`: close its channel with code
+        # 506. `consumer`: send basic.cancel, if the client supports it. AMQP 1.0 always closes the link.
         #disconnect-scope: channel
 
-# What virtual hosts may hold. Can be changed while the broker runs: sizes and messages for those that have
-# had such limits since its start.
+# Limits by virtual host. Reloadable, but a host's first total size or message limit requires a restart.
 virtual-host-limits:
   # The virtual host, one of `virtual-hosts`.
   #- name: /
-    # How many bytes of messages all its addresses may hold together. Beyond that producers wait.
+    # Maximum total size of the messages in the virtual host. Producers are blocked beyond it.
     #max-size-bytes: 1GiB
-    # How many messages all its addresses may hold together. Beyond that producers wait.
+    # Maximum number of messages in the virtual host. Producers are blocked beyond it.
     #max-size-messages: 1000000
-    # How many connections into it there may be.
+    # Maximum connections to the virtual host.
     #max-connections: 1000
-    # How many queues it may have. Those that are there stay.
+    # Maximum number of queues. Lowering it does not delete queues.
     #max-queues: 10000
-    # The size of the largest message that is accepted there; `limits.max-message-size` holds, too.
+    # Maximum message size in the virtual host. `limits.max-message-size` also applies.
     #max-message-size: 1MiB
