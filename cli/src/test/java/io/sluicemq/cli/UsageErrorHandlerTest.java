@@ -2,13 +2,13 @@ package io.sluicemq.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.cli.operate.DeclareCommand;
-import io.sluicemq.cli.operate.DescribeCommand;
-import io.sluicemq.cli.operate.GetCommand;
-import io.sluicemq.cli.operate.ReceiveCommand;
-import io.sluicemq.cli.operate.SendCommand;
-import io.sluicemq.cli.operate.StatusCommand;
-import io.sluicemq.cli.operate.TopCommand;
+import io.sluicemq.cli.admin.DeclareCommand;
+import io.sluicemq.cli.admin.DescribeCommand;
+import io.sluicemq.cli.admin.GetCommand;
+import io.sluicemq.cli.admin.ReceiveCommand;
+import io.sluicemq.cli.admin.SendCommand;
+import io.sluicemq.cli.admin.StatusCommand;
+import io.sluicemq.cli.admin.TopCommand;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import org.junit.jupiter.api.Test;

@@ -1,0 +1,32 @@
+package io.sluicemq.cli.admin;
+
+import io.sluicemq.cli.text.JsonYamlCodec;
+import java.util.Map;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Parses header and argument values from the command line as JSON, falling back to a string. */
+final class ArgumentValueParser {
+
+    private ArgumentValueParser() {}
+
+    static ObjectNode object(Map<String, String> values) {
+        ObjectNode object = JsonYamlCodec.object();
+        if (values != null) {
+            values.forEach((name, value) -> object.set(name, of(value)));
+        }
+        return object;
+    }
+
+    private static JsonNode of(String text) {
+        if (text.matches("-?\\d+(\\.\\d+)?|true|false|[\\[{\"].*")) {
+            try {
+                return JsonYamlCodec.read(text);
+            } catch (JacksonException e) {
+                return JsonYamlCodec.text(text); // for example 007, or a literal brace
+            }
+        }
+        return JsonYamlCodec.text(text);
+    }
+}

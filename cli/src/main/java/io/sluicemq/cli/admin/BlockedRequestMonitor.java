@@ -1,0 +1,93 @@
+package io.sluicemq.cli.admin;
+
+import io.sluicemq.cli.http.BrokerUnreachableException;
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.http.HttpClientConfig;
+import io.sluicemq.cli.http.RequestFailedException;
+import io.sluicemq.cli.text.TerminalEscaper;
+import java.io.PrintWriter;
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Tells the user, once, why a request is blocked by flow control. The command thread marks the start and end of each
+ * request; a background thread detects the delay and queries {@code /api/why}.
+ */
+final class BlockedRequestMonitor implements AutoCloseable {
+
+    static final Duration NOTICE_DELAY = Duration.ofMillis(1_500);
+
+    private static final long IDLE = 0;
+
+    private final HttpClientConfig config;
+    private final Map<String, String> subject;
+    private final String fallback;
+    private final PrintWriter err;
+    private final long delayNanos;
+    private final ScheduledExecutorService scheduler = Executors.newSingleThreadScheduledExecutor(
+            Thread.ofPlatform().daemon().name("sluicemq-waiting").factory());
+    private volatile long sinceNanos = IDLE;
+    private volatile String reportedReason;
+
+    /**
+     * @param queue the target queue; null when publishing to an exchange
+     * @param fallback printed if the broker reports no reason; empty to print nothing
+     */
+    BlockedRequestMonitor(HttpClientConfig config, String queue, String fallback, PrintWriter err, Duration delay) {
+        this.config = config;
+        this.subject = queue == null ? Map.of() : Map.of("subject", queue);
+        this.fallback = fallback;
+        this.err = err;
+        this.delayNanos = delay.toNanos();
+        long period = Math.max(1, delayNanos / 2);
+        scheduler.scheduleWithFixedDelay(this::check, period, period, TimeUnit.NANOSECONDS);
+    }
+
+    void begin() {
+        long now = System.nanoTime();
+        sinceNanos = now == IDLE ? 1 : now;
+    }
+
+    void end() {
+        sinceNanos = IDLE;
+    }
+
+    private void check() {
+        long since = sinceNanos;
+        if (reportedReason != null || since == IDLE || System.nanoTime() - since < delayNanos) {
+            return;
+        }
+        String reason = fetchReason();
+        if (scheduler.isShutdown() || reason.isEmpty() && fallback.isEmpty()) {
+            return; // closed during the query, or nothing to report yet
+        }
+        reportedReason = reason;
+        err.println((InteractiveTerminal.isAttached() ? "\r\u001b[K" : "") + TerminalEscaper.escape(reason.isEmpty()
+                ? "waiting: " + fallback
+                : "blocked: " + reason + "; see 'sluicemq why'"));
+    }
+
+    /** Returns why the request was blocked; empty if unknown. */
+    String reason() {
+        String reason = reportedReason;
+        return reason == null || reason.isEmpty() ? fetchReason() : reason;
+    }
+
+    private String fetchReason() {
+        try (HttpApiClient api = new HttpApiClient(config)) {
+            return BlockedProducerReport.blockedReason(
+                    AddressAnswer.overHttp(api.get(HttpApiClient.path("why"), subject)), api.virtualHost(),
+                    subject.get("subject"));
+        } catch (RequestFailedException | BrokerUnreachableException e) {
+            return ""; // best effort: the query needs a role, and the request reports its own failure
+        }
+    }
+
+    @Override
+    public void close() {
+        scheduler.shutdownNow();
+    }
+}

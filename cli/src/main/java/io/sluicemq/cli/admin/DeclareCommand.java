@@ -1,0 +1,133 @@
+package io.sluicemq.cli.admin;
+
+import io.sluicemq.base.option.SpellingSuggester;
+import io.sluicemq.cli.http.BrokerConnectionOptions;
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.http.RequestFailedException;
+import io.sluicemq.cli.text.JsonYamlCodec;
+import io.sluicemq.cli.text.TerminalEscaper;
+import java.util.List;
+import java.util.Map;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+import tools.jackson.databind.node.ObjectNode;
+
+/** {@code sluicemq declare}: creates queues, exchanges and bindings. */
+@Command(
+        name = "declare",
+        mixinStandardHelpOptions = true,
+        description = "Create a queue, an exchange or a binding.",
+        synopsisSubcommandLabel = "COMMAND",
+        footer = {
+            "",
+            "Succeeds if an identical resource exists; fails if it exists with different properties.",
+            "",
+            "  sluicemq declare queue orders -a x-dead-letter-exchange=rejected -a x-max-length=10000",
+            "  sluicemq declare exchange events --type topic",
+            "  sluicemq declare binding events orders --key 'orders.#'"
+        })
+public final class DeclareCommand implements Runnable {
+
+    private static final List<String> TYPES = List.of("direct", "fanout", "topic", "headers");
+    private static final String ARGUMENT = "Optional argument; numeric values are sent as numbers. Repeatable.";
+
+    @Spec
+    private CommandSpec spec;
+
+    @Override
+    public void run() {
+        throw new ParameterException(spec.commandLine(), "missing command: queue, exchange or binding");
+    }
+
+    @Command(name = "queue", mixinStandardHelpOptions = true, sortOptions = false,
+            description = "Create a queue (durable by default).",
+            footer = {
+                "",
+                "  sluicemq declare queue orders",
+                "  sluicemq declare queue orders.old --transient -a x-max-length=10000"
+            })
+    int queue(
+            @Parameters(paramLabel = "NAME", description = "Queue name.") String name,
+            @Option(names = "--transient", description = "Do not keep the queue across restarts.") boolean nonDurable,
+            @Option(names = "--auto-delete", description = "Delete when the last consumer leaves.") boolean autoDelete,
+            @Option(names = {"-a", "--argument"}, paramLabel = "NAME=VALUE", description = ARGUMENT) Map<String,
+                    String> arguments,
+            @Mixin BrokerConnectionOptions broker) {
+        return broker.run(api -> {
+            ObjectNode body = JsonYamlCodec.object().put("durable", !nonDurable).put("auto_delete", autoDelete);
+            body.set("arguments", ArgumentValueParser.object(arguments));
+            boolean created = api.create(HttpApiClient.path("queues", api.virtualHost(), name), body);
+            return report("queue " + name + (created ? " created" : " already exists"));
+        });
+    }
+
+    @Command(name = "exchange", mixinStandardHelpOptions = true, sortOptions = false,
+            description = "Create an exchange (durable by default).",
+            footer = {"", "  sluicemq declare exchange events --type topic"})
+    int exchange(
+            @Parameters(paramLabel = "NAME", description = "Exchange name.") String name,
+            @Option(names = "--type", defaultValue = "direct", paramLabel = "TYPE",
+                    description = "direct, fanout, topic or headers (default: ${DEFAULT-VALUE}).") String type,
+            @Option(names = "--transient",
+                    description = "Do not keep the exchange across restarts.") boolean nonDurable,
+            @Option(names = "--auto-delete", description = "Delete with the last binding.") boolean autoDelete,
+            @Option(names = "--internal", description = "Accept messages only from other exchanges.") boolean internal,
+            @Option(names = {"-a", "--argument"}, paramLabel = "NAME=VALUE", description = ARGUMENT) Map<String,
+                    String> arguments,
+            @Mixin BrokerConnectionOptions broker) {
+        return broker.run(api -> {
+            ObjectNode body = JsonYamlCodec.object()
+                    .put("type", type)
+                    .put("durable", !nonDurable)
+                    .put("auto_delete", autoDelete)
+                    .put("internal", internal);
+            body.set("arguments", ArgumentValueParser.object(arguments));
+            boolean created;
+            try {
+                created = api.create(HttpApiClient.path("exchanges", api.virtualHost(), name), body);
+            } catch (RequestFailedException e) {
+                throw e.getMessage().startsWith("unknown exchange type")
+                        ? new RequestFailedException(e.status(),
+                                e.getMessage() + ": expected one of " + String.join(", ", TYPES)
+                                        + SpellingSuggester.suggest(type, TYPES)
+                                                .map(nearest -> ", did you mean " + nearest + "?").orElse(""))
+                        : e;
+            }
+            return report("exchange " + name + (created ? " created" : " already exists"));
+        });
+    }
+
+    @Command(name = "binding", mixinStandardHelpOptions = true, sortOptions = false,
+            description = "Bind a queue or an exchange to an exchange.",
+            footer = {
+                "",
+                "  sluicemq declare binding events orders --key 'orders.#'",
+                "  sluicemq declare binding events audit --to-exchange"
+            })
+    int binding(
+            @Parameters(index = "0", paramLabel = "EXCHANGE", description = "Source exchange.") String source,
+            @Parameters(index = "1", paramLabel = "QUEUE", description = "Destination.") String destination,
+            @Option(names = "--key", defaultValue = "", paramLabel = "KEY",
+                    description = "Routing key or topic pattern (default: empty).") String key,
+            @Option(names = "--to-exchange", description = "The destination is an exchange.") boolean toExchange,
+            @Option(names = {"-a", "--argument"}, paramLabel = "NAME=VALUE", description = ARGUMENT) Map<String,
+                    String> arguments,
+            @Mixin BrokerConnectionOptions broker) {
+        return broker.run(api -> {
+            ObjectNode body = JsonYamlCodec.object().put("routing_key", key);
+            body.set("arguments", ArgumentValueParser.object(arguments));
+            api.post(BindingApiPath.path(api, source, destination, toExchange), body);
+            return report("binding from " + source + " to " + destination + " declared");
+        });
+    }
+
+    private int report(String message) {
+        spec.commandLine().getErr().println(TerminalEscaper.escape(message));
+        return 0;
+    }
+}

@@ -1,0 +1,115 @@
+package io.sluicemq.cli.admin;
+
+import io.sluicemq.cli.http.BrokerConnectionOptions;
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.http.RequestFailedException;
+import io.sluicemq.cli.text.TerminalEscaper;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+import tools.jackson.databind.JsonNode;
+
+/** {@code sluicemq delete}: deletes queues, exchanges and bindings. */
+@Command(
+        name = "delete",
+        mixinStandardHelpOptions = true,
+        description = "Delete a queue, an exchange or a binding.",
+        synopsisSubcommandLabel = "COMMAND",
+        footer = {
+            "",
+            "Does not ask for confirmation. Deleting a queue also deletes its messages.",
+            "",
+            "  sluicemq delete queue orders --if-empty",
+            "  sluicemq delete exchange events --if-unused",
+            "  sluicemq delete binding events orders --key 'orders.#'"
+        })
+public final class DeleteCommand implements Runnable {
+
+    @Spec
+    private CommandSpec spec;
+
+    @Override
+    public void run() {
+        throw new ParameterException(spec.commandLine(), "missing command: queue, exchange or binding");
+    }
+
+    @Command(name = "queue", mixinStandardHelpOptions = true, sortOptions = false,
+            description = "Delete a queue and its messages.",
+            footer = {"", "  sluicemq delete queue orders --if-empty --if-unused"})
+    int queue(
+            @Parameters(paramLabel = "NAME", description = "Queue name.") String name,
+            @Option(names = "--if-empty", description = "Fail if the queue has messages.") boolean ifEmpty,
+            @Option(names = "--if-unused", description = "Fail if the queue has consumers.") boolean ifUnused,
+            @Mixin BrokerConnectionOptions broker) {
+        return broker.run(api -> {
+            Map<String, String> query = new LinkedHashMap<>();
+            if (ifEmpty) {
+                query.put("if-empty", "true");
+            }
+            if (ifUnused) {
+                query.put("if-unused", "true");
+            }
+            api.delete(HttpApiClient.path("queues", api.virtualHost(), name), query, Map.of());
+            return report("queue " + name + " deleted");
+        });
+    }
+
+    @Command(name = "exchange", mixinStandardHelpOptions = true, sortOptions = false,
+            description = "Delete an exchange and its bindings.",
+            footer = {"", "  sluicemq delete exchange events --if-unused"})
+    int exchange(
+            @Parameters(paramLabel = "NAME", description = "Exchange name.") String name,
+            @Option(names = "--if-unused", description = "Fail if it is the source of a binding.") boolean ifUnused,
+            @Mixin BrokerConnectionOptions broker) {
+        return broker.run(api -> {
+            api.delete(
+                    HttpApiClient.path("exchanges", api.virtualHost(), name),
+                    ifUnused ? Map.of("if-unused", "true") : Map.of(), Map.of());
+            return report("exchange " + name + " deleted");
+        });
+    }
+
+    @Command(name = "binding", mixinStandardHelpOptions = true, sortOptions = false,
+            description = "Delete a binding.",
+            footer = {"", "  sluicemq delete binding events orders --key 'orders.#'"})
+    int binding(
+            @Parameters(index = "0", paramLabel = "EXCHANGE", description = "Source exchange.") String source,
+            @Parameters(index = "1", paramLabel = "QUEUE", description = "Destination.") String destination,
+            @Option(names = "--key", defaultValue = "", paramLabel = "KEY",
+                    description = "Routing key (default: empty).") String key,
+            @Option(names = "--to-exchange", description = "The destination is an exchange.") boolean toExchange,
+            @Option(names = {"-a", "--argument"}, paramLabel = "NAME=VALUE",
+                    description = "Selects among bindings with the same key. Repeatable.") Map<String,
+                            String> arguments,
+            @Mixin BrokerConnectionOptions broker) {
+        return broker.run(api -> {
+            String path = BindingApiPath.path(api, source, destination, toExchange);
+            List<JsonNode> found = api.get(path).valueStream()
+                    .filter(each -> each.path("routing_key").asString().equals(key))
+                    .filter(each -> arguments == null
+                            || each.path("arguments").equals(ArgumentValueParser.object(arguments)))
+                    .toList();
+            if (found.isEmpty()) {
+                throw new RequestFailedException(404, "no such binding from '" + source + "' to '" + destination + "'");
+            }
+            if (found.size() > 1) {
+                throw new RequestFailedException(400, found.size() + " bindings have this key; select one with -a");
+            }
+            String id = found.getFirst().path("properties_key").asString();
+            api.delete(path + HttpApiClient.path(id).substring("/api".length()), Map.of(), Map.of());
+            return report("binding from " + source + " to " + destination + " deleted");
+        });
+    }
+
+    private int report(String message) {
+        spec.commandLine().getErr().println(TerminalEscaper.escape(message));
+        return 0;
+    }
+}

@@ -1,0 +1,91 @@
+package io.sluicemq.cli.admin;
+
+import io.sluicemq.base.option.SpellingSuggester;
+import io.sluicemq.cli.http.BrokerConnectionOptions;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.TypeConversionException;
+
+/** {@code sluicemq describe}: shows the details of one resource. */
+@Command(
+        name = "describe",
+        mixinStandardHelpOptions = true,
+        sortOptions = false,
+        description = "Show the details of a queue, an exchange, a connection or an address.",
+        footer = {
+            "",
+            "Includes blocked producers and each consumer's slow-consumer thresholds.",
+            "",
+            "  sluicemq describe queue orders",
+            "  sluicemq describe connection 10.1.2.3:59118     a unique part of the name",
+            "  sluicemq describe address orders -o json"
+        })
+public final class DescribeCommand implements Callable<Integer> {
+
+    /** Parses and completes the resource kinds that this command supports. */
+    static final class KindConverter implements ITypeConverter<ResourceKind>, Iterable<String> {
+
+        private static final List<ResourceKind> SUPPORTED =
+                List.of(ResourceKind.QUEUES, ResourceKind.EXCHANGES, ResourceKind.CONNECTIONS, ResourceKind.ADDRESSES);
+
+        @Override
+        public ResourceKind convert(String word) {
+            Optional<ResourceKind> kind = ResourceKind.parse(word);
+            if (kind.isEmpty()) {
+                List<String> known = SUPPORTED.stream().map(ResourceKind::singular).toList();
+                throw new TypeConversionException("unknown kind '" + word + "': expected " + EXPECTED
+                        + SpellingSuggester.suggest(word, known)
+                                .map(nearest -> ", did you mean " + nearest + "?")
+                                .orElse(", such as 'sluicemq describe queue " + word + "'"));
+            }
+            if (!SUPPORTED.contains(kind.get())) {
+                String plural = kind.get().plural();
+                throw new TypeConversionException("cannot describe " + plural + ": expected " + EXPECTED
+                        + "; use 'sluicemq get " + plural + " -o yaml'");
+            }
+            return kind.get();
+        }
+
+        @Override
+        public Iterator<String> iterator() {
+            return SUPPORTED.stream().map(ResourceKind::singular).iterator();
+        }
+    }
+
+    private static final String EXPECTED = "queue, exchange, connection or address";
+
+    @Parameters(index = "0", paramLabel = "KIND", converter = KindConverter.class,
+            completionCandidates = KindConverter.class, description = "${COMPLETION-CANDIDATES}.")
+    private ResourceKind kind;
+
+    @Parameters(index = "1", paramLabel = "NAME", description = "Resource name.")
+    private String name;
+
+    @Mixin
+    private OutputFormatOption output;
+
+    @Mixin
+    private BrokerConnectionOptions broker;
+
+    @Override
+    public Integer call() {
+        return broker.run(api -> {
+            ResourceDescription description = switch (kind) {
+                case QUEUES -> ResourceDescription.queue(api, name);
+                case EXCHANGES -> ResourceDescription.exchange(api, name);
+                case CONNECTIONS -> ResourceDescription.connection(api, name);
+                case ADDRESSES -> ResourceDescription.address(api, name);
+                case BINDINGS, CHANNELS, CONSUMERS, VHOSTS, USERS, EVENTS ->
+                    throw new IllegalStateException("unsupported resource kind: " + kind.plural());
+            };
+            output.print(description.json(), description::lines);
+            return 0;
+        });
+    }
+}

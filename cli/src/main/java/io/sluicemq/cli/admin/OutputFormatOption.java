@@ -1,0 +1,60 @@
+package io.sluicemq.cli.admin;
+
+import io.sluicemq.cli.text.JsonYamlCodec;
+import io.sluicemq.cli.text.TextTable;
+import java.io.PrintWriter;
+import java.util.List;
+import java.util.function.Supplier;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+import picocli.CommandLine.Spec.Target;
+import tools.jackson.databind.JsonNode;
+
+/** A picocli mixin for {@code --output}. */
+final class OutputFormatOption {
+
+    enum Format {
+        TABLE, WIDE, JSON, YAML;
+
+        @Override
+        public String toString() {
+            return name().toLowerCase(java.util.Locale.ROOT);
+        }
+    }
+
+    @Spec(Target.MIXEE)
+    private CommandSpec spec;
+
+    @Option(names = {"-o", "--output"}, paramLabel = "FORMAT", defaultValue = "table", order = 90,
+            description = "${COMPLETION-CANDIDATES} (default: ${DEFAULT-VALUE}).")
+    private Format format;
+
+    boolean isWide() {
+        return format == Format.WIDE;
+    }
+
+    boolean isStructured() {
+        return format == Format.JSON || format == Format.YAML;
+    }
+
+    void print(JsonNode json) {
+        out().println(format == Format.YAML ? JsonYamlCodec.yaml(json) : JsonYamlCodec.json(json));
+    }
+
+    void print(JsonNode json, Supplier<List<String>> lines) {
+        if (isStructured()) {
+            print(json);
+        } else {
+            lines.get().forEach(out()::println);
+        }
+    }
+
+    void print(JsonNode json, TextTable table) {
+        print(json, table::lines);
+    }
+
+    private PrintWriter out() {
+        return spec.commandLine().getOut();
+    }
+}

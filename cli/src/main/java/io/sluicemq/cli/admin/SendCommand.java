@@ -1,0 +1,231 @@
+package io.sluicemq.cli.admin;
+
+import io.sluicemq.base.option.SpellingSuggester;
+import io.sluicemq.cli.http.BrokerConnectionOptions;
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.http.RequestFailedException;
+import io.sluicemq.cli.text.FileErrorFormatter;
+import io.sluicemq.cli.text.JsonYamlCodec;
+import io.sluicemq.cli.text.TerminalEscaper;
+import io.sluicemq.cli.text.UnitFormat;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintWriter;
+import java.nio.ByteBuffer;
+import java.nio.charset.CharacterCodingException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+import tools.jackson.databind.node.ObjectNode;
+
+/** {@code sluicemq send}: publishes messages over HTTP, waiting for each to be stored. */
+@Command(
+        name = "send",
+        mixinStandardHelpOptions = true,
+        sortOptions = false,
+        description = "Send messages to a queue or an exchange.",
+        footer = {
+            "",
+            "Exits with 0 when all messages are stored, or with 1 if any was unroutable.",
+            "Properties: content_type, content_encoding, correlation_id, reply_to, message_id, type, app_id,",
+            "user_id, priority, expiration (ms), timestamp (s).",
+            "",
+            "  sluicemq send orders 'two espressos'",
+            "  sluicemq send orders.new --exchange events --file order.json -p content_type=application/json",
+            "  sluicemq send orders --lines < orders.txt",
+            "  sluicemq send orders again -H attempt=2 --persistent --count 10"
+        })
+public final class SendCommand implements Callable<Integer> {
+
+    private static final List<String> PROPERTIES = List.of(
+            "content_type", "content_encoding", "correlation_id", "reply_to", "message_id", "type", "app_id", "user_id",
+            "priority", "expiration", "timestamp", "delivery_mode");
+    private static final int NOT_FOUND = 404;
+    private static final int TIMEOUT = 503;
+
+    @Spec
+    private CommandSpec spec;
+
+    @Parameters(index = "0", paramLabel = "KEY", description = "Queue name, or routing key with --exchange.")
+    private String key;
+
+    @Parameters(index = "1", arity = "0..1", paramLabel = "BODY", description = "Body (default: standard input).")
+    private String text;
+
+    @Option(names = "--exchange", paramLabel = "EXCHANGE", defaultValue = "amq.default",
+            description = "Exchange (default: the default exchange, which routes by queue name).")
+    private String exchange;
+
+    @Option(names = "--file", paramLabel = "FILE", description = "Read the body from a file.")
+    private Path file;
+
+    @Option(names = "--lines", description = "Send each input line as a separate message.")
+    private boolean lines;
+
+    @Option(names = "--persistent",
+            description = "Send persistent messages, which survive a restart if durably queued.")
+    private boolean persistent;
+
+    @Option(names = {"-p", "--property"}, paramLabel = "NAME=VALUE", description = "Message property. Repeatable.")
+    private Map<String, String> properties = Map.of();
+
+    @Option(names = {"-H", "--header"}, paramLabel = "NAME=VALUE",
+            description = "Message header; numeric values are sent as numbers. Repeatable.")
+    private Map<String, String> headers;
+
+    @Option(names = "--count", paramLabel = "N", defaultValue = "1", description = "Copies to send (default: 1).")
+    private long count;
+
+    @Mixin
+    private BrokerConnectionOptions broker;
+
+    private final InputStream in;
+    private final boolean interactive;
+    private final Duration noticeDelay;
+
+    public SendCommand() {
+        this(System.in, InteractiveTerminal.isAttached(), BlockedRequestMonitor.NOTICE_DELAY);
+    }
+
+    /** @param noticeDelay how long a publish may take before it is reported as blocked */
+    SendCommand(InputStream in, boolean interactive, Duration noticeDelay) {
+        this.in = in;
+        this.interactive = interactive;
+        this.noticeDelay = noticeDelay;
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        if (text != null && (file != null || lines)) {
+            throw new ParameterException(spec.commandLine(), "BODY cannot be combined with --file or --lines");
+        }
+        if (count < 1) {
+            throw new ParameterException(spec.commandLine(), "--count is " + count + ": expected at least 1");
+        }
+        for (String name : properties.keySet()) {
+            if (!PROPERTIES.contains(name)) {
+                throw new ParameterException(spec.commandLine(), "unknown message property " + name
+                        + SpellingSuggester.suggest(name, PROPERTIES)
+                                .map(nearest -> ", did you mean " + nearest + "?")
+                                .orElse(": expected one of " + String.join(", ", PROPERTIES)));
+            }
+        }
+        List<byte[]> bodies;
+        try {
+            bodies = bodies();
+        } catch (IOException e) {
+            spec.commandLine().getErr().println(spec.qualifiedName() + ": cannot read the message body: "
+                    + TerminalEscaper.escape(FileErrorFormatter.describe(e)));
+            return BrokerConnectionOptions.EXIT_FAILED;
+        }
+        return broker.run(api -> send(api, bodies));
+    }
+
+    private List<byte[]> bodies() throws IOException {
+        if (interactive && text == null && file == null) {
+            spec.commandLine().getErr().println(lines
+                    ? "Enter one message per line; press Ctrl-D to finish."
+                    : "Enter the message body; press Ctrl-D to finish.");
+        }
+        byte[] all = text != null
+                ? text.getBytes(StandardCharsets.UTF_8)
+                : file != null ? Files.readAllBytes(file) : in.readAllBytes();
+        if (!lines) {
+            return List.of(all);
+        }
+        List<byte[]> each = new ArrayList<>();
+        int from = 0;
+        for (int i = 0; i <= all.length; i++) {
+            if (i == all.length ? from < i : all[i] == '\n') {
+                int to = i > from && all[i - 1] == '\r' ? i - 1 : i;
+                each.add(java.util.Arrays.copyOfRange(all, from, to));
+                from = i + 1;
+            }
+        }
+        return each;
+    }
+
+    private int send(HttpApiClient api, List<byte[]> bodies) {
+        String path =
+                HttpApiClient.path("exchanges", api.virtualHost(), exchange.isEmpty() ? "amq.default" : exchange,
+                        "publish");
+        ObjectNode message = JsonYamlCodec.object().put("routing_key", key);
+        ObjectNode props = message.putObject("properties").put("delivery_mode", persistent ? 2 : 1);
+        properties.forEach(props::put);
+        if (headers != null) {
+            props.set("headers", ArgumentValueParser.object(headers));
+        }
+        PrintWriter err = spec.commandLine().getErr();
+        ProgressReporter progress = new ProgressReporter(err);
+        BlockedRequestMonitor monitor = new BlockedRequestMonitor(
+                api.config(), usesDefaultExchange() ? key : null, "the broker has not accepted the message yet", err,
+                noticeDelay);
+        long total = count * bodies.size();
+        long sent = 0;
+        long unrouted = 0;
+        try (monitor) {
+            for (byte[] body : bodies) {
+                payload(message, body);
+                for (long i = 0; i < count; i++) {
+                    monitor.begin();
+                    if (!api.post(path, message).path("routed").asBoolean()) {
+                        unrouted++;
+                    }
+                    monitor.end();
+                    sent++;
+                    progress.update(sent, total, "messages");
+                }
+            }
+        } catch (RequestFailedException e) {
+            String full = e.status() == TIMEOUT ? monitor.reason() : "";
+            throw new RequestFailedException(e.status(), e.getMessage()
+                    + (sent == 0 ? "" : " (" + sent + " of " + total + " were sent)")
+                    + (full.isEmpty() ? "" : "; " + full + "; see 'sluicemq why'"));
+        } finally {
+            progress.clear();
+        }
+        err.println(TerminalEscaper.escape(unrouted == 0
+                ? UnitFormat.count(sent, "message") + " stored"
+                : unrouted + " of " + UnitFormat.count(sent, "message") + " unroutable"
+                        + (usesDefaultExchange() && isMissing(api)
+                                ? ": no queue '" + key + "' in virtual host '" + api.virtualHost()
+                                        + "'; create it with 'sluicemq declare queue " + key + "'"
+                                : "")));
+        return unrouted == 0 ? 0 : BrokerConnectionOptions.EXIT_FAILED;
+    }
+
+    private boolean usesDefaultExchange() {
+        return exchange.isEmpty() || exchange.equals("amq.default");
+    }
+
+    private boolean isMissing(HttpApiClient api) {
+        try {
+            api.get(HttpApiClient.path("queues", api.virtualHost(), key));
+            return false;
+        } catch (RequestFailedException e) {
+            return e.status() == NOT_FOUND; // the user may be allowed to publish but not to inspect
+        }
+    }
+
+    private static void payload(ObjectNode message, byte[] body) {
+        try {
+            message.put("payload", StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(body)).toString())
+                    .put("payload_encoding", "string");
+        } catch (CharacterCodingException e) {
+            message.put("payload", Base64.getEncoder().encodeToString(body)).put("payload_encoding", "base64");
+        }
+    }
+}
