@@ -59,6 +59,7 @@
     <snakeyaml-engine.version>3.2</snakeyaml-engine.version>
     <vavr.version>1.0.1</vavr.version>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
+    <jline.version>4.6.0</jline.version>
     <re2j.version>1.8</re2j.version>
     <stringprep.version>2.2</stringprep.version>
     <qpid-jms.version>2.7.0</qpid-jms.version>
@@ -137,6 +138,16 @@
         <groupId>com.google.re2j</groupId>
         <artifactId>re2j</artifactId>
         <version>${re2j.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.jline</groupId>
+        <artifactId>jline-terminal</artifactId>
+        <version>${jline.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.jline</groupId>
+        <artifactId>jline-terminal-ffm</artifactId>
+        <version>${jline.version}</version>
       </dependency>
       <dependency>
         <groupId>com.ongres.stringprep</groupId>

@@ -13,7 +13,7 @@
   <dependencies>
     <dependency>
       <groupId>io.sluicemq</groupId>
-      <artifactId>sluicemq-broker</artifactId>
+      <artifactId>sluicemq-api</artifactId>
     </dependency>
     <dependency>
       <groupId>io.sluicemq</groupId>
@@ -22,6 +22,15 @@
     <dependency>
       <groupId>info.picocli</groupId>
       <artifactId>picocli</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>org.jline</groupId>
+      <artifactId>jline-terminal</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>org.jline</groupId>
+      <artifactId>jline-terminal-ffm</artifactId>
+      <scope>runtime</scope>
     </dependency>
     <dependency>
       <groupId>org.apache.qpid</groupId>

@@ -4,7 +4,6 @@ import io.sluicemq.base.option.DeprecatedNames;
 import io.sluicemq.cli.BenchCommand;
 import io.sluicemq.cli.HelpRenderer;
 import io.sluicemq.cli.UsageErrorHandler;
-import io.sluicemq.cli.admin.AddressesCommand;
 import io.sluicemq.cli.admin.BrowseCommand;
 import io.sluicemq.cli.admin.CloseCommand;
 import io.sluicemq.cli.admin.CompletionCommand;
@@ -60,7 +59,7 @@ public final class Main implements Runnable {
 
     /** In help order. */
     private static final List<String> COMMANDS = List.of(
-            "serve", "user", "status", "get", "describe", "top", "why", "addresses", "declare", "delete", "send",
+            "serve", "user", "status", "get", "describe", "top", "why", "declare", "delete", "send",
             "receive", "browse", "purge", "move", "retry", "pause", "resume", "close", "limit", "reload",
             "bench", "config", "journal", "aot-cache", "completion", "help", "version");
 
@@ -124,7 +123,6 @@ public final class Main implements Runnable {
             case "describe" -> new DescribeCommand();
             case "top" -> new TopCommand();
             case "why" -> new WhyCommand();
-            case "addresses" -> new AddressesCommand();
             case "declare" -> new DeclareCommand();
             case "delete" -> new DeleteCommand();
             case "send" -> new SendCommand();

@@ -45,9 +45,10 @@ class AdminSocketCommandsTest {
 
     @Test
     void shouldListAddresses() {
-        assertThat(run("addresses", "-o", "json")).isZero();
+        assertThat(run("get", "addresses", "-o", "json")).isZero();
+        assertThat(run("addresses", "-o", "json")).as("deprecated alias").isZero();
 
-        assertThat(out.toString()).contains("\"addresses\"");
+        assertThat(out.toString().lines()).containsExactly("[ ]", "[ ]");
     }
 
     @Test

@@ -274,8 +274,8 @@ class BrokerCommandsTest {
         assertThat(shell.runOk("why", "narrow").out()).contains("delivery paused by an operator");
         JsonNode json = shell.runOk("why", "-o", "json").json();
         JsonNode same = InProcessCli.plain("why", "-o", "json", "--data", data).json();
-        assertThat(json.path("addresses").get(0).path("limits").path("maxMessages"))
-                .isEqualTo(same.path("addresses").get(0).path("limits").path("maxMessages"));
+        assertThat(json.path("addresses").get(0).path("limits").path("max_messages").asInt()).isEqualTo(2);
+        assertThat(json).isEqualTo(same);
         assertThat(shell.run("why", "--data", data).code()).isEqualTo(2);
     }
 

@@ -22,6 +22,7 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.server.config.ConfigException;
+import io.sluicemq.server.users.UserRegistry;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.nio.charset.StandardCharsets;
@@ -40,7 +41,9 @@ final class LocalServerAdmin implements ServerAdmin {
     private final BrokerAdmin admin;
     private final ServerMetricsCollector metrics;
     private final long startedMillis = System.currentTimeMillis();
-    private final String nodeName = "sluicemq@" + hostName();
+
+    /** Resolved on first use: the lookup may block, and only the HTTP API needs it. */
+    private volatile String nodeName;
 
     /** @param loop the event loop that authenticates logins */
     LocalServerAdmin(SluiceMQ broker, Authenticator authenticator, Loop loop, BrokerAdmin admin,
@@ -67,6 +70,9 @@ final class LocalServerAdmin implements ServerAdmin {
 
     @Override
     public String nodeName() {
+        if (nodeName == null) {
+            nodeName = "sluicemq@" + hostName();
+        }
         return nodeName;
     }
 
@@ -133,9 +139,22 @@ final class LocalServerAdmin implements ServerAdmin {
             admin.recordEvent(BrokerEvent.Kind.RELOADED, "", reload.file().toString(), reload.toString());
             return new ReloadView(reload.file().toString(), reload.applied(), reload.needRestart());
         } catch (ConfigException e) {
-            throw new IllegalArgumentException(
-                    e.problems().stream().map(ConfigProblem::toString).collect(Collectors.joining("\n")), e);
+            throw invalid(e);
         }
+    }
+
+    /** Reloads the users file after {@code sluicemq user} has edited it, and returns the number of users. */
+    static int reloadUsers(UserRegistry users) {
+        try {
+            return users.reloadFile("sluicemq user, the admin socket");
+        } catch (ConfigException e) {
+            throw invalid(e);
+        }
+    }
+
+    private static IllegalArgumentException invalid(ConfigException error) {
+        return new IllegalArgumentException(
+                error.problems().stream().map(ConfigProblem::toString).collect(Collectors.joining("\n")), error);
     }
 
     @Override

@@ -1,6 +1,5 @@
 package io.sluicemq.server;
 
-import io.sluicemq.api.Authenticator;
 import io.sluicemq.api.Protocol;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ServerAdmin.ListenerView;
@@ -21,6 +20,7 @@ import io.sluicemq.broker.flow.AddressSettings;
 import io.sluicemq.broker.flow.AddressState;
 import io.sluicemq.management.AdminSocket;
 import io.sluicemq.management.console.ConsoleRoutes;
+import io.sluicemq.management.http.AdminSocketHandler;
 import io.sluicemq.management.http.HttpApi;
 import io.sluicemq.management.http.HttpOptions;
 import io.sluicemq.management.http.HttpRoute;
@@ -206,11 +206,13 @@ public final class SluiceMQ implements AutoCloseable {
                                         .withTls(loaded.tls().get(listener.name()))));
             }
             SluiceMQ broker = new SluiceMQ(data, loops, failures, engine, store, failure, listeners, loaded, users);
-            broker.openHttp(
-                    authenticator,
+            BrokerAdmin operations = engine.operations(ProtocolFactory::toMessage);
+            LocalServerAdmin server = new LocalServerAdmin(
+                    broker, authenticator, engine.homeLoop(), operations,
                     new ServerMetricsCollector(
                             loops, failures, broker.listeners, authenticator, store,
                             data == null ? null : data.path()));
+            broker.openHttp(operations, server);
             if (broker.http != null) {
                 usersChanged.add(broker.http::onUsersChanged);
             }
@@ -223,7 +225,7 @@ public final class SluiceMQ implements AutoCloseable {
             warnIfKeysReadable(config);
             loaded.tls().forEach(SluiceMQ::warnIfExpiring);
             broker.stopOnFailure();
-            broker.openAdminSocket();
+            broker.openAdminSocket(operations, server);
             return broker;
         } finally {
             // A failed start has nothing to checkpoint.
@@ -231,14 +233,11 @@ public final class SluiceMQ implements AutoCloseable {
         }
     }
 
-    private void openHttp(Authenticator authenticator, ServerMetricsCollector collector) {
+    private void openHttp(BrokerAdmin operations, LocalServerAdmin server) {
         HttpConfig config = config().http();
         if (!config.enabled()) {
             return;
         }
-        BrokerAdmin operations = engine.operations(ProtocolFactory::toMessage);
-        LocalServerAdmin server = new LocalServerAdmin(
-                this, authenticator, engine.homeLoop(), operations, collector);
         HttpOptions options = HttpOptions.of(config.address().host(), config.address().port());
         options = options.withLimits(config.maxConnections(), options.maxRequests(), config.maxRequestSize())
                 .withTimeouts(config.requestTimeout(), options.responseTimeout())
@@ -297,12 +296,13 @@ public final class SluiceMQ implements AutoCloseable {
     }
 
     /** A failure is not fatal: the broker works without the socket. */
-    private void openAdminSocket() {
+    private void openAdminSocket(BrokerAdmin operations, LocalServerAdmin server) {
         if (data == null) {
             return;
         }
         try {
-            admin = AdminSocket.open(data.path(), new AdminCommands(engine, this::reload, users));
+            admin = AdminSocket.open(
+                    data.path(), new AdminSocketHandler(operations, server, () -> LocalServerAdmin.reloadUsers(users)));
         } catch (IOException e) {
             LogEvent.ADMIN_SOCKET_MISSING.log(LOG,
                     "Cannot open admin socket {}; commands such as 'sluicemq why' are unavailable: {}",

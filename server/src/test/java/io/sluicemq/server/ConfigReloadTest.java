@@ -2,10 +2,11 @@ package io.sluicemq.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.broker.flow.AddressFullPolicy;
-import io.sluicemq.broker.flow.AddressLimits;
-import io.sluicemq.broker.flow.AddressState;
 import io.sluicemq.management.AdminRequestFailedException;
 import io.sluicemq.management.AdminSocket;
 import io.sluicemq.management.AdminSocketClient;
@@ -162,9 +163,9 @@ class ConfigReloadTest {
         Path data = dir.resolve("d");
         try (SluiceMQ broker = SluiceMQ.builder().port(0).data(data).start()) {
             assertThat(ask("{\"command\": \"why\"}"))
-                    .isEqualTo(JSON.readTree("{\"addresses\": [], \"leftOff\": 0}"));
+                    .isEqualTo(JSON.readTree("{\"addresses\": [], \"left_out\": 0, \"shortage\": null}"));
             assertThat(ask("{\"command\": \"why\", \"subject\": \"nothing\"}").get("addresses")).isEmpty();
-            assertThat(ask("{\"command\": \"addresses\"}").get("leftOff").asInt()).isZero();
+            assertThat(ask("{\"command\": \"addresses\"}").get("total_count").asInt()).isZero();
             assertThat(broker.addressStates()).isEmpty();
             assertThatThrownBy(() -> ask("{\"command\": \"dance\"}"))
                     .isInstanceOf(AdminRequestFailedException.class)
@@ -206,26 +207,43 @@ class ConfigReloadTest {
     }
 
     @Test
-    void shouldSelectBlockingOrFullAddressesForWhy() {
-        AddressState empty = state("empty", 0, AddressFullPolicy.BLOCK);
-        AddressState nearlyFull = state("ring", 96, AddressFullPolicy.RING);
-        AddressState paged = state("paged", 200, AddressFullPolicy.PAGE);
-        AddressState waiting = state("waiting", 50, AddressFullPolicy.BLOCK, "1.2.3.4:5 -> b", "1.2.3.4:6 -> b");
-        List<AddressState> all = List.of(empty, nearlyFull, paged, waiting);
+    void shouldSelectBlockingOrFullAddressesForWhy() throws Exception {
+        Path file = Files.writeString(dir.resolve("a.yaml"), """
+                address-settings:
+                  - {match: empty, max-size-messages: 25, address-full-policy: block}
+                  - {match: ring, max-size-messages: 25, address-full-policy: ring}
+                  - {match: paged, max-size-messages: 12, address-full-policy: page}
+                  - {match: waiting, max-size-bytes: 100000, address-full-policy: block}
+                """);
+        try (SluiceMQ broker = SluiceMQ.builder().config(file).port(0).data(dir.resolve("d")).start()) {
+            ConnectionFactory factory = new ConnectionFactory();
+            factory.setHost("127.0.0.1");
+            factory.setPort(broker.amqpPort());
+            factory.setAutomaticRecoveryEnabled(false);
+            Channel channel = factory.newConnection().createChannel(); // closed by the broker's shutdown
+            for (String queue : List.of("empty", "ring", "paged", "waiting")) {
+                channel.queueDeclare(queue, false, false, false, null);
+            }
+            channel.confirmSelect();
+            for (int i = 0; i < 24; i++) {
+                channel.basicPublish("", "ring", null, new byte[1]);
+                channel.basicPublish("", "paged", null, new byte[1]);
+            }
+            channel.basicPublish("", "waiting", null, new byte[60_000]);
+            channel.waitForConfirmsOrDie();
+            channel.basicPublish("", "waiting", null, new byte[60_000]);
 
-        assertThat(AdminCommands.why(all, null)).containsExactly(nearlyFull, waiting);
-        assertThat(AdminCommands.why(all, "empty")).containsExactly(empty);
-        assertThat(AdminCommands.why(all, "4:6"))
-                .containsExactly(state("waiting", 50, AddressFullPolicy.BLOCK, "1.2.3.4:6 -> b"));
-        assertThat(AdminCommands.why(all, "nobody")).isEmpty();
+            await().untilAsserted(() -> assertThat(why("")).containsExactly("waiting", "ring"));
+            assertThat(why("empty")).containsExactly("empty");
+            assertThat(why("127.0.0.1:")).containsExactly("waiting");
+            assertThat(why("nobody")).isEmpty();
+        }
     }
 
-    private static AddressState state(String name, long bytes, AddressFullPolicy policy, String... connections) {
-        AddressLimits limits = new AddressLimits(100, -1, policy, 80, -1, -1, false);
-        List<AddressState.BlockedProducer> waiting = List.of(connections).stream()
-                .map(each -> new AddressState.BlockedProducer(each, "channel 1", "max-size-bytes 100", 10, 1, 2, 30))
+    private List<String> why(String subject) throws Exception {
+        return ask("{\"command\": \"why\", \"subject\": \"" + subject + "\"}").get("addresses").valueStream()
+                .map(address -> address.get("address").asString())
                 .toList();
-        return new AddressState("/", name, "queue", limits, bytes, 1, bytes, 0, 0, 0, 0, waiting, List.of());
     }
 
     private JsonNode ask(String request) throws Exception {

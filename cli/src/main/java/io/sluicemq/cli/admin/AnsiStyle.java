@@ -13,10 +13,6 @@ record AnsiStyle(boolean enabled) {
         return escaped("1", text);
     }
 
-    String warning(String text) {
-        return escaped("33", text);
-    }
-
     String reversed(String text) {
         return escaped("7", text);
     }

@@ -1,18 +1,22 @@
 package io.sluicemq.cli.admin;
 
-import io.sluicemq.broker.engine.ResourceAlarm;
-import io.sluicemq.broker.flow.AddressFullPolicy;
-import io.sluicemq.broker.flow.AddressLimits;
-import io.sluicemq.broker.flow.AddressState;
-import io.sluicemq.broker.flow.SlowConsumerSettings;
+import io.sluicemq.api.admin.AddressView;
+import io.sluicemq.api.admin.AddressView.BlockedProducer;
+import io.sluicemq.api.admin.AddressView.ConsumerLag;
+import io.sluicemq.api.admin.AddressView.ConsumerUsage;
+import io.sluicemq.api.admin.AddressView.QueueUsage;
+import io.sluicemq.api.admin.AddressView.SlowConsumerRule;
+import io.sluicemq.api.admin.LimitsView;
+import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.cli.text.UnitFormat;
+import io.sluicemq.management.http.AddressReport;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 
 /** Formats the output of {@code sluicemq why}: resource alarm, blocked producers, and the consumers involved. */
-public final class BlockedProducerReport {
+final class BlockedProducerReport {
 
     /** Limit for each list of producers, queues or consumers. */
     private static final int MAX_LISTED = 20;
@@ -22,27 +26,27 @@ public final class BlockedProducerReport {
     private BlockedProducerReport() {}
 
     /** @param subject the requested address or connection; null for all */
-    public static List<String> lines(AddressAnswer response, String subject) {
+    static List<String> lines(AddressReport report, String subject) {
         BlockedProducerReport text = new BlockedProducerReport();
-        ResourceAlarm alarm = response.shortage();
+        ResourceAlarmView alarm = report.alarm();
         if (alarm != null) {
             text.lines.add("Resource alarm: all producers blocked for " + UnitFormat.millis(alarm.sinceMillis())
                     + ": " + alarm.reason());
         }
-        if (response.addresses().isEmpty()) {
+        if (report.addresses().isEmpty()) {
             text.lines.add(subject == null
                     ? alarm == null ? "No producer is blocked and no address is full." : "No address is full."
                     : "No address or blocked connection matches '" + subject + "'.");
         }
-        for (AddressState state : response.addresses()) {
+        for (AddressView state : report.addresses()) {
             if (!text.lines.isEmpty()) {
                 text.lines.add("");
             }
-            text.address(state);
+            text.address(state, subject);
         }
-        if (response.leftOff() > 0) {
+        if (report.omitted() > 0) {
             text.lines.add("");
-            text.lines.add("… and " + response.leftOff() + " more");
+            text.lines.add("… and " + report.omitted() + " more");
         }
         return text.lines.stream().map(TerminalEscaper::escape).toList();
     }
@@ -52,26 +56,26 @@ public final class BlockedProducerReport {
      *
      * @param address the publish target; null for any address in the virtual host
      */
-    public static String blockedReason(AddressAnswer response, String virtualHost, String address) {
-        if (response.shortage() != null) {
-            return response.shortage().reason();
+    static String blockedReason(AddressReport report, String virtualHost, String address) {
+        if (report.alarm() != null) {
+            return report.alarm().reason();
         }
-        return response.addresses().stream()
+        return report.addresses().stream()
                 .filter(state -> state.kind().equals("virtual host")
                         ? state.address().equals(virtualHost)
                         : state.virtualHost().equals(virtualHost)
                                 && (address == null || state.address().equals(address)))
-                .filter(state -> !state.waiting().isEmpty())
+                .filter(state -> !state.blockedProducers().isEmpty())
                 .findFirst()
                 .map(state -> state.kind() + " " + state.address() + " is full: " + usageAtLimit(state) + ", policy "
-                        + policy(state.limits()))
+                        + state.limits().policy())
                 .orElse("");
     }
 
-    private static String usageAtLimit(AddressState state) {
-        AddressLimits limits = state.limits();
-        boolean byMessages = limits.policy() != AddressFullPolicy.PAGE && limits.maxMessages() != AddressLimits.NONE;
-        boolean byBytes = limits.policy() != AddressFullPolicy.PAGE && limits.maxBytes() != AddressLimits.NONE;
+    private static String usageAtLimit(AddressView state) {
+        LimitsView limits = state.limits();
+        boolean byMessages = !isPaging(limits) && limits.maxMessages() >= 0;
+        boolean byBytes = !isPaging(limits) && limits.maxBytes() >= 0;
         String messages = state.usedMessages() + " of " + UnitFormat.count(limits.maxMessages(), "message");
         String bytes = UnitFormat.bytes(state.usedBytes()) + " of " + UnitFormat.bytes(limits.maxBytes());
         return byMessages && byBytes
@@ -79,75 +83,79 @@ public final class BlockedProducerReport {
                 : byMessages ? messages : byBytes ? bytes : used(state);
     }
 
-    private void address(AddressState state) {
-        int waiting = state.waiting().size();
-        String summary = (waiting == 0 ? "no producers" : UnitFormat.count(waiting, "producer")) + " blocked";
+    private void address(AddressView state, String subject) {
+        List<BlockedProducer> producers = state.blockedProducers().stream()
+                .filter(each -> subject == null || subject.equals(state.address())
+                        || each.connection().contains(subject))
+                .toList();
+        int blocked = producers.size();
+        String summary = (blocked == 0 ? "no producers" : UnitFormat.count(blocked, "producer")) + " blocked";
         String where = state.kind().equals("virtual host") ? "" : " in virtual host " + state.virtualHost();
         lines.add(state.kind() + " " + state.address() + where + ": " + summary);
-        lines.add("  usage: " + used(state) + "; policy " + policy(state.limits()));
+        lines.add("  usage: " + used(state) + "; policy " + state.limits().policy());
         if (state.creditMessages() > 0) {
             lines.add("  " + UnitFormat.count(state.creditMessages(), "message") + " and "
                     + UnitFormat.bytes(state.creditBytes())
                     + " of that are reserved as producer credit");
         }
         lost(state);
-        state.waiting().stream().limit(MAX_LISTED).forEach(this::producer);
-        omitted(waiting, "producer");
-        if (waiting > 0) {
+        producers.stream().limit(MAX_LISTED).forEach(this::producer);
+        omitted(blocked, "producer");
+        if (blocked > 0) {
             queues(state.queues());
-        } else if (state.queues().stream().anyMatch(queue -> queue.consumerRule() != null)) {
+        } else if (state.queues().stream().anyMatch(queue -> queue.rule() != null)) {
             lines.add("  consumers and their slow-consumer thresholds:");
             state.queues().stream().limit(MAX_LISTED).forEach(this::queue);
         }
     }
 
-    private static String policy(AddressLimits limits) {
-        return limits.policy().name().toLowerCase(Locale.ROOT);
+    private static boolean isPaging(LimitsView limits) {
+        return limits.policy().equals("page");
     }
 
     /** Formats {@code 10.0 MiB of 10.0 MiB, 97 messages}. With policy page, the size limits apply to memory only. */
-    private static String used(AddressState state) {
-        AddressLimits limits = state.limits();
-        boolean pages = limits.policy() == AddressFullPolicy.PAGE;
+    private static String used(AddressView state) {
+        LimitsView limits = state.limits();
+        boolean pages = isPaging(limits);
         long max = pages ? limits.pageLimitBytes() : limits.maxBytes();
         String bytes =
-                UnitFormat.bytes(state.usedBytes()) + (max == AddressLimits.NONE ? "" : " of " + UnitFormat.bytes(max));
-        String messages = pages || limits.maxMessages() == AddressLimits.NONE
+                UnitFormat.bytes(state.usedBytes()) + (max < 0 ? "" : " of " + UnitFormat.bytes(max));
+        String messages = pages || limits.maxMessages() < 0
                 ? UnitFormat.count(state.usedMessages(), "message")
                 : state.usedMessages() + " of " + UnitFormat.count(limits.maxMessages(), "message");
         return bytes + ", " + messages + (pages ? inMemory(limits) : "");
     }
 
-    private static String inMemory(AddressLimits limits) {
+    private static String inMemory(LimitsView limits) {
         List<String> max = new ArrayList<>();
-        if (limits.maxBytes() != AddressLimits.NONE) {
+        if (limits.maxBytes() >= 0) {
             max.add(UnitFormat.bytes(limits.maxBytes()));
         }
-        if (limits.maxMessages() != AddressLimits.NONE) {
+        if (limits.maxMessages() >= 0) {
             max.add(UnitFormat.count(limits.maxMessages(), "message"));
         }
         return max.isEmpty() ? "" : ", memory limit " + String.join(" and ", max);
     }
 
-    private void lost(AddressState state) {
+    private void lost(AddressView state) {
         if (state.droppedMessages() > 0) {
             lines.add("  " + UnitFormat.count(state.droppedMessages(), "message") + " dropped so far");
         }
-        if (state.refusedMessages() > 0) {
-            lines.add("  " + UnitFormat.count(state.refusedMessages(), "message") + " rejected so far");
+        if (state.rejectedMessages() > 0) {
+            lines.add("  " + UnitFormat.count(state.rejectedMessages(), "message") + " rejected so far");
         }
     }
 
-    private void producer(AddressState.BlockedProducer waiting) {
-        lines.add("  " + waiting.position() + ". " + waiting.producer() + " of " + waiting.connection()
-                + " blocked for " + UnitFormat.millis(waiting.waitingMillis()) + " by " + waiting.limit()
-                + (waiting.parkedMessages() == 0
+    private void producer(BlockedProducer blocked) {
+        lines.add("  " + blocked.position() + ". " + blocked.producer() + " of " + blocked.connection()
+                + " blocked for " + UnitFormat.millis(blocked.blockedMillis()) + " by " + blocked.limit()
+                + (blocked.parkedMessages() == 0
                         ? ""
-                        : ", with " + UnitFormat.count(waiting.parkedMessages(), "message")
-                                + ", " + UnitFormat.bytes(waiting.parkedBytes())));
+                        : ", with " + UnitFormat.count(blocked.parkedMessages(), "message")
+                                + ", " + UnitFormat.bytes(blocked.parkedBytes())));
     }
 
-    private void queues(List<AddressState.QueueState> queues) {
+    private void queues(List<QueueUsage> queues) {
         if (queues.isEmpty()) {
             lines.add("  no messages are queued; capacity is released when in-flight messages complete");
             return;
@@ -157,45 +165,45 @@ public final class BlockedProducerReport {
         omitted(queues.size(), "queue");
     }
 
-    private void queue(AddressState.QueueState queue) {
+    private void queue(QueueUsage queue) {
         lines.add("    queue " + queue.name() + ": " + queue.readyMessages() + " ready, "
                 + (queue.delayedMessages() == 0 ? "" : queue.delayedMessages() + " delayed, ")
                 + queue.unsettledMessages() + " unacknowledged"
                 + (queue.consumers().isEmpty() ? ", no consumers" : "")
                 + (queue.paused() ? "; delivery paused by an operator" : ""));
-        for (AddressState.ConsumerState consumer : queue.consumers().stream().limit(MAX_LISTED).toList()) {
+        for (ConsumerUsage consumer : queue.consumers().stream().limit(MAX_LISTED).toList()) {
             lines.add("      consumer " + consumer.tag() + " of " + consumer.connection() + ": "
                     + consumer.unsettledMessages() + " unacknowledged, acknowledges "
                     + String.format(Locale.ROOT, "%.1f", consumer.settledPerSecond()) + " per second");
-            if (queue.consumerRule() != null && consumer.measure() != null) {
-                lines.add("        " + thresholds(queue.consumerRule(), consumer.measure()));
+            if (queue.rule() != null && consumer.lag() != null) {
+                lines.add("        " + thresholds(queue.rule(), consumer));
             }
         }
         omitted(queue.consumers().size(), "consumer");
     }
 
     /** Formats {@code message-count 12 of 50, message-age 1.2 s of 10 min 0 s: not slow}. */
-    private static String thresholds(SlowConsumerSettings rule, AddressState.ConsumerLag measure) {
+    private static String thresholds(SlowConsumerRule rule, ConsumerUsage consumer) {
+        ConsumerLag lag = consumer.lag();
         List<String> parts = new ArrayList<>();
-        if (rule.maxMessages() != SlowConsumerSettings.NONE) {
-            parts.add("message-count " + measure.messages() + " of " + rule.maxMessages());
+        if (rule.maxMessages() >= 0) {
+            parts.add("message-count " + lag.messages() + " of " + rule.maxMessages());
         }
-        if (rule.maxBytes() != SlowConsumerSettings.NONE) {
-            parts.add("depth " + UnitFormat.bytes(measure.bytes()) + " of " + UnitFormat.bytes(rule.maxBytes()));
+        if (rule.maxBytes() >= 0) {
+            parts.add("depth " + UnitFormat.bytes(lag.bytes()) + " of " + UnitFormat.bytes(rule.maxBytes()));
         }
-        if (rule.maxAgeMillis() != SlowConsumerSettings.NONE) {
-            parts.add("message-age " + UnitFormat.millis(measure.oldestMillis()) + " of "
+        if (rule.maxAgeMillis() >= 0) {
+            parts.add("message-age " + UnitFormat.millis(lag.oldestMillis()) + " of "
                     + UnitFormat.millis(rule.maxAgeMillis()));
         }
-        if (rule.minPerSecond() != SlowConsumerSettings.NONE) {
+        if (rule.minPerSecond() >= 0) {
             parts.add("rate "
-                    + (measure.perSecond() < 0 ? "?" : String.format(Locale.ROOT, "%.1f", measure.perSecond()))
+                    + (lag.perSecond() < 0 ? "?" : String.format(Locale.ROOT, "%.1f", lag.perSecond()))
                     + ", minimum " + rule.minPerSecond() + " per second");
         }
-        return String.join(", ", parts) + (measure.slowMillis() < 0
+        return String.join(", ", parts) + (consumer.slowMillis() < 0
                 ? ": not slow"
-                : ": slow for " + UnitFormat.millis(measure.slowMillis()) + " (policy "
-                        + rule.policy().name().toLowerCase(Locale.ROOT) + ")");
+                : ": slow for " + UnitFormat.millis(consumer.slowMillis()) + " (policy " + rule.policy() + ")");
     }
 
     private void omitted(int count, String label) {

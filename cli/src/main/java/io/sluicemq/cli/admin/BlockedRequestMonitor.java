@@ -5,6 +5,7 @@ import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.HttpClientConfig;
 import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.text.TerminalEscaper;
+import io.sluicemq.management.http.AddressReport;
 import java.io.PrintWriter;
 import java.time.Duration;
 import java.util.Map;
@@ -79,7 +80,7 @@ final class BlockedRequestMonitor implements AutoCloseable {
     private String fetchReason() {
         try (HttpApiClient api = new HttpApiClient(config)) {
             return BlockedProducerReport.blockedReason(
-                    AddressAnswer.overHttp(api.get(HttpApiClient.path("why"), subject)), api.virtualHost(),
+                    AddressReport.fromJson(api.get(HttpApiClient.path("why"), subject)), api.virtualHost(),
                     subject.get("subject"));
         } catch (RequestFailedException | BrokerUnreachableException e) {
             return ""; // best effort: the query needs a role, and the request reports its own failure

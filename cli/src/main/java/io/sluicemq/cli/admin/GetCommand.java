@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
@@ -38,6 +39,7 @@ import tools.jackson.databind.node.ArrayNode;
             "  sluicemq get queue orders -o yaml",
             "  sluicemq get connections --filter 10.1.2. -o wide",
             "  sluicemq get bindings orders             the bindings of a queue",
+            "  sluicemq get addresses --data data       all virtual hosts, without HTTP",
             "  sluicemq get events slow_consumer"
         })
 public final class GetCommand implements Callable<Integer> {
@@ -98,6 +100,9 @@ public final class GetCommand implements Callable<Integer> {
     private OutputFormatOption output;
 
     @Mixin
+    private AdminSocketOptions socket;
+
+    @Mixin
     private BrokerConnectionOptions broker;
 
     @Override
@@ -111,7 +116,14 @@ public final class GetCommand implements Callable<Integer> {
         if (reverse && sort == null && kind.isPaged()) {
             throw new ParameterException(spec.commandLine(), "--reverse requires --sort");
         }
-        return broker.run(this::get);
+        if (!socket.isSelected(broker)) {
+            return broker.run(this::get);
+        }
+        if (kind != ResourceKind.ADDRESSES || name != null) {
+            throw new ParameterException(spec.commandLine(), "--data is supported only for listing addresses");
+        }
+        allHosts = true;
+        return socket.run(() -> print(paged(query -> socket.request("addresses", query)), ""));
     }
 
     private int get(HttpApiClient api) {
@@ -124,21 +136,29 @@ public final class GetCommand implements Callable<Integer> {
             output.print(single ? found.getFirst() : array(found), table(found));
             return 0;
         }
-        long max = limit == null ? Long.MAX_VALUE : limit;
-        HttpApiClient.ListResult found = kind.isPaged() ? paged(api, max) : unpaged(api, max);
+        String path = allHosts ? kind.listPath() : kind.listPath(api.virtualHost());
+        return kind.isPaged()
+                ? print(paged(query -> api.get(path, query)), allHosts ? "" : " in virtual host " + api.virtualHost())
+                : print(unpaged(api, maxRows()), "");
+    }
+
+    private long maxRows() {
+        return limit == null ? Long.MAX_VALUE : limit;
+    }
+
+    private int print(HttpApiClient.ListResult found, String scope) {
         output.print(array(found.items()), table(found.items()));
         if (found.total() > found.items().size()) {
             spec.commandLine().getErr().println(
                     "Showing " + found.items().size() + " of " + found.total() + " " + kind.plural() + ".");
         } else if (found.items().isEmpty() && !output.isStructured()) {
             spec.commandLine().getErr()
-                    .println("No " + kind.plural() + (filter == null ? " found" : " match the filter")
-                            + (allHosts || !kind.isPaged() ? "." : " in virtual host " + api.virtualHost() + "."));
+                    .println("No " + kind.plural() + (filter == null ? " found" : " match the filter") + scope + ".");
         }
         return 0;
     }
 
-    private HttpApiClient.ListResult paged(HttpApiClient api, long max) {
+    private HttpApiClient.ListResult paged(Function<Map<String, String>, JsonNode> fetch) {
         Map<String, String> query = new LinkedHashMap<>();
         if (filter != null) {
             query.put("name", filter);
@@ -151,7 +171,7 @@ public final class GetCommand implements Callable<Integer> {
             query.put("sort_reverse", "true");
         }
         try {
-            return api.list(allHosts ? kind.listPath() : kind.listPath(api.virtualHost()), query, max);
+            return HttpApiClient.paginate(fetch, query, maxRows());
         } catch (RequestFailedException e) {
             throw sort != null && e.getMessage().startsWith("sort is '") ? noSuchColumn(e) : e;
         }

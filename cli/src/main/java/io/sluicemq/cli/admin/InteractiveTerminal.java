@@ -2,83 +2,72 @@ package io.sluicemq.cli.admin;
 
 import java.io.Console;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
-import java.util.concurrent.TimeUnit;
+import java.io.PrintWriter;
+import org.jline.terminal.Attributes;
+import org.jline.terminal.Terminal;
+import org.jline.terminal.TerminalBuilder;
+import org.jline.utils.NonBlockingReader;
 
-/**
- * The terminal that a command was started from. All of it is asked by {@code stty}, as there is no other way that needs no library. Used by the
- * thread of the command line; what it has changed is set right at the end of the process, too.
- */
-final class InteractiveTerminal {
+/** The user's terminal in full-screen mode with unbuffered keys. It is restored on close and on JVM shutdown. */
+final class InteractiveTerminal implements AutoCloseable {
 
-    static final int DEFAULT_ROWS = 24;
-    static final int DEFAULT_COLUMNS = 80;
+    private static final Size DEFAULT_SIZE = new Size(24, 80);
+    private static final String ENTER_FULL_SCREEN = "\u001b[?1049h\u001b[?25l";
+    private static final String LEAVE_FULL_SCREEN = "\u001b[?25h\u001b[?1049l";
 
-    private final String before;
-    private final Thread atEnd = new Thread(this::restore, "sluicemq-terminal");
+    private final Terminal terminal;
+    private final PrintWriter out;
+    private final Thread shutdownHook = new Thread(this::leaveFullScreen, "sluicemq-terminal");
 
-    private InteractiveTerminal(String before) {
-        this.before = before;
-    }
-
-    /** How large it is. */
     record Size(int rows, int columns) {}
 
-    /** Whether there is one, and what a command prints goes there. */
+    InteractiveTerminal(PrintWriter out) throws IOException {
+        this.out = out;
+        // Ctrl-C must still shut down the JVM; JLine's own shutdown hook then restores the terminal attributes.
+        terminal = TerminalBuilder.builder().system(true).dumb(true).nativeSignals(false).graphemeCluster(false)
+                .build();
+        terminal.enterRawMode();
+        Attributes attributes = terminal.getAttributes();
+        attributes.setLocalFlag(Attributes.LocalFlag.ISIG, true);
+        terminal.setAttributes(attributes);
+        Runtime.getRuntime().addShutdownHook(shutdownHook);
+        out.print(ENTER_FULL_SCREEN);
+    }
+
+    /** Returns whether standard input and output are a terminal. */
     static boolean isAttached() {
         Console console = System.console();
         return console != null && console.isTerminal();
     }
 
-    /** Has keys come one by one and unseen; null where that can't be said to the terminal, which then waits for Enter. */
-    static InteractiveTerminal byKeys() {
-        String before = stty("-g");
-        if (before == null || before.isBlank() || stty("-icanon", "-echo", "min", "1") == null) {
-            return null;
-        }
-        InteractiveTerminal terminal = new InteractiveTerminal(before.strip());
-        Runtime.getRuntime().addShutdownHook(terminal.atEnd);
-        return terminal;
+    Size size() {
+        var size = terminal.getSize();
+        return size.getRows() > 0 && size.getColumns() > 0 ? new Size(size.getRows(), size.getColumns()) : DEFAULT_SIZE;
     }
 
-    static Size size() {
-        String size = stty("size");
-        if (size != null && size.strip().matches("\\d{1,5} \\d{1,5}")) {
-            String[] both = size.strip().split(" ");
-            if (Integer.parseInt(both[0]) > 0 && Integer.parseInt(both[1]) > 0) {
-                return new Size(Integer.parseInt(both[0]), Integer.parseInt(both[1]));
-            }
-        }
-        return new Size(DEFAULT_ROWS, DEFAULT_COLUMNS);
-    }
-
-    /** Has it as it was before. */
-    void close() {
-        restore();
-        Runtime.getRuntime().removeShutdownHook(atEnd);
-    }
-
-    private void restore() {
-        stty(before);
-    }
-
-    /** What it says; null if there is no such program, or it refuses. */
-    private static String stty(String... arguments) {
-        String[] command = new String[arguments.length + 1];
-        command[0] = "stty";
-        System.arraycopy(arguments, 0, command, 1, arguments.length);
+    /** Waits for one key and returns whether it was {@code q} or the input ended. */
+    boolean awaitQuit(long timeoutMillis) {
         try {
-            Process process = new ProcessBuilder(command)
-                    .redirectInput(ProcessBuilder.Redirect.INHERIT)
-                    .redirectError(ProcessBuilder.Redirect.DISCARD)
-                    .start();
-            String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-            return process.waitFor(5, TimeUnit.SECONDS) && process.exitValue() == 0 ? said : null;
-        } catch (IOException e) {
-            return null; // no such program here
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            return null;
+            int key = terminal.reader().read(timeoutMillis);
+            return key == 'q' || key == 'Q' || key == NonBlockingReader.EOF;
+        } catch (IOException closed) {
+            return true;
         }
+    }
+
+    private void leaveFullScreen() {
+        out.print(LEAVE_FULL_SCREEN);
+        out.flush();
+    }
+
+    @Override
+    public void close() throws IOException {
+        try {
+            Runtime.getRuntime().removeShutdownHook(shutdownHook);
+        } catch (IllegalStateException shuttingDown) {
+            return; // the shutdown hooks restore the terminal
+        }
+        leaveFullScreen();
+        terminal.close();
     }
 }

@@ -2,6 +2,7 @@ package io.sluicemq.cli.admin;
 
 import java.io.PrintWriter;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -22,7 +23,7 @@ import tools.jackson.databind.JsonNode;
         footer = {
             "",
             "address-settings and virtual-host-limits apply immediately; changes that need a restart are listed.",
-            "If the file is invalid, nothing is applied and the exit code is 2.",
+            "If the file is invalid, nothing is applied and the exit code is 2. --data defaults to ./data.",
             "",
             "  sluicemq reload --data /var/lib/sluicemq"
         })
@@ -32,20 +33,26 @@ public final class ReloadCommand implements Callable<Integer> {
     private CommandSpec spec;
 
     @Mixin
-    private AdminSocketOptions broker;
+    private AdminSocketOptions socket;
+
+    @Mixin
+    private OutputFormatOption output;
 
     @Override
     public Integer call() {
-        return broker.run(AdminSocketOptions.command("reload"), this::print);
+        return socket.run(() -> print(socket.request("reload", Map.of())));
     }
 
     private int print(JsonNode response) {
+        if (output.isStructured()) {
+            output.print(response);
+            return response.has("problems") ? spec.exitCodeOnInvalidInput() : 0;
+        }
         PrintWriter out = spec.commandLine().getOut();
         PrintWriter err = spec.commandLine().getErr();
         if (response.has("problems")) {
             texts(response, "problems").forEach(err::println);
             err.println(spec.qualifiedName() + ": invalid configuration; no changes were applied");
-            err.flush();
             return spec.exitCodeOnInvalidInput();
         }
         List<String> applied = texts(response, "applied");

@@ -5,6 +5,7 @@ import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.cli.text.TextTable;
+import io.sluicemq.management.http.AddressReport;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -121,7 +122,7 @@ final class ResourceDescription {
         if (why.path("addresses").isEmpty() && why.path("shortage").isNull()) {
             out.lines.add("  not blocked");
         } else {
-            BlockedProducerReport.lines(AddressAnswer.overHttp(why), full).forEach(line -> out.lines.add("  " + line));
+            BlockedProducerReport.lines(AddressReport.fromJson(why), full).forEach(line -> out.lines.add("  " + line));
         }
         return out;
     }
@@ -129,7 +130,7 @@ final class ResourceDescription {
     static ResourceDescription address(HttpApiClient api, String name) {
         ResourceDescription out = new ResourceDescription();
         JsonNode found = out.fetch(api, "addresses", HttpApiClient.path("addresses", api.virtualHost(), name));
-        out.lines.addAll(BlockedProducerReport.lines(AddressAnswer.overHttp(found.valueStream().toList()), name));
+        out.lines.addAll(BlockedProducerReport.lines(AddressReport.fromJson(found.valueStream().toList()), name));
         return out;
     }
 
@@ -221,7 +222,7 @@ final class ResourceDescription {
         found.forEach(json.putArray("address")::add);
         if (!found.isEmpty()) {
             section("Flow control");
-            BlockedProducerReport.lines(AddressAnswer.overHttp(found), name).forEach(line -> lines.add("  " + line));
+            BlockedProducerReport.lines(AddressReport.fromJson(found), name).forEach(line -> lines.add("  " + line));
         }
     }
 }

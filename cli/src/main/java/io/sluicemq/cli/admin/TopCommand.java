@@ -4,11 +4,9 @@ import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.BrokerUnreachableException;
 import io.sluicemq.cli.http.HttpApiClient;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.concurrent.Callable;
-import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -34,8 +32,6 @@ import picocli.CommandLine.Spec;
         })
 public final class TopCommand implements Callable<Integer> {
 
-    private static final String ENTER = "\u001b[?1049h\u001b[?25l";
-    private static final String LEAVE = "\u001b[?25h\u001b[?1049l";
     private static final String HOME = "\u001b[H";
     private static final String REST_OF_LINE = "\u001b[K";
     private static final String REST_OF_SCREEN = "\u001b[J";
@@ -125,35 +121,16 @@ public final class TopCommand implements Callable<Integer> {
     private int live(HttpApiClient api, TopCommandView view) {
         PrintWriter out = spec.commandLine().getOut();
         AnsiStyle style = AnsiStyle.ofTerminal();
-        SynchronousQueue<Integer> keys = new SynchronousQueue<>();
-        Thread reader = new Thread(() -> read(System.in, keys), "sluicemq-keys");
-        reader.setDaemon(true);
-        Thread atEnd = new Thread(() -> leave(out), "sluicemq-screen");
-        Runtime.getRuntime().addShutdownHook(atEnd);
-        InteractiveTerminal terminal = InteractiveTerminal.byKeys();
-        try {
-            reader.start();
-            out.print(ENTER);
-            while (true) {
-                InteractiveTerminal.Size size = InteractiveTerminal.size();
-                List<String> lines = frame(api, view, size);
-                out.print(HOME);
-                out.print(screen(lines, size, style));
+        try (InteractiveTerminal terminal = new InteractiveTerminal(out)) {
+            do {
+                InteractiveTerminal.Size size = terminal.size();
+                out.print(HOME + screen(frame(api, view, size), size, style));
                 out.flush();
-                Integer key = keys.poll(millis(), TimeUnit.MILLISECONDS);
-                if (key != null && (key == 'q' || key == 'Q' || key < 0)) {
-                    return 0;
-                }
-            }
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
+            } while (!terminal.awaitQuit(millis()));
             return 0;
-        } finally {
-            leave(out);
-            if (terminal != null) {
-                terminal.close();
-            }
-            Runtime.getRuntime().removeShutdownHook(atEnd);
+        } catch (IOException e) {
+            spec.commandLine().getErr().println(spec.qualifiedName() + ": terminal I/O failed: " + e.getMessage());
+            return BrokerConnectionOptions.EXIT_FAILED;
         }
     }
 
@@ -181,24 +158,5 @@ public final class TopCommand implements Callable<Integer> {
                     .append("\n");
         }
         return screen.append(REST_OF_SCREEN).toString();
-    }
-
-    private static void leave(PrintWriter out) {
-        out.print(LEAVE);
-        out.flush();
-    }
-
-    private static void read(InputStream in, SynchronousQueue<Integer> keys) {
-        try {
-            int key;
-            do {
-                key = in.read();
-                keys.put(key);
-            } while (key >= 0);
-        } catch (IOException e) {
-            return; // no more keys: Ctrl-C ends it
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
     }
 }

@@ -2,15 +2,13 @@ package io.sluicemq.cli.admin;
 
 import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.management.http.AddressReport;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
-import tools.jackson.databind.node.ObjectNode;
+import tools.jackson.databind.JsonNode;
 
 /**
  * {@code sluicemq why}: reports blocked producers, the limits that block them and the consumers involved.
@@ -34,9 +32,6 @@ import tools.jackson.databind.node.ObjectNode;
         })
 public final class WhyCommand implements Callable<Integer> {
 
-    @Spec
-    private CommandSpec spec;
-
     @Parameters(arity = "0..1", paramLabel = "ADDRESS|CONNECTION",
             description = "An address, or part of a connection name.")
     private String subject;
@@ -47,36 +42,19 @@ public final class WhyCommand implements Callable<Integer> {
     @Mixin
     private BrokerConnectionOptions broker;
 
+    @Mixin
+    private OutputFormatOption output;
+
     @Override
     public Integer call() {
-        if (socket.isSpecified() && broker.isSpecified()) {
-            throw new ParameterException(spec.commandLine(), "--data and --url cannot be combined");
-        }
-        return socket.isSpecified() || !broker.isSpecified() && socket.socketExists()
-                ? bySocket()
-                : broker.run(this::overHttp);
+        Map<String, String> query = subject == null ? Map.of() : Map.of("subject", subject);
+        return socket.isSelected(broker) || (!broker.isSpecified() && socket.socketExists())
+                ? socket.run(() -> print(socket.request("why", query)))
+                : broker.run(api -> print(api.get(HttpApiClient.path("why"), query)));
     }
 
-    private int bySocket() {
-        ObjectNode request = AdminSocketOptions.command("why");
-        if (subject != null) {
-            request.put("subject", subject);
-        }
-        return socket.run(request, response -> print(AddressAnswer.of(response)));
-    }
-
-    private int overHttp(HttpApiClient api) {
-        AddressAnswer response = AddressAnswer.overHttp(
-                api.get(HttpApiClient.path("why"), subject == null ? Map.of() : Map.of("subject", subject)));
-        if (socket.isJson()) {
-            socket.print(response);
-            return 0;
-        }
-        return print(response);
-    }
-
-    private int print(AddressAnswer response) {
-        BlockedProducerReport.lines(response, subject).forEach(spec.commandLine().getOut()::println);
+    private int print(JsonNode response) {
+        output.print(response, () -> BlockedProducerReport.lines(AddressReport.fromJson(response), subject));
         return 0;
     }
 }

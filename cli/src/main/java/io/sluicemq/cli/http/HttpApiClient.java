@@ -23,6 +23,7 @@ import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Function;
 import javax.net.ssl.SSLException;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
@@ -124,6 +125,12 @@ public final class HttpApiClient implements AutoCloseable {
 
     /** Fetches up to {@code max} items of a paginated list. */
     public ListResult list(String path, Map<String, String> query, long max) {
+        return paginate(page -> get(path, page), query, max);
+    }
+
+    /** Like {@link #list}, with a function that fetches the page for a query. */
+    public static ListResult paginate(
+            Function<Map<String, String>, JsonNode> fetch, Map<String, String> query, long max) {
         List<JsonNode> found = new ArrayList<>();
         long filtered = 0;
         for (long page = 1, pages = 1; page <= pages && found.size() < max; page++) {
@@ -134,7 +141,7 @@ public final class HttpApiClient implements AutoCloseable {
             all.put("page_size", Long.toString(size));
             JsonNode response;
             try {
-                response = get(path, all);
+                response = fetch.apply(all);
             } catch (RequestFailedException e) {
                 if (page > 1 && e.status() == 400 && e.getMessage().contains("out of range")) {
                     break; // the list shrank between requests

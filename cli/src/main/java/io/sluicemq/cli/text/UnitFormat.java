@@ -40,16 +40,6 @@ public final class UnitFormat {
         return count + " " + singular + (count == 1 ? "" : "s");
     }
 
-    /** A limit in bytes, or a hyphen if it is negative: none. */
-    public static String limitBytes(long limit) {
-        return limit < 0 ? "-" : bytes(limit);
-    }
-
-    /** A limit in messages, or a hyphen if it is negative: none. */
-    public static String limitCount(long limit) {
-        return limit < 0 ? "-" : Long.toString(limit);
-    }
-
     /** {@code 12.3}, {@code 1,234}. */
     public static String rate(double perSecond) {
         return perSecond < 100

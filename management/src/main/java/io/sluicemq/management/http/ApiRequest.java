@@ -19,7 +19,6 @@ import tools.jackson.databind.node.ObjectNode;
 /** A routed API request with typed access to its parameters. Invalid values yield a 400. Not thread-safe. */
 public final class ApiRequest {
 
-    private final HttpRoute route;
     private final Map<String, String> path;
     private final Map<String, String> query;
     private final Map<String, String> headers;
@@ -35,10 +34,8 @@ public final class ApiRequest {
      * @param headers keyed by lower-case name
      */
     ApiRequest(
-            HttpRoute route, Map<String, String> path, Map<String, String> query, Map<String, String> headers,
-            byte[] body,
+            Map<String, String> path, Map<String, String> query, Map<String, String> headers, byte[] body,
             AdminLogin login, String peer, Supplier<List<String>> virtualHosts, Duration timeout) {
-        this.route = route;
         this.path = path;
         this.query = query;
         this.headers = headers;
@@ -47,10 +44,6 @@ public final class ApiRequest {
         this.peer = peer;
         this.virtualHosts = virtualHosts;
         this.deadlineNanos = System.nanoTime() + timeout.toNanos();
-    }
-
-    public HttpRoute route() {
-        return route;
     }
 
     /** Returns null if the route requires no authentication. */
@@ -66,7 +59,7 @@ public final class ApiRequest {
     public String path(String name) {
         String value = path.get(name);
         if (value == null) {
-            throw new IllegalArgumentException("route " + route.path() + " has no parameter " + name);
+            throw new IllegalArgumentException("route has no path parameter " + name);
         }
         return value;
     }

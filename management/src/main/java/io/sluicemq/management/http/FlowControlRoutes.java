@@ -17,7 +17,6 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
-import tools.jackson.databind.node.ObjectNode;
 
 /** HTTP routes for addresses, blocked producers, events and settings. */
 final class FlowControlRoutes {
@@ -77,18 +76,18 @@ final class FlowControlRoutes {
 
     // ---- addresses
 
-    private ApiResponse addresses(ApiRequest call) {
+    ApiResponse addresses(ApiRequest call) {
         List<AddressView> all = snapshots.addresses(call).stream()
                 .filter(each -> call.login().user().canAccess(each.virtualHost()))
                 .toList();
-        return listing.page(call, all).toResponse(FlowControlRoutes::json, ColumnSelection.of(call));
+        return listing.page(call, all).toResponse(AddressReport::toJson, ColumnSelection.of(call));
     }
 
     private ApiResponse ofHost(ApiRequest call) {
         String host = requireHost(call);
         List<AddressView> all =
                 snapshots.addresses(call).stream().filter(each -> each.virtualHost().equals(host)).toList();
-        return listing.page(call, all).toResponse(FlowControlRoutes::json, ColumnSelection.of(call));
+        return listing.page(call, all).toResponse(AddressReport::toJson, ColumnSelection.of(call));
     }
 
     private String requireHost(ApiRequest call) {
@@ -106,90 +105,13 @@ final class FlowControlRoutes {
             throw ApiException.notFound("no address '" + call.path("name") + "' in vhost '" + host + "'");
         }
         ArrayNode all = ApiJson.array();
-        found.forEach(each -> all.add(json(each)));
+        found.forEach(each -> all.add(AddressReport.toJson(each)));
         return ApiResponse.of(all);
     }
 
-    static ObjectNode json(AddressView address) {
-        ObjectNode json = ApiJson.object()
-                .put("vhost", address.virtualHost())
-                .put("address", address.address())
-                .put("kind", address.kind())
-                .put("used_bytes", address.usedBytes())
-                .put("used_messages", address.usedMessages())
-                .put("highest_bytes", address.peakBytes())
-                .put("credit_bytes", address.creditBytes())
-                .put("credit_messages", address.creditMessages())
-                .put("dropped_messages", address.droppedMessages())
-                .put("refused_messages", address.rejectedMessages());
-        json.set("limits", CommonJsonFields.limits(address.limits()));
-        ArrayNode waiting = json.putArray("waiting");
-        address.blockedProducers().forEach(each -> waiting.addObject()
-                .put("position", each.position())
-                .put("connection", each.connection())
-                .put("producer", each.producer())
-                .put("limit", each.limit())
-                .put("waiting_ms", each.blockedMillis())
-                .put("parked_messages", each.parkedMessages())
-                .put("parked_bytes", each.parkedBytes()));
-        ArrayNode queues = json.putArray("queues");
-        for (AddressView.QueueUsage holder : address.queues()) {
-            ObjectNode queue = queues.addObject()
-                    .put("name", holder.name())
-                    .put("messages_ready", holder.readyMessages())
-                    .put("messages_delayed", holder.delayedMessages())
-                    .put("messages_unacknowledged", holder.unsettledMessages())
-                    .put("paused", holder.paused());
-            rule(queue, holder.rule());
-            ArrayNode consumers = queue.putArray("consumers");
-            holder.consumers().forEach(view -> measure(
-                    consumers.addObject()
-                            .put("connection", view.connection())
-                            .put("consumer_tag", view.tag())
-                            .put("messages_unacknowledged", view.unsettledMessages())
-                            .put("acknowledged_per_second", CommonJsonFields.rounded(view.settledPerSecond()))
-                            .put("slow", view.slowMillis() >= 0),
-                    view));
-        }
-        return json;
-    }
-
-    /** Writes the slow-consumer thresholds; unset ones are null. */
-    private static void rule(ObjectNode queue, AddressView.SlowConsumerRule rule) {
-        if (rule == null) {
-            queue.putNull("slow_consumer_rule");
-            return;
-        }
-        ObjectNode json = queue.putObject("slow_consumer_rule").put("policy", rule.policy());
-        CommonJsonFields.limit(json, "message_count", rule.maxMessages());
-        CommonJsonFields.limit(json, "depth_bytes", rule.maxBytes());
-        CommonJsonFields.limit(json, "message_age_ms", rule.maxAgeMillis());
-        CommonJsonFields.limit(json, "messages_per_second", rule.minPerSecond());
-    }
-
-    /** Writes the values that are compared with the slow-consumer thresholds. */
-    private static void measure(ObjectNode consumer, AddressView.ConsumerUsage view) {
-        CommonJsonFields.limit(consumer, "slow_ms", view.slowMillis());
-        AddressView.ConsumerLag measure = view.lag();
-        if (measure == null) {
-            consumer.putNull("measure");
-            return;
-        }
-        ObjectNode json = consumer.putObject("measure")
-                .put("messages", measure.messages())
-                .put("bytes", measure.bytes())
-                .put("oldest_ms", measure.oldestMillis());
-        if (measure.perSecond() < 0) {
-            json.putNull("messages_per_second");
-        } else {
-            json.put("messages_per_second", CommonJsonFields.rounded(measure.perSecond()));
-        }
-    }
-
-    private ApiResponse why(ApiRequest call) {
+    ApiResponse why(ApiRequest call) {
         CompletableFuture<Optional<ResourceAlarmView>> alarmFuture = broker.resourceAlarm();
         String subject = call.query("subject");
-        ObjectNode json = ApiJson.object();
         int omitted = 0;
         List<AddressView> found;
         if (subject == null) {
@@ -201,21 +123,14 @@ final class FlowControlRoutes {
         } else {
             found = findBySubject(call, subject);
         }
-        ArrayNode all = json.putArray("addresses");
-        found.stream()
+        List<AddressView> visible = found.stream()
                 .filter(each -> call.login().user().canAccess(each.virtualHost()))
                 .sorted(Comparator.comparing((AddressView each) -> each.blockedProducers().isEmpty())
                         .thenComparing(AddressView::virtualHost)
                         .thenComparing(AddressView::address))
                 .limit(ListPaginator.MAX_UNPAGED)
-                .forEach(each -> all.add(json(each)));
-        json.put("left_out", omitted);
-        call.await(alarmFuture).ifPresentOrElse(
-                alarm -> json.putObject("shortage")
-                        .put("reason", alarm.reason())
-                        .put("since_ms", alarm.sinceMillis()),
-                () -> json.putNull("shortage"));
-        return ApiResponse.of(json);
+                .toList();
+        return ApiResponse.of(new AddressReport(visible, omitted, call.await(alarmFuture).orElse(null)).toJson());
     }
 
     /** Returns addresses named {@code subject} and addresses that block a connection whose name contains it. */
@@ -291,7 +206,7 @@ final class FlowControlRoutes {
         throw ApiException.badRequest(name + " is " + value + ": expected a string or a number");
     }
 
-    private ApiResponse reload(ApiRequest call) {
+    ApiResponse reload(ApiRequest call) {
         ReloadView reload;
         try {
             reload = server.reload(call.actor());

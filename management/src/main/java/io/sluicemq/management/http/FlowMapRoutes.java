@@ -108,7 +108,7 @@ final class FlowMapRoutes {
         blocked.stream()
                 .filter(each -> name == null || isShown(each, queues, exchanges.keySet()))
                 .limit(MAX_QUEUES)
-                .forEach(each -> addresses.add(FlowControlRoutes.json(each)));
+                .forEach(each -> addresses.add(AddressReport.toJson(each)));
         call.await(broker.resourceAlarm()).ifPresentOrElse(
                 found -> json.putObject("shortage")
                         .put("reason", found.reason())

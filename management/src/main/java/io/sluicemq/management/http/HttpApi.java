@@ -140,7 +140,7 @@ public final class HttpApi {
         // Never buffer the body of an unauthenticated request.
         Body body = login == null ? Body.NONE : request.body();
         return route.handler().handle(new ApiRequest(
-                route, match.path(), request.query(), request.headers(), body.read(), login,
+                match.path(), request.query(), request.headers(), body.read(), login,
                 request.peer().address(), virtualHosts, timeout));
     }
 

@@ -7,6 +7,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Filters, sorts and paginates a list according to a request's query. Thread-safe once its keys are registered. */
@@ -84,7 +85,7 @@ final class ListPaginator<T> {
     }
 
     Page<T> page(ApiRequest call, List<T> all) {
-        NameFilter filter = NameFilter.of(call.query("name"), call.flag("use_regex"));
+        Predicate<String> filter = NameFilter.of(call.query("name"), call.flag("use_regex"));
         List<T> found = all.stream().filter(each -> filter.test(name.apply(each))).sorted(order(call)).toList();
         if (call.query("page") == null) {
             if (found.size() > MAX_UNPAGED) {

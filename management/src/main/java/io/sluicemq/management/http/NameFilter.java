@@ -1,89 +1,62 @@
 package io.sluicemq.management.http;
 
+import com.google.re2j.Matcher;
+import com.google.re2j.Pattern;
+import com.google.re2j.PatternSyntaxException;
 import java.util.Locale;
 import java.util.function.Predicate;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
-import java.util.regex.PatternSyntaxException;
 
-/**
- * Chooses things by their names: by a part of it, or by a regular expression, which gets so many looks at characters and no more, since
- * there are expressions that would look for ever. Used by one thread.
- */
-final class NameFilter implements Predicate<String> {
+/** Matches names by case-insensitive substring or by an RE2 expression, which runs in linear time. */
+final class NameFilter {
 
-    private static final int LONGEST_EXPRESSION = 200;
-    private static final int MOST_LOOKS = 20_000_000;
+    private static final int MAX_EXPRESSION_LENGTH = 200;
+    private static final int MAX_REPETITIONS = 255;
 
-    private final String part;
-    private final Matcher matcher;
-    private final Counted counted = new Counted();
+    /** Bounds the work per character and the matcher's recursion depth. */
+    private static final int MAX_PROGRAM_SIZE = 1000;
 
-    private NameFilter(String part, Pattern pattern) {
-        this.part = part;
-        this.matcher = pattern == null ? null : pattern.matcher(counted);
+    /** A counted repetition. Group 1 is set if its operand may contain another; group 2 is the largest count. */
+    private static final Pattern REPETITION = Pattern.compile("(\\)|\\\\E)?\\{(?:\\d+,)?(\\d+),?}");
+
+    private NameFilter() {}
+
+    /** @param name null to match every name */
+    static Predicate<String> of(String name, boolean regex) {
+        if (name == null) {
+            return _ -> true;
+        }
+        if (regex) {
+            Pattern pattern = compile(name);
+            return each -> pattern.matcher(each).find();
+        }
+        String part = name.toLowerCase(Locale.ROOT);
+        return each -> each.toLowerCase(Locale.ROOT).contains(part);
     }
 
-    /** @param name null for any */
-    static NameFilter of(String name, boolean regex) {
-        if (!regex || name == null) {
-            return new NameFilter(name == null ? null : name.toLowerCase(Locale.ROOT), null);
-        }
-        if (name.length() > LONGEST_EXPRESSION) {
-            throw ApiException.badRequest("name is longer than an expression may be, " + LONGEST_EXPRESSION
-                    + " characters");
+    private static Pattern compile(String regex) {
+        if (regex.length() > MAX_EXPRESSION_LENGTH) {
+            throw ApiException.badRequest("regular expression exceeds " + MAX_EXPRESSION_LENGTH + " characters");
         }
         try {
-            return new NameFilter(null, Pattern.compile(name));
+            if (repetitions(regex) <= MAX_REPETITIONS) {
+                Pattern pattern = Pattern.compile(regex);
+                if (pattern.programSize() <= MAX_PROGRAM_SIZE) {
+                    return pattern;
+                }
+            }
         } catch (PatternSyntaxException e) {
-            throw ApiException.badRequest("name is no regular expression: " + e.getDescription());
+            throw ApiException.badRequest("invalid regular expression: " + e.getDescription());
         }
+        throw ApiException.badRequest("regular expression is too complex; use smaller repetition counts");
     }
 
-    @Override
-    public boolean test(String name) {
-        if (matcher != null) {
-            try {
-                counted.text = name;
-                return matcher.reset().find();
-            } catch (StackOverflowError e) {
-                throw tooMuch();
-            }
+    /** Returns an upper bound. RE2/J expands repetitions when compiling, so nested ones could exhaust the heap. */
+    private static double repetitions(String regex) {
+        double bound = 1;
+        for (Matcher repetition = REPETITION.matcher(regex); repetition.find();) {
+            double count = Math.max(1, Double.parseDouble(repetition.group(2)));
+            bound = repetition.group(1) == null ? Math.max(bound, count) : bound * count;
         }
-        return part == null || name.toLowerCase(Locale.ROOT).contains(part);
-    }
-
-    private static ApiException tooMuch() {
-        return ApiException.badRequest("the regular expression takes too much work");
-    }
-
-    /** The text at hand, which counts the looks at it, of all texts together. */
-    private static final class Counted implements CharSequence {
-
-        private String text = "";
-        private int looks;
-
-        @Override
-        public int length() {
-            return text.length();
-        }
-
-        @Override
-        public char charAt(int index) {
-            if (++looks > MOST_LOOKS) {
-                throw tooMuch();
-            }
-            return text.charAt(index);
-        }
-
-        @Override
-        public CharSequence subSequence(int start, int end) {
-            return text.subSequence(start, end);
-        }
-
-        @Override
-        public String toString() {
-            return text;
-        }
+        return bound;
     }
 }

@@ -19,7 +19,7 @@ class SingleFlightCacheTest {
     private final AtomicInteger loads = new AtomicInteger();
     private final SingleFlightCache<Integer> cache = new SingleFlightCache<>(now::get);
     private final ApiRequest call = new ApiRequest(
-            HttpRoute.open("/", "", any -> null), Map.of(), Map.of(), Map.of(), new byte[0], null, "",
+            Map.of(), Map.of(), Map.of(), new byte[0], null, "",
             List::of, Duration.ofSeconds(20));
 
     private int load(long tookMillis) {

@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 
 /** Runs commands against a stub server, for responses that are hard to provoke from a real broker. */
-class UnexpectedResponseTest {
+class UnexpectedResponseIT {
 
     private final StringWriter out = new StringWriter();
     private final StringWriter err = new StringWriter();

@@ -2,13 +2,16 @@ package io.sluicemq.cli.admin;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.broker.engine.ResourceAlarm;
-import io.sluicemq.broker.flow.AddressFullPolicy;
-import io.sluicemq.broker.flow.AddressLimits;
-import io.sluicemq.broker.flow.AddressState;
+import io.sluicemq.api.admin.AddressView;
+import io.sluicemq.api.admin.AddressView.BlockedProducer;
+import io.sluicemq.api.admin.AddressView.ConsumerUsage;
+import io.sluicemq.api.admin.AddressView.QueueUsage;
+import io.sluicemq.api.admin.LimitsView;
+import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.cli.UsageErrorHandler;
 import io.sluicemq.cli.text.UnitFormat;
 import io.sluicemq.management.AdminSocket;
+import io.sluicemq.management.http.AddressReport;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -30,9 +33,11 @@ import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Runs the commands against a real admin socket with stubbed responses. */
-class AdminCommandsTest {
+class AdminCommandsIT {
 
     private static final JsonMapper JSON = JsonMapper.builder().build();
+
+    private static final LimitsView UNLIMITED = new LimitsView("page", -1, -1, -1);
 
     @TempDir
     Path directory;
@@ -59,25 +64,25 @@ class AdminCommandsTest {
     @Test
     void shouldReportBlockedProducersAndConsumers() {
         respond(
-                new AddressState(
+                new AddressView(
                         "/", "orders", "queue",
-                        new AddressLimits(1_000_000, -1, AddressFullPolicy.BLOCK, 80, -1, -1, false),
+                        new LimitsView("block", 1_000_000, -1, -1),
                         993_280, 97, 993_280, 2_048, 2, 0, 3,
                         List.of(
-                                new AddressState.BlockedProducer("10.0.0.1:5000 -> 10.0.0.2:5672", "channel 2",
+                                new BlockedProducer("10.0.0.1:5000 -> 10.0.0.2:5672", "channel 2",
                                         "max-size-bytes 1000000", 4_230, 1, 12, 122_880),
-                                new AddressState.BlockedProducer("10.0.0.3:6000 -> 10.0.0.2:5672", "channel 1",
+                                new BlockedProducer("10.0.0.3:6000 -> 10.0.0.2:5672", "channel 1",
                                         "max-size-bytes 1000000", 200_000, 2, 1, 1_024),
-                                new AddressState.BlockedProducer("10.0.0.5:6000 -> 10.0.0.2:5672", "credit of link 'l'",
+                                new BlockedProducer("10.0.0.5:6000 -> 10.0.0.2:5672", "credit of link 'l'",
                                         "max-size-bytes 1000000", 1_000, 3, 0, 0)),
                         List.of(
-                                new AddressState.QueueState("orders", 90, 0, 7, List.of(
-                                        new AddressState.ConsumerState("10.0.0.4:7000 -> 10.0.0.2:5672", "ctag1", 7,
-                                                12.54))),
-                                new AddressState.QueueState("audit\u001b[31m", 97, 3, 0, List.of()))),
-                new AddressState(
+                                new QueueUsage("orders", 90, 0, 7, false, List.of(
+                                        new ConsumerUsage("10.0.0.4:7000 -> 10.0.0.2:5672", "ctag1", 7,
+                                                12.54, -1, null)), null),
+                                new QueueUsage("audit\u001b[31m", 97, 3, 0, false, List.of(), null))),
+                new AddressView(
                         "/", "news", "exchange",
-                        new AddressLimits(-1, 10, AddressFullPolicy.RING, 80, -1, -1, false),
+                        new LimitsView("ring", -1, 10, -1),
                         2_048, 10, 2_048, 0, 0, 1, 0, List.of(), List.of()));
 
         assertThat(run(new WhyCommand())).isZero();
@@ -100,7 +105,7 @@ class AdminCommandsTest {
                 "exchange news in virtual host /: no producers blocked",
                 "  usage: 2.0 KiB, 10 of 10 messages; policy ring",
                 "  1 message dropped so far");
-        assertThat(requests).containsExactly(AdminSocketOptions.command("why"));
+        assertThat(requests).containsExactly(JSON.createObjectNode().put("command", "why"));
     }
 
     @Test
@@ -118,11 +123,8 @@ class AdminCommandsTest {
 
     @Test
     void shouldReportResourceAlarm() {
-        ObjectNode node = JSON.createObjectNode().put("leftOff", 0);
-        node.withArray("addresses");
-        node.set("shortage",
-                JSON.valueToTree(new ResourceAlarm("messages take more memory than the budget of 19 MiB", 4_230)));
-        response.complete(node);
+        var alarm = new ResourceAlarmView("messages take more memory than the budget of 19 MiB", 4_230);
+        response.complete(new AddressReport(List.of(), 0, alarm).toJson());
 
         assertThat(run(new WhyCommand())).isZero();
         assertThat(run(new WhyCommand(), "orders")).isZero();
@@ -140,28 +142,28 @@ class AdminCommandsTest {
     @Test
     void shouldNotListMemoryLimitAsAddressLimit() {
         respond(
-                new AddressState("/", "a", "queue",
-                        new AddressLimits(1 << 20, 5, AddressFullPolicy.PAGE, 80, -1, -1, false),
+                new AddressView("/", "a", "queue",
+                        new LimitsView("page", 1 << 20, 5, -1),
                         2 << 20, 10, 2 << 20, 0, 0, 0, 0, List.of(), List.of()),
-                new AddressState("/", "b", "queue",
-                        new AddressLimits(1 << 20, 5, AddressFullPolicy.PAGE, 80, 1 << 30, -1, false),
+                new AddressView("/", "b", "queue",
+                        new LimitsView("page", 1 << 20, 5, 1 << 30),
                         2 << 20, 10, 2 << 20, 0, 0, 0, 0, List.of(), List.of()));
 
-        assertThat(run(new AddressesCommand())).isZero();
+        assertThat(run(new GetCommand(), "addresses")).isZero();
 
         assertThat(out.toString().lines()).containsExactly(
-                "VIRTUAL HOST  ADDRESS  KIND     BYTES    LIMIT  MESSAGES  LIMIT  POLICY  WAITING  DROPPED  REFUSED",
-                "/             a        queue  2.0 MiB        -        10      -  page          0        0        0",
-                "/             b        queue  2.0 MiB  1.0 GiB        10      -  page          0        0        0");
+                "VHOST  ADDRESS  KIND     BYTES    LIMIT  MESSAGES  LIMIT  POLICY  BLOCKED  DROPPED  REJECTED",
+                "/      a        queue  2.0 MiB        -        10      -  page          0        0         0",
+                "/      b        queue  2.0 MiB  1.0 GiB        10      -  page          0        0         0");
     }
 
     @Test
     void shouldDistinguishMemoryLimitFromPageLimit() {
-        AddressLimits all = new AddressLimits(1 << 20, 5, AddressFullPolicy.PAGE, 80, 1 << 30, -1, false);
+        LimitsView all = new LimitsView("page", 1 << 20, 5, 1 << 30);
         respond(
-                new AddressState("/", "a", "queue", all, 2 << 20, 10, 2 << 20, 0, 0, 0, 0, List.of(), List.of()),
-                new AddressState(
-                        "/", "b", "queue", AddressLimits.UNLIMITED, 2 << 20, 1, 2 << 20, 0, 0, 0, 0, List.of(),
+                new AddressView("/", "a", "queue", all, 2 << 20, 10, 2 << 20, 0, 0, 0, 0, List.of(), List.of()),
+                new AddressView(
+                        "/", "b", "queue", UNLIMITED, 2 << 20, 1, 2 << 20, 0, 0, 0, 0, List.of(),
                         List.of()));
 
         assertThat(run(new WhyCommand(), "a")).isZero();
@@ -176,13 +178,13 @@ class AdminCommandsTest {
 
     @Test
     void shouldTruncateLongLists() {
-        List<AddressState.BlockedProducer> many = Stream.iterate(1, i -> i + 1)
+        List<BlockedProducer> many = Stream.iterate(1, i -> i + 1)
                 .limit(50)
-                .map(i -> new AddressState.BlockedProducer("c" + i, "channel 1", "max-size-messages 1", 5, i, 1, 10))
+                .map(i -> new BlockedProducer("c" + i, "channel 1", "max-size-messages 1", 5, i, 1, 10))
                 .toList();
-        respond(new AddressState(
+        respond(new AddressView(
                 "orders", "orders", "virtual host",
-                new AddressLimits(-1, 1, AddressFullPolicy.BLOCK, 80, -1, -1, false),
+                new LimitsView("block", -1, 1, -1),
                 10, 1, 10, 0, 0, 0, 0, many, List.of()));
 
         assertThat(run(new WhyCommand())).isZero();
@@ -196,40 +198,40 @@ class AdminCommandsTest {
 
     @Test
     void shouldPrintJson() {
-        respond(new AddressState(
-                "/", "a", "queue", AddressLimits.UNLIMITED, 5, 1, 5, 0, 0, 0, 0, List.of(), List.of()));
+        respond(new AddressView(
+                "/", "a", "queue", UNLIMITED, 5, 1, 5, 0, 0, 0, 0, List.of(), List.of()));
 
         assertThat(run(new WhyCommand(), "-o", "json")).isZero();
 
         JsonNode printed = JSON.readTree(out.toString());
-        assertThat(printed.get("addresses").get(0).get("usedBytes").asInt()).isEqualTo(5);
-        assertThat(printed.get("addresses").get(0).get("limits").get("policy").asString()).isEqualTo("PAGE");
-        assertThat(printed.get("leftOff").asInt()).isZero();
+        assertThat(printed.get("addresses").get(0).get("used_bytes").asInt()).isEqualTo(5);
+        assertThat(printed.get("addresses").get(0).get("limits").get("policy").asString()).isEqualTo("page");
+        assertThat(printed.get("left_out").asInt()).isZero();
     }
 
     @Test
     void shouldListAddresses() {
         respond(
-                new AddressState("/", "a", "queue", AddressLimits.UNLIMITED, 5, 1, 5, 0, 0, 0, 0, List.of(), List.of()),
-                new AddressState("orders", "long.name", "exchange",
-                        new AddressLimits(20 << 20, 1000, AddressFullPolicy.DROP, 80, -1, -1, false),
+                new AddressView("/", "a", "queue", UNLIMITED, 5, 1, 5, 0, 0, 0, 0, List.of(), List.of()),
+                new AddressView("orders", "long.name", "exchange",
+                        new LimitsView("drop", 20 << 20, 1000, -1),
                         10 << 20, 1000, 10 << 20, 0, 0, 12, 0, List.of(), List.of()));
 
-        assertThat(run(new AddressesCommand())).isZero();
+        assertThat(run(new GetCommand(), "addresses")).isZero();
 
         assertThat(out.toString().lines()).containsExactly(
-                "VIRTUAL HOST  ADDRESS    KIND         BYTES     LIMIT  MESSAGES  LIMIT  POLICY  WAITING  DROPPED  REFUSED",
-                "/             a          queue          5 B         -         1      -  page          0        0        0",
-                "orders        long.name  exchange  10.0 MiB  20.0 MiB      1000   1000  drop          0       12        0");
+                "VHOST   ADDRESS    KIND         BYTES     LIMIT  MESSAGES  LIMIT  POLICY  BLOCKED  DROPPED  REJECTED",
+                "/       a          queue          5 B         -         1      -  page          0        0         0",
+                "orders  long.name  exchange  10.0 MiB  20.0 MiB      1000   1000  drop          0       12         0");
     }
 
     @Test
     void shouldReportNoAddresses() {
         respond();
 
-        assertThat(run(new AddressesCommand())).isZero();
+        assertThat(run(new GetCommand(), "addresses")).isZero();
 
-        assertThat(out.toString().lines()).containsExactly("There are no addresses.");
+        assertThat(err.toString().lines()).containsExactly("No addresses found.");
     }
 
     @Test
@@ -282,7 +284,8 @@ class AdminCommandsTest {
     void shouldExitWith2OnUsageError() {
         assertThat(run(new WhyCommand(), "a", "b")).isEqualTo(2);
         assertThat(run(new WhyCommand(), "-o", "xml")).isEqualTo(2);
-        assertThat(run(new AddressesCommand(), "--all")).isEqualTo(2);
+        assertThat(run(new GetCommand(), "addresses", "--all")).isEqualTo(2);
+        assertThat(run(new GetCommand(), "queues")).isEqualTo(2);
         assertThat(requests).isEmpty();
     }
 
@@ -300,12 +303,10 @@ class AdminCommandsTest {
         assertThat(UnitFormat.millis(millis)).isEqualTo(text);
     }
 
-    private void respond(AddressState... states) {
-        ObjectNode node = JSON.createObjectNode().put("leftOff", 0);
-        for (AddressState state : states) {
-            node.withArray("addresses").add(JSON.valueToTree(state));
-        }
-        node.withArray("addresses");
+    private void respond(.. states) {
+        // Serves as both a why response and a page of addresses.
+        ObjectNode node = new AddressReport(List.of(states), 0, null).toJson();
+        node.set("items", node.get("addresses"));
         response.complete(node);
     }
 

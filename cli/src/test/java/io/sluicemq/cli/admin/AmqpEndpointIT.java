@@ -23,7 +23,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-class AmqpEndpointTest {
+class AmqpEndpointIT {
 
     @ParameterizedTest
     @CsvSource({

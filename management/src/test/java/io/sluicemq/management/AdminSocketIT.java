@@ -24,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
-class AdminSocketTest {
+class AdminSocketIT {
 
     private static final JsonMapper JSON = JsonMapper.builder().build();
     private static final Duration LONG = Duration.ofSeconds(20);
@@ -36,7 +36,7 @@ class AdminSocketTest {
 
     @Test
     void shouldServeOneRequestPerConnection() throws Exception {
-        try (AdminSocket socket = AdminSocket.open(directory, AdminSocketTest::echo)) {
+        try (AdminSocket socket = AdminSocket.open(directory, AdminSocketIT::echo)) {
             assertThat(request("ä line")).isEqualTo("ä line");
             assertThat(request("x".repeat(50_000))).hasSize(50_000);
             assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(socket.file())))
@@ -107,7 +107,7 @@ class AdminSocketTest {
                 .isInstanceOf(AdminSocketUnreachableException.class)
                 .hasMessage("no broker is running on " + directory + ": connection refused at " + file);
 
-        try (AdminSocket socket = AdminSocket.open(directory, AdminSocketTest::echo)) {
+        try (AdminSocket socket = AdminSocket.open(directory, AdminSocketIT::echo)) {
             assertThat(request("here")).isEqualTo("here");
             assertThat(names()).containsExactly("admin.sock");
             assertThat(socket.file()).isEqualTo(file);
@@ -141,7 +141,7 @@ class AdminSocketTest {
     @Test
     void shouldLimitConnections() throws Exception {
         List<SocketChannel> idle = new ArrayList<>();
-        try (AdminSocket socket = AdminSocket.open(directory, AdminSocketTest::echo)) {
+        try (AdminSocket socket = AdminSocket.open(directory, AdminSocketIT::echo)) {
             for (int i = 0; i < 16; i++) {
                 idle.add(connect(socket));
             }
@@ -167,7 +167,7 @@ class AdminSocketTest {
         }
         Path tooDeep = Files.createDirectories(deep);
 
-        assertThatThrownBy(() -> AdminSocket.open(tooDeep, AdminSocketTest::echo))
+        assertThatThrownBy(() -> AdminSocket.open(tooDeep, AdminSocketIT::echo))
                 .isInstanceOf(IOException.class)
                 .hasMessageContaining("too long");
         assertThat(tooDeep).isEmptyDirectory();

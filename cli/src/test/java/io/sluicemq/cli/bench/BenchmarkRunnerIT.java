@@ -10,7 +10,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 /** Runs benchmarks against an in-memory client. */
-class BenchmarkRunnerTest {
+class BenchmarkRunnerIT {
 
     private static final int LOST = 500;
 

@@ -1,0 +1,92 @@
+package io.sluicemq.management.http;
+
+import io.sluicemq.api.UserAccess;
+import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.admin.AdminLogin;
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.api.users.UserChangeException;
+import io.sluicemq.management.AdminSocket;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.IntSupplier;
+import java.util.function.Supplier;
+import tools.jackson.databind.node.ObjectNode;
+
+/**
+ * Serves {@link AdminSocket} commands with the HTTP API's handlers; no HTTP server is needed. Requests run as an
+ * administrator, because file permissions restrict access to the socket.
+ *
+ * <pre>
+ * {"command": "why", …}          GET /api/why; the other fields are query parameters
+ * {"command": "addresses", …}    GET /api/addresses, always paginated
+ * {"command": "reload"}          POST /api/reload, or "problems" if the file is invalid
+ * {"command": "users"}           reloads the users file: the number of "users", or "problems"
+ * </pre>
+ */
+public final class AdminSocketHandler implements AdminSocket.Handler {
+
+    private static final Duration TIMEOUT = Duration.ofSeconds(30);
+
+    private final AdminLogin login = new AdminLogin(
+            UserPrincipal.named("local user", UserAccess.ALL), Optional.of(AdminRole.ADMINISTRATOR));
+    private final BrokerAdmin broker;
+    private final FlowControlRoutes routes;
+    private final IntSupplier reloadUsers;
+
+    /** @param reloadUsers returns the user count, or throws IllegalArgumentException with one line per problem */
+    public AdminSocketHandler(BrokerAdmin broker, ServerAdmin server, IntSupplier reloadUsers) {
+        this.broker = broker;
+        this.routes = new FlowControlRoutes(broker, new BrokerSnapshotCache(broker), server);
+        this.reloadUsers = reloadUsers;
+    }
+
+    @Override
+    public CompletableFuture<ObjectNode> handle(ObjectNode request) {
+        String command = request.path("command").asString("");
+        return switch (command) {
+            case "why" -> query(routes::why, request);
+            case "addresses" -> query(routes::addresses, request);
+            case "reload" -> reload(() -> call(routes::reload, request));
+            case "users" -> reload(() -> ApiJson.object().put("users", reloadUsers.getAsInt()));
+            default -> throw new IllegalArgumentException(
+                    "unknown command '" + command + "': expected one of why, addresses, reload, users");
+        };
+    }
+
+    /** Queries wait for the event loops, which must not delay the socket's other clients. */
+    private CompletableFuture<ObjectNode> query(HttpRoute.Handler handler, ObjectNode request) {
+        return CompletableFuture.supplyAsync(() -> call(handler, request), Thread::startVirtualThread);
+    }
+
+    /** Reloads run on the socket thread, so closing the socket waits for them. */
+    private static CompletableFuture<ObjectNode> reload(Supplier<ObjectNode> action) {
+        try {
+            return CompletableFuture.completedFuture(action.get());
+        } catch (IllegalArgumentException e) {
+            return problems(e);
+        } catch (ApiException e) {
+            return e.status() == 400 ? problems(e) : CompletableFuture.failedFuture(e);
+        } catch (UserChangeException e) {
+            return CompletableFuture.failedFuture(e);
+        }
+    }
+
+    private static CompletableFuture<ObjectNode> problems(RuntimeException error) {
+        ObjectNode response = ApiJson.object();
+        error.getMessage().lines().forEach(response.putArray("problems")::add);
+        return CompletableFuture.completedFuture(response);
+    }
+
+    private ObjectNode call(HttpRoute.Handler handler, ObjectNode request) {
+        Map<String, String> query = new HashMap<>(Map.of("page", "1"));
+        request.forEachEntry((name, value) -> query.put(name, value.asString("")));
+        ApiRequest call = new ApiRequest(
+                Map.of(), query, Map.of(), new byte[0], login, "admin socket", broker::virtualHosts, TIMEOUT);
+        return ApiJson.read(handler.handle(call).body());
+    }
+}
