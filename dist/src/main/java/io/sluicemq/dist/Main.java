@@ -75,6 +75,9 @@ public final class Main implements Runnable {
 
     static int run(PrintWriter out, PrintWriter err, String... arguments) {
         List<String> args = new ArrayList<>(List.of(arguments));
+        if (args.indexOf("addresses") == 0 && args.stream().noneMatch(arg -> arg.startsWith("--data"))) {
+            args.add(1, "--data=data"); // the deprecated command always used the admin socket
+        }
         int command = args.indexOf("help") == 0 ? 1 : 0;
         if (command < args.size()) {
             args.addAll(command, List.of(currentName(args.remove(command), COMMANDS, err).split(" ", -1)));

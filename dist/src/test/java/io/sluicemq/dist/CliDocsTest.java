@@ -31,7 +31,7 @@ class CliDocsTest {
 
     /** Local commands, which are documented on other pages. */
     private static final Set<String> ELSEWHERE =
-            Set.of("serve", "reload", "addresses", "journal", "config", "aot-cache", "bench", "user", "help", "version");
+            Set.of("serve", "reload", "journal", "config", "aot-cache", "bench", "user", "help", "version");
 
     private static final String FUNCTION = """
             sluicemq() {

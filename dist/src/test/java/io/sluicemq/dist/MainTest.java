@@ -20,7 +20,7 @@ class MainTest {
     @Test
     void shouldListItsCommands() {
         assertThat(run("--help")).isZero();
-        assertThat(out.toString()).contains("serve", "user", "reload", "why", "addresses", "bench", "journal");
+        assertThat(out.toString()).contains("serve", "user", "reload", "why", "get", "bench", "journal");
     }
 
     @Test

@@ -303,7 +303,7 @@ class AdminCommandsIT {
         assertThat(UnitFormat.millis(millis)).isEqualTo(text);
     }
 
-    private void respond(.. states) {
+    private void respond(AddressView... states) {
         // Serves as both a why response and a page of addresses.
         ObjectNode node = new AddressReport(List.of(states), 0, null).toJson();
         node.set("items", node.get("addresses"));
