@@ -3,6 +3,7 @@ package io.sluicemq.api;
 import io.sluicemq.base.Loop;
 import java.util.List;
 import javax.security.auth.x500.X500Principal;
+import org.jspecify.annotations.Nullable;
 
 /** Authenticates peers with SASL (RFC 4422). Called on the peer's event loop; never blocks. */
 public interface Authenticator {
@@ -22,7 +23,7 @@ public interface Authenticator {
      * @param address the human-readable remote address and port
      * @param certificate the subject of the verified TLS client certificate, or null
      */
-    record Peer(String address, boolean loopback, X500Principal certificate) {
+    record Peer(String address, boolean loopback, @Nullable X500Principal certificate) {
 
         public Peer(String address, boolean loopback) {
             this(address, loopback, null);

@@ -4,6 +4,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One client connection's session in a virtual host. All calls and callbacks run on the connection's event loop. No
@@ -36,7 +37,7 @@ public interface BrokerSession {
      *
      * @return the error if the channel is not allowed, otherwise null
      */
-    default BrokerError openChannel() {
+    default @Nullable BrokerError openChannel() {
         onChannelsChanged(1);
         return null;
     }
@@ -47,23 +48,23 @@ public interface BrokerSession {
     // ---- topology
 
     /** Declares an exchange, or checks that the existing one is equivalent. */
-    void declareExchange(ExchangeSpec spec, Callback<Void> callback);
+    void declareExchange(ExchangeSpec spec, Callback<@Nullable Void> callback);
 
     /** Checks that an exchange exists. */
-    void findExchange(String name, Callback<Void> callback);
+    void findExchange(String name, Callback<@Nullable Void> callback);
 
     /** Looks up an exchange's declaration; fails with {@link BrokerError.NotFound} if it does not exist. */
     void describeExchange(String name, Callback<ExchangeSpec> callback);
 
-    void deleteExchange(String name, boolean ifUnused, Callback<Void> callback);
+    void deleteExchange(String name, boolean ifUnused, Callback<@Nullable Void> callback);
 
-    void bind(BindingSpec binding, Callback<Void> callback);
+    void bind(BindingSpec binding, Callback<@Nullable Void> callback);
 
     /** Removes a binding; succeeds even if it does not exist. */
-    void unbind(BindingSpec binding, Callback<Void> callback);
+    void unbind(BindingSpec binding, Callback<@Nullable Void> callback);
 
     /** Checks whether a queue is bound to an exchange. A null queue or routing key matches any. */
-    void isBound(String exchange, String queue, String routingKey, Callback<BindingStatus> callback);
+    void isBound(String exchange, @Nullable String queue, @Nullable String routingKey, Callback<BindingStatus> callback);
 
     /** Declares a queue, or checks that the existing one is equivalent. An empty name requests a generated one. */
     void declareQueue(QueueSpec spec, Callback<QueueStatus> callback);
@@ -102,7 +103,7 @@ public interface BrokerSession {
      * @param producer the producer to throttle when consumers lag; may be null
      * @return the number of matching queues, or {@link #NO_EXCHANGE}, {@link #INTERNAL_EXCHANGE} or {@link #NO_ACCESS}
      */
-    int publish(Message message, Completion completion, Producer producer);
+    int publish(Message message, @Nullable Completion completion, @Nullable Producer producer);
 
     /**
      * Returns the lower of the user's and the virtual host's current message size limits, or {@link Long#MAX_VALUE}.
@@ -116,7 +117,7 @@ public interface BrokerSession {
     default void onMessageTooLarge() {}
 
     /** Publishes without a producer to throttle. */
-    default int publish(Message message, Completion completion) {
+    default int publish(Message message, @Nullable Completion completion) {
         return publish(message, completion, null);
     }
 
@@ -126,7 +127,7 @@ public interface BrokerSession {
      * @param routingKey null for any
      * @return the error if access is denied, otherwise null
      */
-    default BrokerError checkPublishAccess(String exchange, String routingKey) {
+    default @Nullable BrokerError checkPublishAccess(String exchange, @Nullable String routingKey) {
         return null;
     }
 
@@ -188,7 +189,7 @@ public interface BrokerSession {
      *
      * @param settled whether the message is acknowledged automatically
      */
-    void get(String queue, boolean settled, Callback<Delivery> callback);
+    void get(String queue, boolean settled, Callback<@Nullable Delivery> callback);
 
     /**
      * Opens a direct reply-to address. Messages published to its name through the default exchange go straight to
@@ -209,7 +210,7 @@ public interface BrokerSession {
      * Closes the session and deletes its exclusive queues. Cancel all consumers and settle all deliveries first. The
      * callback runs once the effects are visible to other clients.
      */
-    void close(Callback<Void> callback);
+    void close(Callback<@Nullable Void> callback);
 
     /** A direct reply-to address, owned by the client's event loop. */
     interface ReplyAddress {
@@ -236,11 +237,11 @@ public interface BrokerSession {
             boolean durable,
             boolean autoDelete,
             boolean internal,
-            Map<String, Object> arguments) {}
+            Map<String, @Nullable Object> arguments) {}
 
     /** A queue declaration. An exclusive queue is private to its connection and is deleted when that closes. */
     record QueueSpec(
-            String name, boolean durable, boolean exclusive, boolean autoDelete, Map<String, Object> arguments) {
+            String name, boolean durable, boolean exclusive, boolean autoDelete, Map<String, @Nullable Object> arguments) {
 
         /**
          * Boolean argument that marks an auto-created queue. Redeclaring such a queue compares only the arguments that
@@ -261,7 +262,7 @@ public interface BrokerSession {
 
     /** A binding from the exchange {@code source} to a queue or, if {@code toExchange}, to an exchange. */
     record BindingSpec(
-            String source, String destination, boolean toExchange, String routingKey, Map<String, Object> arguments) {}
+            String source, String destination, boolean toExchange, String routingKey, Map<String, @Nullable Object> arguments) {}
 
     /** The result of {@link BrokerSession#isBound}. */
     enum BindingStatus {
@@ -298,6 +299,6 @@ public interface BrokerSession {
         void rollback();
 
         /** Applies all work. If any queue rejects its messages, nothing is applied and the callback fails. */
-        void commit(Callback<Void> callback);
+        void commit(Callback<@Nullable Void> callback);
     }
 }

@@ -2,6 +2,7 @@ package io.sluicemq.api;
 
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Tracks the asynchronous steps of one command and fires once when all have finished, for example to release a
@@ -14,8 +15,8 @@ public abstract class Completion implements Runnable {
 
     private final Loop loop;
     private int outstanding = 1;
-    private BrokerError firstError;
-    private ConfirmMetrics confirmMetrics;
+    private @Nullable BrokerError firstError;
+    private @Nullable ConfirmMetrics confirmMetrics;
 
     protected Completion(Loop loop) {
         this.loop = loop;
@@ -82,5 +83,5 @@ public abstract class Completion implements Runnable {
     }
 
     /** Called once on the owning loop when all steps have finished, with the first error or null on success. */
-    protected abstract void complete(BrokerError error);
+    protected abstract void complete(@Nullable BrokerError error);
 }

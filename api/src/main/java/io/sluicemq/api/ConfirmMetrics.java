@@ -5,6 +5,7 @@ import io.sluicemq.base.HistogramData;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Counts one event loop's publisher confirms and samples their latency. To avoid reading the clock for every message,
@@ -23,7 +24,7 @@ public final class ConfirmMetrics {
     private long requested;
     private long completed;
     private long rejected;
-    private Completion sample;
+    private @Nullable Completion sample;
     private long sampleStartNanos;
 
     public ConfirmMetrics(Loop loop) {

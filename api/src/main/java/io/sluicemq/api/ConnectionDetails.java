@@ -2,6 +2,7 @@ package io.sluicemq.api;
 
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An immutable snapshot of a connection's protocol state, for the admin API.
@@ -22,7 +23,7 @@ public record ConnectionDetails(
         String blockedReason,
         long receivedBytes,
         long sentBytes,
-        Map<String, Object> properties,
+        Map<String, @Nullable Object> properties,
         int channelMax,
         long frameMax,
         int heartbeatSeconds,

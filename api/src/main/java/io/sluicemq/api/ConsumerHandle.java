@@ -1,13 +1,14 @@
 package io.sluicemq.api;
 
 import io.sluicemq.base.LoopOwned;
+import org.jspecify.annotations.Nullable;
 
 /** A protocol's handle for controlling a consumer, owned by the client's event loop. */
 @LoopOwned
 public interface ConsumerHandle {
 
     /** Cancels the consumer. Deliveries may arrive until the callback runs; the client keeps unsettled ones. */
-    void cancel(Callback<Void> callback);
+    void cancel(Callback<@Nullable Void> callback);
 
     /** Grants {@link ConsumerSpec#sharedCredit shared credit} in response to {@link ConsumerTarget#onCreditNeeded}. */
     void grant(int messages);
@@ -22,13 +23,13 @@ public interface ConsumerHandle {
      * Delivers the available messages up to the limit, then lowers the limit to the number delivered. The callback runs
      * after the last of these deliveries. A limit set after this call applies even if the callback has not run yet.
      */
-    void drain(Callback<Void> callback);
+    void drain(Callback<@Nullable Void> callback);
 
     /**
      * Prevents this consumer from receiving a message that its client holds unsettled from an earlier consumer. Once
      * the callback runs, the exclusion applies however the delivery is settled. Ignores deliveries of other queues.
      */
-    void exclude(Delivery delivery, Callback<Void> callback);
+    void exclude(Delivery delivery, Callback<@Nullable Void> callback);
 
     /** Reports that {@code bytes} of deliveries were written to the socket, which reopens the byte window. */
     void written(long bytes);

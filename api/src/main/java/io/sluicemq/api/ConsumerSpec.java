@@ -1,6 +1,7 @@
 package io.sluicemq.api;
 
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The parameters of a new consumer.
@@ -25,8 +26,8 @@ public record ConsumerSpec(
         CreditMode credit,
         int priority,
         boolean browseOnly,
-        MessageFilter filter,
-        Map<String, Object> arguments) {
+        @Nullable MessageFilter filter,
+        Map<String, @Nullable Object> arguments) {
 
     /** The credit that a delivery requires in addition to prefetch capacity. */
     public enum CreditMode {
@@ -40,7 +41,7 @@ public record ConsumerSpec(
     /** Describes a destructive consumer without a filter. */
     public ConsumerSpec(
             String queue, String tag, boolean settled, boolean exclusive, boolean noLocal, int prefetch,
-            boolean sharedCredit, int priority, Map<String, Object> arguments) {
+            boolean sharedCredit, int priority, Map<String, @Nullable Object> arguments) {
         this(
                 queue, tag, settled, exclusive, noLocal, prefetch, sharedCredit ? CreditMode.SHARED : CreditMode.NONE,
                 priority,

@@ -1,6 +1,7 @@
 package io.sluicemq.api;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One entry in a message's dead-letter history ({@code x-death}).
@@ -19,7 +20,7 @@ public record DeadLetterEvent(
         long firstTimeMillis,
         String exchange,
         List<String> routingKeys,
-        String originalExpiration,
+        @Nullable String originalExpiration,
         boolean senderSupplied) {
 
     /** Creates an entry recorded by this broker. */
@@ -30,7 +31,7 @@ public record DeadLetterEvent(
             long firstTimeMillis,
             String exchange,
             List<String> routingKeys,
-            String originalExpiration) {
+            @Nullable String originalExpiration) {
         this(queue, reason, count, firstTimeMillis, exchange, routingKeys, originalExpiration, false);
     }
 

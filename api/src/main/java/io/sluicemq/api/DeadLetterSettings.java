@@ -1,5 +1,7 @@
 package io.sluicemq.api;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * An address's dead-letter configuration, which protocols apply to the queues they auto-create.
  *
@@ -7,7 +9,7 @@ package io.sluicemq.api;
  * @param deadLetterAddress the queue for messages that are rejected or exceed the limit; null to drop them
  * @param expiryAddress the queue for expired messages; null to use the dead-letter address
  */
-public record DeadLetterSettings(int maxDeliveryAttempts, String deadLetterAddress, String expiryAddress) {
+public record DeadLetterSettings(int maxDeliveryAttempts, @Nullable String deadLetterAddress, @Nullable String expiryAddress) {
 
     public static final int UNLIMITED = 0;
 

@@ -1,5 +1,7 @@
 package io.sluicemq.api;
 
+import org.jspecify.annotations.Nullable;
+
 /** A dispatched message, owned by the client's event loop from {@link ConsumerTarget#deliver} until it is settled. */
 public interface Delivery {
 
@@ -76,5 +78,5 @@ public interface Delivery {
      * @param completion may be null; otherwise the caller has added a pending step, which succeeds once the outcome is
      *     final, including any removal from the journal
      */
-    void settle(Outcome outcome, Completion completion);
+    void settle(Outcome outcome, @Nullable Completion completion);
 }

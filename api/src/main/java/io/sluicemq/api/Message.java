@@ -3,6 +3,8 @@ package io.sluicemq.api;
 import io.sluicemq.base.RefCount;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A message in the broker: the sender's unmodified header and body bytes, and the metadata for routing and queueing.
@@ -31,15 +33,15 @@ public final class Message {
     private final boolean durable;
     private final byte priority;
     private final long ttlMillis;
-    private final Object publisher;
+    private final @Nullable Object publisher;
     private final List<DeadLetterEvent> deaths;
     private List<String> hiddenKeys = List.of();
     /** Counts the queues that hold the message; null unless it was routed to several. */
-    private RefCount refCount;
-    private MessageCharge charge;
+    private @Nullable RefCount refCount;
+    private @Nullable MessageCharge charge;
     private long notBeforeMillis;
     private long publishedMillis;
-    private String group;
+    private @Nullable String group;
 
     /**
      * Creates a message. The header and body arrays are not copied and must not be modified.
@@ -60,7 +62,7 @@ public final class Message {
             boolean durable,
             int priority,
             long ttlMillis,
-            Object publisher) {
+            @Nullable Object publisher) {
         this(
                 format,
                 exchange,
@@ -85,7 +87,7 @@ public final class Message {
             boolean durable,
             int priority,
             long ttlMillis,
-            Object publisher,
+            @Nullable Object publisher,
             List<DeadLetterEvent> deaths) {
         this.format = format;
         this.exchange = exchange;
@@ -128,13 +130,13 @@ public final class Message {
         return publishedMillis;
     }
 
-    public Message group(String name) {
+    public Message group(@Nullable String name) {
         group = name;
         return this;
     }
 
     /** Returns the message group, or null. All messages of a group go to one consumer, in order. */
-    public String group() {
+    public @Nullable String group() {
         return group;
     }
 
@@ -187,7 +189,7 @@ public final class Message {
         return ttlMillis;
     }
 
-    public Object publisher() {
+    public @Nullable Object publisher() {
         return publisher;
     }
 
@@ -208,20 +210,20 @@ public final class Message {
 
     /** Releases one reference and returns whether it was the last. */
     public boolean releaseShare() {
-        return refCount.release();
+        return Objects.requireNonNull(refCount).release();
     }
 
-    public Message charge(MessageCharge value) {
+    public Message charge(@Nullable MessageCharge value) {
         charge = value;
         return this;
     }
 
     /** Returns the charge to accounts other than those of its queues, or null. */
-    public MessageCharge charge() {
+    public @Nullable MessageCharge charge() {
         return charge;
     }
 
-    public Map<String, Object> headers() {
+    public Map<String, @Nullable Object> headers() {
         return format.headers(this);
     }
 

@@ -2,6 +2,7 @@ package io.sluicemq.api;
 
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** Decodes one protocol's {@linkplain Message#header header bytes}. Stateless; called on any event loop. */
 public interface MessageFormat {
@@ -10,25 +11,25 @@ public interface MessageFormat {
     String name();
 
     /** The application's headers: names and values as plain Java types; empty if there are none. */
-    Map<String, Object> headers(Message message);
+    Map<String, @Nullable Object> headers(Message message);
 
     /** Returns the dead-letter history supplied by the sender, newest first, without malformed entries. */
     List<DeadLetterEvent> senderSuppliedDeaths(Message message);
 
     /** The message's time-to-live in milliseconds as the sender wrote it, for the dead-letter history; null if none. */
-    String originalExpiration(Message message);
+    @Nullable String originalExpiration(Message message);
 
     /**
      * Resolves a selector identifier: an application header or a {@code JMS…} field (Jakarta Messaging §3.8.1.1).
      *
      * @return a String, Boolean, Byte, Short, Integer, Long, Float, Double or incomparable object; null if absent
      */
-    default Object selectorValue(Message message, String identifier) {
+    default @Nullable Object selectorValue(Message message, String identifier) {
         return headers(message).get(identifier);
     }
 
     /** Returns the message group set by the sender, or null. */
-    default String group(Message message) {
+    default @Nullable String group(Message message) {
         return null;
     }
 

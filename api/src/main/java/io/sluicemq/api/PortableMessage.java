@@ -2,6 +2,7 @@ package io.sluicemq.api;
 
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The immutable, protocol-neutral form of a message, used to convert between protocols. Durability, time-to-live and
@@ -19,10 +20,10 @@ import java.util.Map;
  * @param deaths the dead-letter history, newest first: the broker's or, if that is empty, the sender's
  */
 public record PortableMessage(
-        Integer priority,
+        @Nullable Integer priority,
         Map<Property, Object> properties,
-        Map<String, Object> annotations,
-        Map<String, Object> headers,
+        Map<String, @Nullable Object> annotations,
+        Map<String, @Nullable Object> headers,
         List<DeadLetterEvent> deaths,
         Body body) {
 
@@ -85,12 +86,12 @@ public record PortableMessage(
     }
 
     /** Returns a property's value, or null. */
-    public Object get(Property property) {
+    public @Nullable Object get(Property property) {
         return properties.get(property);
     }
 
     /** Returns a property's value if it is a string, otherwise null. */
-    public String text(Property property) {
+    public @Nullable String text(Property property) {
         return properties.get(property) instanceof String text ? text : null;
     }
 }

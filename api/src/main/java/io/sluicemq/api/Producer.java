@@ -2,6 +2,7 @@ package io.sluicemq.api;
 
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The flow-control state of a publishing channel or link, owned by the client's event loop.
@@ -18,8 +19,8 @@ public abstract class Producer {
     private boolean throttled;
     private long parkedBytes;
     private int parkedMessages;
-    private BlockedReason blockedReason;
-    private ProducerCredits credit;
+    private @Nullable BlockedReason blockedReason;
+    private @Nullable ProducerCredits credit;
 
     protected Producer(Loop loop) {
         this.loop = loop;
@@ -58,12 +59,12 @@ public abstract class Producer {
     // ---- credit
 
     /** Returns the credit that publishes spend, or null if the producer does not use credit. */
-    public final ProducerCredits credit() {
+    public final @Nullable ProducerCredits credit() {
         return credit;
     }
 
     /** Called by the broker when it opens the credits, and with null when it closes them. */
-    public final void credit(ProducerCredits credits) {
+    public final void credit(@Nullable ProducerCredits credits) {
         credit = credits;
     }
 
@@ -96,7 +97,7 @@ public abstract class Producer {
     }
 
     /** Returns the reason for the most recently parked publish, or null if none is parked. */
-    public final BlockedReason blockedReason() {
+    public final @Nullable BlockedReason blockedReason() {
         return blockedReason;
     }
 

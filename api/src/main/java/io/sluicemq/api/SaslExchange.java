@@ -1,6 +1,7 @@
 package io.sluicemq.api;
 
 import io.sluicemq.base.LoopOwned;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One SASL authentication exchange (RFC 4422 §3). Each response yields a challenge or an outcome; the number and size
@@ -15,5 +16,5 @@ public interface SaslExchange {
      * @param response null only if the peer sent no initial response, which differs from an empty one
      * @param callback receives the next step, or {@link BrokerError.LoginRefused}, which ends the exchange
      */
-    void respond(byte[] response, Callback<SaslStep> callback);
+    void respond(byte @Nullable [] response, Callback<SaslStep> callback);
 }

@@ -1,5 +1,7 @@
 package io.sluicemq.api;
 
+import org.jspecify.annotations.Nullable;
+
 /** The next step of a {@link SaslExchange} after a valid response. Byte arrays are not copied. */
 public sealed interface SaslStep {
 
@@ -12,5 +14,5 @@ public sealed interface SaslStep {
      * @param additionalData data to send with the outcome, or null. A protocol whose outcome cannot carry data sends it
      *     as a challenge and waits for an empty response first (RFC 4422 §3.6).
      */
-    record Success(UserPrincipal user, byte[] additionalData) implements SaslStep {}
+    record Success(UserPrincipal user, byte @Nullable [] additionalData) implements SaslStep {}
 }

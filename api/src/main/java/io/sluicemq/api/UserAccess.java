@@ -3,13 +3,14 @@ package io.sluicemq.api;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An immutable snapshot of a user's permissions in all virtual hosts.
  *
  * @param fallback the permissions in unlisted virtual hosts; null denies access to them
  */
-public record UserAccess(Map<String, VirtualHostPermissions> byVirtualHost, VirtualHostPermissions fallback) {
+public record UserAccess(Map<String, VirtualHostPermissions> byVirtualHost, @Nullable VirtualHostPermissions fallback) {
 
     public static final UserAccess ALL = new UserAccess(Map.of(), VirtualHostPermissions.ALL);
 
@@ -27,7 +28,7 @@ public record UserAccess(Map<String, VirtualHostPermissions> byVirtualHost, Virt
     }
 
     /** Returns the permissions in a virtual host, or null if the user has no access to it. */
-    public VirtualHostPermissions permissionsIn(String virtualHost) {
+    public @Nullable VirtualHostPermissions permissionsIn(String virtualHost) {
         return byVirtualHost.getOrDefault(virtualHost, fallback);
     }
 }

@@ -3,4 +3,7 @@
  * {@link ConsumerHandle} and {@link Delivery}, and implements {@link Protocol}, {@link ProtocolEngine}, {@link ConsumerTarget}
  * and {@link MessageFormat}.
  */
+@NullMarked
 package io.sluicemq.api;
+
+import org.jspecify.annotations.NullMarked;

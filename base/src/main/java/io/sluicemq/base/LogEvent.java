@@ -1,5 +1,6 @@
 package io.sluicemq.base;
 
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.Marker;
 import org.slf4j.MarkerFactory;
@@ -361,8 +362,8 @@ public enum LogEvent {
      * @param arguments may be untrusted: control characters are replaced and each is truncated to 4,000 characters. A
      *     trailing {@link Throwable} is logged with its stack trace.
      */
-    public void log(Logger logger, String format, Object... arguments) {
-        Object[] sanitized = new Object[arguments.length];
+    public void log(Logger logger, String format, @Nullable Object... arguments) {
+        @Nullable Object[] sanitized = new Object[arguments.length];
         for (int i = 0; i < arguments.length; i++) {
             boolean verbatim = arguments[i] instanceof Number
                     || arguments[i] instanceof Throwable && i == arguments.length - 1;

@@ -2,6 +2,7 @@ package io.sluicemq.base;
 
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The work deferred to the end of an event loop iteration: one batch per target loop, and the end-of-iteration hooks.
@@ -15,7 +16,7 @@ public final class LoopIteration {
     private final Loop loop;
     private final Runnable requestEnd;
     private final TaskFailureHandler failures;
-    private final List<Batch> batches = new ArrayList<>();
+    private final List<@Nullable Batch> batches = new ArrayList<>();
     private List<Runnable> hooks = new ArrayList<>();
     private List<Runnable> spareHooks = new ArrayList<>();
     private boolean endRequested;

@@ -2,6 +2,7 @@ package io.sluicemq.base;
 
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -15,7 +16,7 @@ public final class TaskFailureHandler {
 
     private final LogRateLimiter limiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 10);
     private final LongAdder count = new LongAdder();
-    private volatile Throwable last;
+    private volatile @Nullable Throwable last;
 
     /** Runs {@code task} and records any exception instead of propagating it. */
     public void runGuarded(Runnable task) {
@@ -43,7 +44,7 @@ public final class TaskFailureHandler {
     }
 
     /** The latest failure; null while there is none. */
-    public Throwable last() {
+    public @Nullable Throwable last() {
         return last;
     }
 }

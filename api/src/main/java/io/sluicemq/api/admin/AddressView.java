@@ -1,6 +1,7 @@
 package io.sluicemq.api.admin;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A snapshot of an address's usage, its blocked producers and the consumers that could free capacity.
@@ -51,7 +52,7 @@ public record AddressView(
      */
     public record QueueUsage(
             String name, long readyMessages, long delayedMessages, long unsettledMessages, boolean paused,
-            List<ConsumerUsage> consumers, SlowConsumerRule rule) {}
+            List<ConsumerUsage> consumers, @Nullable SlowConsumerRule rule) {}
 
     /**
      * Slow-consumer thresholds for a {@link ConsumerLag}. Crossing any one marks the consumer as slow; -1 disables it.
@@ -70,7 +71,7 @@ public record AddressView(
      */
     public record ConsumerUsage(
             String connection, String tag, long unsettledMessages, double settledPerSecond, long slowMillis,
-            ConsumerLag lag) {}
+            @Nullable ConsumerLag lag) {}
 
     /**
      * A consumer's backlog of pending and unsettled messages.

@@ -2,6 +2,7 @@ package io.sluicemq.api.admin;
 
 import io.sluicemq.api.PortableMessage.Property;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A message to publish through the admin API.
@@ -12,5 +13,5 @@ import java.util.Map;
  * @param properties values of the types documented in {@link Property}
  */
 public record AdminPublishRequest(
-        String exchange, String routingKey, boolean durable, Integer priority, Long ttlMillis, String appId,
-        Map<Property, Object> properties, Map<String, Object> headers, byte[] body) {}
+        String exchange, String routingKey, boolean durable, @Nullable Integer priority, @Nullable Long ttlMillis, @Nullable String appId,
+        Map<Property, Object> properties, Map<String, @Nullable Object> headers, byte[] body) {}

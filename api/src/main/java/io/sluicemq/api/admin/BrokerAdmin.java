@@ -8,6 +8,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The broker's admin API. All methods are thread-safe and non-blocking. Queries run on the event loops in small
@@ -28,7 +29,7 @@ public interface BrokerAdmin {
     CompletableFuture<MetricsSnapshot> metrics();
 
     /** Completes when every event loop has responded. */
-    CompletableFuture<Void> pingLoops();
+    CompletableFuture<@Nullable Void> pingLoops();
 
     /** Returns the virtual host names in configuration order. */
     List<String> virtualHosts();
@@ -68,7 +69,7 @@ public interface BrokerAdmin {
      * @param name null for all addresses
      * @param blockedOnly whether to return only addresses with blocked producers
      */
-    CompletableFuture<List<AddressView>> addresses(String virtualHost, String name, boolean blockedOnly);
+    CompletableFuture<List<AddressView>> addresses(@Nullable String virtualHost, @Nullable String name, boolean blockedOnly);
 
     /**
      * Returns up to {@code max} addresses per virtual host: those with blocked producers, then full ones, fullest
@@ -95,13 +96,13 @@ public interface BrokerAdmin {
     /** Removes all ready messages from a queue; the result is the number removed. */
     CompletableFuture<Long> purge(AdminCaller caller, String virtualHost, String queue);
 
-    CompletableFuture<Void> declareExchange(AdminCaller caller, String virtualHost, ExchangeSpec spec);
+    CompletableFuture<@Nullable Void> declareExchange(AdminCaller caller, String virtualHost, ExchangeSpec spec);
 
-    CompletableFuture<Void> deleteExchange(AdminCaller caller, String virtualHost, String name, boolean ifUnused);
+    CompletableFuture<@Nullable Void> deleteExchange(AdminCaller caller, String virtualHost, String name, boolean ifUnused);
 
-    CompletableFuture<Void> bind(AdminCaller caller, String virtualHost, BindingSpec binding);
+    CompletableFuture<@Nullable Void> bind(AdminCaller caller, String virtualHost, BindingSpec binding);
 
-    CompletableFuture<Void> unbind(AdminCaller caller, String virtualHost, BindingSpec binding);
+    CompletableFuture<@Nullable Void> unbind(AdminCaller caller, String virtualHost, BindingSpec binding);
 
     /**
      * Publishes a message and completes, with the number of queues, once all have stored it. The publish waits while
@@ -135,7 +136,7 @@ public interface BrokerAdmin {
             MoveTarget to);
 
     /** Pauses or resumes dispatch. A paused queue still accepts messages. The state does not survive a restart. */
-    CompletableFuture<Void> pause(AdminCaller caller, String virtualHost, String queue, boolean paused);
+    CompletableFuture<@Nullable Void> pause(AdminCaller caller, String virtualHost, String queue, boolean paused);
 
     /** Closes a connection and sends the reason to its client; the result is false if it does not exist. */
     CompletableFuture<Boolean> closeConnection(AdminCaller caller, String name, String reason);

@@ -5,6 +5,7 @@ import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 
 /**
@@ -16,7 +17,7 @@ public final class ConnectionLogger {
 
     /** Receives the lines that are not suppressed. */
     public interface Output {
-        void log(LogEvent event, String format, Object[] arguments);
+        void log(LogEvent event, String format, @Nullable Object[] arguments);
     }
 
     private static final int LINES_PER_PERIOD = 5;
@@ -27,7 +28,7 @@ public final class ConnectionLogger {
     private final Output output;
     private final Logger logger;
     /** Shared, so that a peer cannot flood the log by reconnecting. Null once a virtual host is open. */
-    private LogRateLimiter handshakeLimiter;
+    private @Nullable LogRateLimiter handshakeLimiter;
     private long periodStart;
     private int lines;
     private long suppressed;
@@ -43,7 +44,7 @@ public final class ConnectionLogger {
         this(loop, connection, null, logger, output);
     }
 
-    private ConnectionLogger(Loop loop, String connection, LogRateLimiter handshakeLimiter, Logger logger,
+    private ConnectionLogger(Loop loop, String connection, @Nullable LogRateLimiter handshakeLimiter, Logger logger,
             Output output) {
         this.loop = loop;
         this.connection = connection;
@@ -54,7 +55,7 @@ public final class ConnectionLogger {
     }
 
     /** Logs like {@link LogEvent#log}, unless the rate limit is exceeded. */
-    public void log(LogEvent event, String format, Object... arguments) {
+    public void log(LogEvent event, String format, @Nullable Object... arguments) {
         long now = loop.nanoTime();
         if (handshakeLimiter != null) {
             long count = handshakeLimiter.tryAcquire(now);
@@ -79,7 +80,7 @@ public final class ConnectionLogger {
     }
 
     /** Logs at DEBUG level without a rate limit. */
-    public void debug(String format, Object... arguments) {
+    public void debug(String format, @Nullable Object... arguments) {
         logger.debug(connection + ": " + format, arguments);
     }
 

@@ -2,6 +2,7 @@ package io.sluicemq.api.users;
 
 import java.util.Map;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An update to a user. A null component leaves the value unchanged, or unset for a new user.
@@ -11,14 +12,14 @@ import java.util.Optional;
  * @param limits the limits to change; {@link io.sluicemq.base.Quota#UNLIMITED} removes one
  */
 public record UserChange(
-        Optional<String> password, Optional<AdminRole> role, Boolean loopbackOnly,
+        @Nullable Optional<String> password, @Nullable Optional<AdminRole> role, @Nullable Boolean loopbackOnly,
         Map<UserLimit, Long> limits) {
 
     public UserChange {
         limits = Map.copyOf(limits);
     }
 
-    public UserChange(Optional<String> password, Optional<AdminRole> role, Boolean loopbackOnly) {
+    public UserChange(@Nullable Optional<String> password, @Nullable Optional<AdminRole> role, @Nullable Boolean loopbackOnly) {
         this(password, role, loopbackOnly, Map.of());
     }
 

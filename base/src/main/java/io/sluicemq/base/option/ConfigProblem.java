@@ -1,6 +1,7 @@
 package io.sluicemq.base.option;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A validation error in a configuration key or value.
@@ -11,8 +12,9 @@ import java.util.List;
  * @param suggestion the key that was probably intended, or null
  * @param message the complete one-line message, without the location
  */
-public record ConfigProblem(ConfigLocation location, String key, String value, String expected, String suggestion,
-        String message) {
+public record ConfigProblem(
+        ConfigLocation location, String key, @Nullable String value, @Nullable String expected,
+        @Nullable String suggestion, String message) {
 
     private static final int MAX_VALUE_LENGTH = 60;
 

@@ -91,12 +91,11 @@ public final class ConfigValues {
         return (Map<String, ConfigValues>) values.getOrDefault(inner, Map.of());
     }
 
-    @SuppressWarnings("unchecked") // only getOrCreate() stores values for this entry type
     public ConfigValues getOrCreate(ConfigSectionMap inner, String name, ConfigLocation source) {
         if (!has(inner)) {
             put(inner, new LinkedHashMap<String, ConfigValues>(), source);
         }
-        Map<String, ConfigValues> named = (Map<String, ConfigValues>) values.get(inner);
+        Map<String, ConfigValues> named = sections(inner);
         return named.computeIfAbsent(name, key -> new ConfigValues(inner.item(), source));
     }
 
@@ -107,13 +106,12 @@ public final class ConfigValues {
         return (List<ConfigValues>) values.getOrDefault(inner, List.of());
     }
 
-    @SuppressWarnings("unchecked") // only add() stores values for this entry type
     public ConfigValues add(ConfigSectionList inner, ConfigLocation source) {
         if (!has(inner)) {
             put(inner, new ArrayList<ConfigValues>(), source);
         }
         ConfigValues added = new ConfigValues(inner.item(), source);
-        ((List<ConfigValues>) values.get(inner)).add(added);
+        list(inner).add(added);
         return added;
     }
 

@@ -1,5 +1,7 @@
 package io.sluicemq.base.option;
 
+import java.util.Objects;
+
 /** Thrown when a value is invalid for its option. The message describes the valid values. */
 public final class InvalidOptionValueException extends Exception {
 
@@ -11,6 +13,6 @@ public final class InvalidOptionValueException extends Exception {
 
     /** Returns a phrase to follow the word "expected", such as {@code true or false}. */
     public String expected() {
-        return getMessage();
+        return Objects.requireNonNull(getMessage());
     }
 }

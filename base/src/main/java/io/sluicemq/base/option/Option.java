@@ -1,6 +1,8 @@
 package io.sluicemq.base.option;
 
+import java.util.Objects;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The immutable declaration of a configuration option; the fluent methods return modified copies. {@link ConfigValues}
@@ -12,26 +14,26 @@ public final class Option<T> implements ConfigEntry {
     private final OptionType<T> type;
     private final String doc;
     private final String unit;
-    private final T min;
-    private final T max;
-    private final Supplier<T> defaultValue;
-    private final String defaultText;
+    private final @Nullable T min;
+    private final @Nullable T max;
+    private final @Nullable Supplier<T> defaultValue;
+    private final @Nullable String defaultText;
     private final boolean required;
     private final boolean secret;
-    private final String example;
+    private final @Nullable String example;
 
     private Option(
             String key,
             OptionType<T> type,
             String doc,
             String unit,
-            T min,
-            T max,
-            Supplier<T> defaultValue,
-            String defaultText,
+            @Nullable T min,
+            @Nullable T max,
+            @Nullable Supplier<T> defaultValue,
+            @Nullable String defaultText,
             boolean required,
             boolean secret,
-            String example) {
+            @Nullable String example) {
         this.key = key;
         this.type = type;
         this.doc = doc;
@@ -64,7 +66,7 @@ public final class Option<T> implements ConfigEntry {
         return bounded(min, max);
     }
 
-    private Option<T> bounded(T min, T max) {
+    private Option<T> bounded(@Nullable T min, @Nullable T max) {
         if (type.order() == null) {
             throw new IllegalArgumentException("option " + key + " has bounds, but its values have no order");
         }
@@ -120,25 +122,25 @@ public final class Option<T> implements ConfigEntry {
     }
 
     /** The default; null if there is none. */
-    public T defaultValue() {
+    public @Nullable T defaultValue() {
         return defaultValue == null ? null : defaultValue.get();
     }
 
     /** Returns the human-readable default, or null if there is none. */
-    public String defaultText() {
+    public @Nullable String defaultText() {
         return defaultText;
     }
 
     /** Returns the example, otherwise the default, otherwise null. */
-    public String sample() {
+    public @Nullable String sample() {
         return example != null ? example : defaultText;
     }
 
-    public T min() {
+    public @Nullable T min() {
         return min;
     }
 
-    public T max() {
+    public @Nullable T max() {
         return max;
     }
 
@@ -174,7 +176,7 @@ public final class Option<T> implements ConfigEntry {
     }
 
     /** Validates and returns a value that was set programmatically. */
-    public T check(T value) throws InvalidOptionValueException {
+    public T check(@Nullable T value) throws InvalidOptionValueException {
         try {
             return checkBounds(type.check(value));
         } catch (InvalidOptionValueException e) {
@@ -183,8 +185,8 @@ public final class Option<T> implements ConfigEntry {
     }
 
     private T checkBounds(T value) throws InvalidOptionValueException {
-        boolean low = min != null && type.order().compare(value, min) < 0;
-        boolean high = max != null && type.order().compare(value, max) > 0;
+        boolean low = min != null && Objects.requireNonNull(type.order()).compare(value, min) < 0;
+        boolean high = max != null && Objects.requireNonNull(type.order()).compare(value, max) > 0;
         if (low || high) {
             throw new InvalidOptionValueException(expected());
         }

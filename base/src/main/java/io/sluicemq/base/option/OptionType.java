@@ -13,6 +13,7 @@ import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Parses, formats, validates and describes the values of a configuration option. Immutable.
@@ -127,8 +128,8 @@ public final class OptionType<T> {
     private final Parser<T> parser;
     private final Function<T, String> formatter;
     private final Predicate<? super T> valid;
-    private final Comparator<? super T> order;
-    private final OptionType<?> element;
+    private final @Nullable Comparator<? super T> order;
+    private final @Nullable OptionType<?> element;
 
     private OptionType(
             Kind kind,
@@ -136,8 +137,8 @@ public final class OptionType<T> {
             Parser<T> parser,
             Function<T, String> formatter,
             Predicate<? super T> valid,
-            Comparator<? super T> order,
-            OptionType<?> element) {
+            @Nullable Comparator<? super T> order,
+            @Nullable OptionType<?> element) {
         this(new Syntax(kind), description, parser, formatter, valid, order, element);
     }
 
@@ -147,8 +148,8 @@ public final class OptionType<T> {
             Parser<T> parser,
             Function<T, String> formatter,
             Predicate<? super T> valid,
-            Comparator<? super T> order,
-            OptionType<?> element) {
+            @Nullable Comparator<? super T> order,
+            @Nullable OptionType<?> element) {
         this.syntax = syntax;
         this.description = description;
         this.parser = parser;
@@ -282,7 +283,7 @@ public final class OptionType<T> {
     }
 
     /** Validates and returns a value that was set programmatically. */
-    public T check(T value) throws InvalidOptionValueException {
+    public T check(@Nullable T value) throws InvalidOptionValueException {
         if (value == null || !valid.test(value)) {
             throw new InvalidOptionValueException(description);
         }
@@ -294,7 +295,7 @@ public final class OptionType<T> {
     }
 
     /** Returns the element type, or null if this is not a list type. */
-    public OptionType<?> element() {
+    public @Nullable OptionType<?> element() {
         return element;
     }
 
@@ -308,7 +309,7 @@ public final class OptionType<T> {
     }
 
     /** Returns the ordering of values, or null if they are unordered. */
-    Comparator<? super T> order() {
+    @Nullable Comparator<? super T> order() {
         return order;
     }
 

@@ -27,7 +27,7 @@ import java.util.stream.Stream;
 /** The architecture rules. Each takes its packages as a parameter so that tests can prove it fails on samples. */
 final class ArchitectureRules {
     private static final List<String> ALWAYS_ALLOWED =
-            List.of("java", "javax", "jdk", "com.sun.management", "org.slf4j");
+            List.of("java", "javax", "jdk", "com.sun.management", "org.slf4j", "org.jspecify");
 
     private static final List<String> HARMLESS = List.of(
             "java.util.concurrent.TimeUnit",
@@ -178,5 +178,16 @@ final class ArchitectureRules {
         return noClasses().that().resideInAPackage(root + "..")
                 .should().haveNameMatching(".*[.$](Abstract\\w*|\\w*(Impl|Manager|Helper|Utils?))")
                 .allowEmptyShould(true);
+    }
+
+    static ArchRule exceptionsHaveSuffix() {
+        return classes().that().areAssignableTo(Exception.class).should().haveSimpleNameEndingWith("Exception");
+    }
+
+    /** NullAway checks only packages that are {@code @NullMarked}, and subpackages do not inherit the annotation. */
+    static ArchRule nullMarkedOutside(String... packages) {
+        return classes().that().resideOutsideOfPackages(packages).should(ArchCondition.from(describe(
+                "be in a @NullMarked package",
+                (JavaClass type) -> type.getPackage().isAnnotatedWith("org.jspecify.annotations.NullMarked"))));
     }
 }

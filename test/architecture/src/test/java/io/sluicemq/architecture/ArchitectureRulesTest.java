@@ -157,6 +157,19 @@ class ArchitectureRulesTest {
                 .containsExactly("NOWHERE is used nowhere");
     }
 
+    @Test
+    void shouldFindExceptionsWithoutSuffix() {
+        assertThat(violations(ArchitectureRules.exceptionsHaveSuffix(), "names")).hasSize(1);
+        assertThat(violations(ArchitectureRules.exceptionsHaveSuffix(), "good")).isEmpty();
+    }
+
+    @Test
+    void shouldFindPackagesThatAreNotNullMarked() {
+        ArchRule rule = ArchitectureRules.nullMarkedOutside(SAMPLES + ".good");
+        assertThat(violations(rule, "names")).isNotEmpty();
+        assertThat(violations(rule, "good")).isEmpty();
+    }
+
     private static List<String> violations(ArchRule rule, String sample) {
         JavaClasses classes = new ClassFileImporter().importPackages(SAMPLES + "." + sample);
         assertThat(classes).isNotEmpty();

@@ -2,6 +2,7 @@ package io.sluicemq.architecture;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.tngtech.archunit.core.domain.JavaClass;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -106,5 +107,29 @@ class ArchitectureTest {
     @Test
     void shouldNameClassesForWhatTheyDo() {
         ArchitectureRules.noVagueNamesIn("io.sluicemq").check(ProductionCode.CLASSES);
+    }
+
+    @Test
+    void shouldEndExceptionNamesWithException() {
+        ArchitectureRules.exceptionsHaveSuffix().check(ProductionCode.CLASSES);
+    }
+
+    /** The listed modules predate null checking. Do not add new modules to the list. */
+    @Test
+    void shouldNullMarkEveryPackage() {
+        ArchitectureRules.nullMarkedOutside(
+                "io.sluicemq.store..", "io.sluicemq.selector..", "io.sluicemq.broker..", "io.sluicemq.security..",
+                "io.sluicemq.transport..", "io.sluicemq.protocol.amqp091..", "io.sluicemq.protocol.amqp10..",
+                "io.sluicemq.management..", "io.sluicemq.server..", "io.sluicemq.junit..", "io.sluicemq.cli..",
+                "io.sluicemq.dist..").check(ProductionCode.CLASSES);
+    }
+
+    /** A class name in a log line or stack trace must identify one class. */
+    @Test
+    void shouldHaveUniqueTopLevelClassNames() {
+        assertThat(ProductionCode.CLASSES.stream()
+                .filter(JavaClass::isTopLevelClass)
+                .map(JavaClass::getSimpleName)
+                .filter(name -> !name.equals("package-info"))).doesNotHaveDuplicates();
     }
 }
