@@ -4,7 +4,7 @@ groups:
   - name: sluicemq-flow
     rules:
       - alert: SluiceMQProducersBlocked
-        expr: max by (job, instance, virtual_host, address, kind) (sluicemq_address_longest_wait_seconds) > 60
+        expr: max by (job, instance, virtual_host, address, kind) (sluicemq_address_max_blocked_seconds) > 60
         for: 1m
         labels:
           severity: warning
@@ -84,7 +84,7 @@ groups:
             Log event SMQ4001 names each consumer and the action taken. The flow policy blocks producers until the
             consumer catches up; the delete policy disconnects it. Find the application's bottleneck or add instances.
       - alert: SluiceMQConsumersDisconnected
-        expr: sum by (job, instance) (increase(sluicemq_consumers_cut_total[15m])) > 3
+        expr: sum by (job, instance) (increase(sluicemq_consumers_disconnected_total[15m])) > 3
         for: 0m
         labels:
           severity: warning
@@ -96,7 +96,7 @@ groups:
   - name: sluicemq-resources
     rules:
       - alert: SluiceMQResourceAlarm
-        expr: sluicemq_shortage > 0
+        expr: sluicemq_resource_alarm > 0
         for: 1m
         labels:
           severity: critical
@@ -107,7 +107,7 @@ groups:
             message-memory, or look for messages that cannot be paged out. Disk: free space, raise storage.max-size or
             lower storage.disk-free-limit. Consumers keep running, and producers resume automatically.
       - alert: SluiceMQDiskLow
-        expr: sluicemq_disk_free_bytes < 3 * sluicemq_disk_floor_bytes
+        expr: sluicemq_disk_free_bytes < 3 * sluicemq_disk_free_limit_bytes
         for: 5m
         labels:
           severity: warning
@@ -118,7 +118,7 @@ groups:
             (sluicemq_journal_segment_bytes, sluicemq_journal_retained_bytes), drain the largest queues. Otherwise
             remove other files from the disk.
       - alert: SluiceMQJournalNearLimit
-        expr: sluicemq_log_segment_bytes > 0.9 * sluicemq_log_limit_bytes
+        expr: sluicemq_journal_segment_bytes > 0.9 * sluicemq_journal_limit_bytes
         for: 5m
         labels:
           severity: warning
@@ -140,7 +140,7 @@ groups:
             consumers that hold many.
       - alert: SluiceMQSyncsSlow
         expr: >-
-          histogram_quantile(0.99, sum by (job, instance, le) (rate(sluicemq_log_sync_seconds_bucket[10m]))) > 0.5
+          histogram_quantile(0.99, sum by (job, instance, le) (rate(sluicemq_journal_sync_seconds_bucket[10m]))) > 0.5
         for: 10m
         labels:
           severity: warning

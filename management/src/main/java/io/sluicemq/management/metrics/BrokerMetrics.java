@@ -51,7 +51,7 @@ final class BrokerMetrics {
                         count("failedChecks")),
                 counter("sluicemq_failed_tasks_total", "Event loop tasks that failed with an internal error.",
                         single(data -> data.server().failedTasks())),
-                gauge("sluicemq_gathering_seconds", "Time taken to collect metrics from all event loops.",
+                gauge("sluicemq_scrape_duration_seconds", "Time taken to collect metrics from all event loops.",
                         single(data -> data.nanos() / NANOS)));
     }
 
@@ -97,26 +97,26 @@ final class BrokerMetrics {
 
     private static List<MetricDefinition> producers() {
         return List.of(
-                gauge("sluicemq_producers_held", "Producers blocked waiting for address capacity or credit.",
+                gauge("sluicemq_producers_blocked", "Producers blocked waiting for address capacity or credit.",
                         single(data -> data.broker().producersBlocked())),
-                counter("sluicemq_producer_holds_total", "Number of times a producer became blocked.",
+                counter("sluicemq_producer_blocks_total", "Number of times a producer became blocked.",
                         single(data -> data.broker().producerBlocks())),
-                histogram("sluicemq_producer_hold_seconds", "Time producers were blocked, recorded on resuming.",
+                histogram("sluicemq_producer_blocked_seconds", "Time producers were blocked, recorded on resuming.",
                         (data, points) -> points.add(data.broker().blockedNanos(), NANOS)),
                 gauge("sluicemq_messages_parked", "Received messages waiting for address capacity.",
                         count("parkedMessages")),
                 gauge("sluicemq_parked_bytes", "Size of parked messages.", count("parkedBytes")),
-                gauge("sluicemq_credit_lines", "Producers that use credit (AMQP 1.0 links).",
+                gauge("sluicemq_credit_producers", "Producers that use credit (AMQP 1.0 links).",
                         single(data -> data.broker().creditProducers())),
-                gauge("sluicemq_publish_answers_outstanding", "Publishes awaiting a confirm or outcome.",
+                gauge("sluicemq_confirms_outstanding", "Publishes awaiting a confirm or outcome.",
                         single(data -> data.broker().confirmsOutstanding())),
-                counter("sluicemq_publish_answers_total", "Publisher confirms, by result: `confirmed` or `refused`.",
+                counter("sluicemq_confirms_total", "Publisher confirms, by result: `confirmed` or `refused`.",
                         (data, points) -> {
                             points.add(
                                     data.broker().confirmsCompleted() - data.broker().confirmsRejected(), "confirmed");
                             points.add(data.broker().confirmsRejected(), "refused");
                         }).by("result"),
-                histogram("sluicemq_publish_answer_seconds",
+                histogram("sluicemq_confirm_latency_seconds",
                         "Publisher confirm latency, sampled for at most one publish in 256.",
                         (data, points) -> points.add(data.broker().confirmNanos(), NANOS)));
     }
@@ -126,14 +126,14 @@ final class BrokerMetrics {
                 gauge("sluicemq_memory_used_bytes", "Memory used by messages.", count("messageBytes")),
                 gauge("sluicemq_memory_limit_bytes", "Memory limit for messages.",
                         single(data -> data.broker().memoryLimitBytes())),
-                gauge("sluicemq_shortage", "1 while a memory or disk alarm blocks all producers, else 0.",
+                gauge("sluicemq_resource_alarm", "1 while a memory or disk alarm blocks all producers, else 0.",
                         single(data -> data.broker().resourceAlarm().isPresent() ? 1 : 0)),
-                counter("sluicemq_shortage_seconds_total", "Total duration of resource alarms.",
+                counter("sluicemq_resource_alarm_seconds_total", "Total duration of resource alarms.",
                         single(data -> data.broker().resourceAlarmNanos() / NANOS)),
                 counter("sluicemq_page_outs_total", "Messages paged out to the journal.", count("pagedOut")),
                 counter("sluicemq_page_out_bytes_total", "Bytes paged out to the journal.", count("pagedOutBytes")),
-                counter("sluicemq_read_backs_total", "Messages paged in from the journal.", count("readBack")),
-                counter("sluicemq_read_back_bytes_total", "Bytes paged in from the journal.", count("readBackBytes")),
+                counter("sluicemq_page_ins_total", "Messages paged in from the journal.", count("readBack")),
+                counter("sluicemq_page_in_bytes_total", "Bytes paged in from the journal.", count("readBackBytes")),
                 gauge("sluicemq_network_buffer_bytes", "Off-heap memory used by socket buffers.",
                         single(data -> data.server().networkBytes())));
     }
@@ -148,7 +148,7 @@ final class BrokerMetrics {
                         (data, points) -> data.broker().slowConsumers()
                                 .forEach((action, times) -> points.add(times, action)))
                         .by("action"),
-                counter("sluicemq_consumers_cut_total", "Slow consumers disconnected by the broker.",
+                counter("sluicemq_consumers_disconnected_total", "Slow consumers disconnected by the broker.",
                         count("consumersCut")));
     }
 
@@ -166,9 +166,9 @@ final class BrokerMetrics {
                         (data, points) -> data.broker().protocols()
                                 .forEach((name, counts) -> points.add(counts.consumers(), name)))
                         .by("protocol"),
-                gauge("sluicemq_links_kept", "AMQP 1.0 links retained for clients to resume.",
+                gauge("sluicemq_links_suspended", "AMQP 1.0 links retained for clients to resume.",
                         count("keptLinks")),
-                gauge("sluicemq_deliveries_kept", "Deliveries of suspended links.", count("keptDeliveries")),
+                gauge("sluicemq_deliveries_suspended", "Deliveries of suspended links.", count("keptDeliveries")),
                 counter("sluicemq_logins_refused_total", "Failed logins over all protocols and HTTP.",
                         single(data -> data.server().loginsRefused())),
                 listener(gauge("sluicemq_listener_connections", "Open connections, by listener.", null),
@@ -211,11 +211,11 @@ final class BrokerMetrics {
                         (data, points) -> data.broker().loops()
                                 .forEach(loop -> points.add(loop.queues(), loop(loop.index()))))
                         .by("loop"),
-                counter("sluicemq_loop_rests_total",
+                counter("sluicemq_loop_read_delays_total",
                         "Number of times the event loop delayed reads to batch input (`max-read-delay`).",
                         (data, points) -> readDelays(data, points, ServerMetricsSnapshot.ReadDelayMetrics::count, 1))
                         .by("loop"),
-                counter("sluicemq_loop_rest_seconds_total", "Total requested duration of read delays.",
+                counter("sluicemq_loop_read_delay_seconds_total", "Total requested duration of read delays.",
                         (data, points) -> readDelays(data, points, ServerMetricsSnapshot.ReadDelayMetrics::nanos,
                                 NANOS))
                         .by("loop"));
@@ -235,30 +235,30 @@ final class BrokerMetrics {
 
     private static List<MetricDefinition> journal() {
         return List.of(
-                journalMetric(gauge("sluicemq_log_position_bytes", "Position of the next journal record.", null),
+                journalMetric(gauge("sluicemq_journal_position_bytes", "Position of the next journal record.", null),
                         ServerMetricsSnapshot.JournalMetrics::endPosition),
-                journalMetric(gauge("sluicemq_log_durable_position_bytes", "Last durable journal position.", null),
+                journalMetric(gauge("sluicemq_journal_durable_position_bytes", "Last durable journal position.", null),
                         ServerMetricsSnapshot.JournalMetrics::durablePosition),
-                histogram("sluicemq_log_sync_seconds", "Duration of journal syncs.",
+                histogram("sluicemq_journal_sync_seconds", "Duration of journal syncs.",
                         (data, points) -> data.server().journal()
                                 .ifPresent(journal -> points.add(journal.syncNanos(), NANOS))),
-                histogram("sluicemq_log_sync_batch_bytes", "Bytes made durable per journal sync.",
+                histogram("sluicemq_journal_sync_batch_bytes", "Bytes made durable per journal sync.",
                         (data, points) -> data.server().journal()
                                 .ifPresent(journal -> points.add(journal.syncBytes(), 1))),
-                journalMetric(gauge("sluicemq_log_segments", "Number of journal segments.", null),
+                journalMetric(gauge("sluicemq_journal_segments", "Number of journal segments.", null),
                         ServerMetricsSnapshot.JournalMetrics::segments),
-                journalMetric(gauge("sluicemq_log_segment_bytes", "Disk space used by journal segments.", null),
+                journalMetric(gauge("sluicemq_journal_segment_bytes", "Disk space used by journal segments.", null),
                         ServerMetricsSnapshot.JournalMetrics::segmentBytes),
-                journalMetric(gauge("sluicemq_log_retained_bytes", "Size of live messages in the journal.", null),
+                journalMetric(gauge("sluicemq_journal_retained_bytes", "Size of live messages in the journal.", null),
                         ServerMetricsSnapshot.JournalMetrics::retainedBytes),
-                gauge("sluicemq_log_limit_bytes",
+                gauge("sluicemq_journal_limit_bytes",
                         "Journal size limit (`storage.max-size`); absent if unlimited.",
                         (data, points) -> data.server().journal()
                                 .filter(journal -> journal.limitBytes() >= 0)
                                 .ifPresent(journal -> points.add(journal.limitBytes()))),
                 journalMetric(gauge("sluicemq_disk_free_bytes", "Free space on the journal's file system.", null),
                         ServerMetricsSnapshot.JournalMetrics::freeBytes),
-                journalMetric(gauge("sluicemq_disk_floor_bytes",
+                journalMetric(gauge("sluicemq_disk_free_limit_bytes",
                         "Minimum free disk space (`storage.disk-free-limit`).", null),
                         ServerMetricsSnapshot.JournalMetrics::diskFreeLimitBytes));
     }
@@ -274,7 +274,7 @@ final class BrokerMetrics {
 
     private static List<MetricDefinition> queues() {
         return List.of(
-                gauge("sluicemq_queues_in_others", "Number of queues aggregated under the label `(others)`.",
+                gauge("sluicemq_queues_aggregated", "Number of queues aggregated under the label `(others)`.",
                         single(data -> data.queues().others().size())),
                 gauge("sluicemq_queue_messages", "Messages in the queue, by state: `ready`, `unsettled` or `delayed`.",
                         (data, points) -> {
@@ -295,7 +295,7 @@ final class BrokerMetrics {
                                 + " For `(others)`, the maximum.",
                         BrokerMetrics::ages).by("virtual_host", "queue"),
                 queue(gauge("sluicemq_queue_consumers", "Consumers of a queue.", null), QueueView::consumers),
-                queue(gauge("sluicemq_queue_producers_waiting", "Producers blocked on the queue.", null),
+                queue(gauge("sluicemq_queue_producers_blocked", "Producers blocked on the queue.", null),
                         QueueView::blockedProducers),
                 queue(gauge("sluicemq_queue_paused", "1 if an operator has paused the queue, else 0.", null),
                         queue -> queue.paused() ? 1 : 0),
@@ -356,7 +356,7 @@ final class BrokerMetrics {
 
     private static List<MetricDefinition> addresses() {
         return List.of(
-                gauge("sluicemq_addresses_in_others", "Number of addresses aggregated under the label `(others)`.",
+                gauge("sluicemq_addresses_aggregated", "Number of addresses aggregated under the label `(others)`.",
                         single(data -> data.addresses().others().size())),
                 address(gauge("sluicemq_address_used_bytes",
                         "Bytes stored or reserved in an address that has a limit or blocked producers.", null),
@@ -376,9 +376,9 @@ final class BrokerMetrics {
                         AddressMetrics::creditBytes),
                 address(gauge("sluicemq_address_credit_messages", "Messages reserved for producer credit.", null),
                         AddressMetrics::creditMessages),
-                address(gauge("sluicemq_address_producers_waiting", "Producers blocked on the address.", null),
+                address(gauge("sluicemq_address_producers_blocked", "Producers blocked on the address.", null),
                         AddressMetrics::blockedProducers),
-                gauge("sluicemq_address_longest_wait_seconds",
+                gauge("sluicemq_address_max_blocked_seconds",
                         "Longest current wait of a blocked producer. For `(others)`, the maximum.",
                         BrokerMetrics::blockedTimes).by("virtual_host", "address", "kind"),
                 counter("sluicemq_address_dropped_total", "Messages dropped by the address-full policy.",

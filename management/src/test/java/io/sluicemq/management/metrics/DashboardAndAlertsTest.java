@@ -1,7 +1,7 @@
 package io.sluicemq.management.metrics;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assumptions.assumeThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.File;
 import java.nio.charset.StandardCharsets;
@@ -79,9 +79,9 @@ class DashboardAndAlertsTest {
 
     @Test
     void shouldPassPromtoolCheck() throws Exception {
-        assumeThat(Pattern.compile(File.pathSeparator).splitAsStream(System.getenv("PATH"))
-                .anyMatch(directory -> Files.isExecutable(Path.of(directory, "promtool"))))
-                .as("Prometheus' own promtool is installed").isTrue();
+        assumeTrue(Pattern.compile(File.pathSeparator).splitAsStream(System.getenv("PATH"))
+                .anyMatch(directory -> Files.isExecutable(Path.of(directory, "promtool"))),
+                "Missing prerequisite: promtool (Debian package prometheus)");
 
         Process check = new ProcessBuilder("promtool", "check", "rules", ALERTS.toString())
                 .redirectErrorStream(true)

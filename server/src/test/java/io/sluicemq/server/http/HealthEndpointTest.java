@@ -81,8 +81,8 @@ class HealthEndpointTest {
             assertThat(full.http().body()).doesNotContain(dir.toString());
             assertThat(http.get("/health/live").status()).isEqualTo(200);
             PrometheusScrape scrape = PrometheusScrape.of(http.get("/metrics").http().body());
-            assertThat(scrape.value("sluicemq_log_limit_bytes")).isEqualTo(6 << 20);
-            assertThat(scrape.value("sluicemq_log_segment_bytes")).isBetween(3.0 * (1 << 20), 7.0 * (1 << 20));
+            assertThat(scrape.value("sluicemq_journal_limit_bytes")).isEqualTo(6 << 20);
+            assertThat(scrape.value("sluicemq_journal_segment_bytes")).isBetween(3.0 * (1 << 20), 7.0 * (1 << 20));
 
             Channel consumer = consuming.createChannel();
             int taken = 0;
@@ -116,8 +116,8 @@ class HealthEndpointTest {
             HttpTestClient.Response low = readyUntil(http, 503);
             assertThat(low.json().path("reasons").get(0).path("reason").asString()).isEqualTo("memory-shortage");
             PrometheusScrape scrape = PrometheusScrape.of(http.get("/metrics").http().body());
-            assertThat(scrape.value("sluicemq_shortage")).isEqualTo(1);
-            assertThat(scrape.value("sluicemq_shortage_seconds_total")).isPositive();
+            assertThat(scrape.value("sluicemq_resource_alarm")).isEqualTo(1);
+            assertThat(scrape.value("sluicemq_resource_alarm_seconds_total")).isPositive();
             assertThat(scrape.value("sluicemq_memory_used_bytes"))
                     .isGreaterThan(scrape.value("sluicemq_memory_limit_bytes"));
 

@@ -79,9 +79,9 @@ class MetricsEndpointTest {
             assertThat(scrape.value("sluicemq_messages_acknowledged_total")).isEqualTo(4);
             assertThat(scrape.value("sluicemq_messages", "state=\"ready\"")).isEqualTo(194);
             assertThat(scrape.value("sluicemq_messages", "state=\"unsettled\"")).isEqualTo(1);
-            assertThat(scrape.value("sluicemq_publish_answers_total", "result=\"confirmed\"")).isEqualTo(200);
-            assertThat(scrape.value("sluicemq_publish_answers_outstanding")).isZero();
-            assertThat(scrape.value("sluicemq_publish_answer_seconds_count")).isBetween(1.0, 4.0);
+            assertThat(scrape.value("sluicemq_confirms_total", "result=\"confirmed\"")).isEqualTo(200);
+            assertThat(scrape.value("sluicemq_confirms_outstanding")).isZero();
+            assertThat(scrape.value("sluicemq_confirm_latency_seconds_count")).isBetween(1.0, 4.0);
             assertThat(scrape.value("sluicemq_queue_messages", "queue=\"orders\"", "state=\"ready\"",
                     "virtual_host=\"/\"")).isEqualTo(194);
             assertThat(scrape.value("sluicemq_queue_published_total", "queue=\"orders\"", "virtual_host=\"/\""))
@@ -89,13 +89,13 @@ class MetricsEndpointTest {
             assertThat(scrape.value(
                     "sluicemq_queue_oldest_message_age_seconds", "queue=\"orders\"", "virtual_host=\"/\""))
                     .isBetween(0.0, 60.0);
-            assertThat(scrape.value("sluicemq_log_position_bytes")).isGreaterThan(200_000);
-            assertThat(scrape.value("sluicemq_log_durable_position_bytes"))
-                    .isBetween(200_000.0, scrape.value("sluicemq_log_position_bytes"));
-            assertThat(scrape.value("sluicemq_log_sync_seconds_count")).isPositive()
-                    .isEqualTo(scrape.value("sluicemq_log_sync_batch_bytes_count"));
-            assertThat(scrape.value("sluicemq_log_sync_batch_bytes_sum")).isGreaterThan(200_000);
-            assertThat(scrape.value("sluicemq_log_retained_bytes")).isGreaterThan(194_000);
+            assertThat(scrape.value("sluicemq_journal_position_bytes")).isGreaterThan(200_000);
+            assertThat(scrape.value("sluicemq_journal_durable_position_bytes"))
+                    .isBetween(200_000.0, scrape.value("sluicemq_journal_position_bytes"));
+            assertThat(scrape.value("sluicemq_journal_sync_seconds_count")).isPositive()
+                    .isEqualTo(scrape.value("sluicemq_journal_sync_batch_bytes_count"));
+            assertThat(scrape.value("sluicemq_journal_sync_batch_bytes_sum")).isGreaterThan(200_000);
+            assertThat(scrape.value("sluicemq_journal_retained_bytes")).isGreaterThan(194_000);
             assertThat(scrape.value("sluicemq_disk_free_bytes")).isPositive();
             assertThat(scrape.value("sluicemq_connections", "protocol=\"AMQP 0-9-1\"")).isEqualTo(1);
             assertThat(scrape.value("sluicemq_channels", "protocol=\"AMQP 0-9-1\"")).isEqualTo(1);
@@ -134,19 +134,19 @@ class MetricsEndpointTest {
             }
             String[] address = {"address=\"full\"", "kind=\"queue\"", "virtual_host=\"/\""};
 
-            PrometheusScrape held = scrapeUntil(http, each -> each.value("sluicemq_producers_held") == 1
+            PrometheusScrape held = scrapeUntil(http, each -> each.value("sluicemq_producers_blocked") == 1
                     && each.value("sluicemq_messages_published_total") == 15);
 
-            assertThat(held.value("sluicemq_producer_holds_total")).isEqualTo(1);
-            assertThat(held.value("sluicemq_address_producers_waiting", address)).isEqualTo(1);
-            assertThat(held.value("sluicemq_address_longest_wait_seconds", address)).isBetween(0.0, 60.0);
+            assertThat(held.value("sluicemq_producer_blocks_total")).isEqualTo(1);
+            assertThat(held.value("sluicemq_address_producers_blocked", address)).isEqualTo(1);
+            assertThat(held.value("sluicemq_address_max_blocked_seconds", address)).isBetween(0.0, 60.0);
             assertThat(held.value("sluicemq_address_used_bytes", address)).isBetween(80_000.0, 102_400.0);
             assertThat(held.value("sluicemq_address_limit_bytes", "address=\"full\"", "kind=\"queue\"",
                     "policy=\"block\"", "virtual_host=\"/\"")).isEqualTo(102_400);
             assertThat(held.value("sluicemq_messages_parked")).isBetween(4.0, 7.0);
-            assertThat(held.value("sluicemq_publish_answers_outstanding"))
+            assertThat(held.value("sluicemq_confirms_outstanding"))
                     .isEqualTo(held.value("sluicemq_messages_parked"));
-            assertThat(held.value("sluicemq_producer_hold_seconds_count")).isZero();
+            assertThat(held.value("sluicemq_producer_blocked_seconds_count")).isZero();
 
             int taken = 0;
             while (taken < 15) {
@@ -154,12 +154,12 @@ class MetricsEndpointTest {
                 taken += message == null ? 0 : 1;
             }
             channel.waitForConfirmsOrDie(30_000);
-            PrometheusScrape after = scrapeUntil(http, each -> each.value("sluicemq_producers_held") == 0);
+            PrometheusScrape after = scrapeUntil(http, each -> each.value("sluicemq_producers_blocked") == 0);
 
-            assertThat(after.value("sluicemq_producer_hold_seconds_count"))
-                    .isEqualTo(after.value("sluicemq_producer_holds_total"));
-            assertThat(after.value("sluicemq_producer_hold_seconds_sum")).isPositive();
-            assertThat(after.value("sluicemq_publish_answers_outstanding")).isZero();
+            assertThat(after.value("sluicemq_producer_blocked_seconds_count"))
+                    .isEqualTo(after.value("sluicemq_producer_blocks_total"));
+            assertThat(after.value("sluicemq_producer_blocked_seconds_sum")).isPositive();
+            assertThat(after.value("sluicemq_confirms_outstanding")).isZero();
             assertThat(after.value("sluicemq_messages_parked")).isZero();
         }
     }
@@ -194,7 +194,7 @@ class MetricsEndpointTest {
 
             assertThat(scrape.value("sluicemq_messages_dropped_total", "reason=\"ring\"")).isEqualTo(2);
             assertThat(scrape.value("sluicemq_messages_dropped_total", "reason=\"policy\"")).isEqualTo(2);
-            assertThat(scrape.value("sluicemq_publish_answers_total", "result=\"refused\"")).isEqualTo(2);
+            assertThat(scrape.value("sluicemq_confirms_total", "result=\"refused\"")).isEqualTo(2);
             assertThat(scrape.value(
                     "sluicemq_address_refused_total", "address=\"fail\"", "kind=\"queue\"", "virtual_host=\"/\""))
                     .isEqualTo(2);
@@ -221,7 +221,7 @@ class MetricsEndpointTest {
                     http, each -> each.value("sluicemq_messages_published_total") == 10 * (19 * 20 / 2));
 
             assertThat(scrape.value("sluicemq_queues")).isEqualTo(200);
-            assertThat(scrape.value("sluicemq_queues_in_others")).isEqualTo(195);
+            assertThat(scrape.value("sluicemq_queues_aggregated")).isEqualTo(195);
             assertThat(scrape.seriesOf("sluicemq_queue_consumers")).hasSize(6);
             assertThat(scrape.seriesOf("sluicemq_queue_consumers"))
                     .filteredOn(each -> each.contains("q.019") || each.contains("q.199")).hasSize(2);
@@ -248,7 +248,7 @@ class MetricsEndpointTest {
                     .isEqualTo("application/openmetrics-text; version=1.0.0; charset=utf-8");
             assertThat(scrape.types()).containsEntry("sluicemq", "info")
                     .containsEntry("sluicemq_messages_published", "counter")
-                    .containsEntry("sluicemq_log_sync_seconds", "histogram");
+                    .containsEntry("sluicemq_journal_sync_seconds", "histogram");
             assertThat(scrape.value(
                     "sluicemq_queue_consumers", "queue=\"a \\\"b\\\" \\\\ c\\nd }, ü\"", "virtual_host=\"/\""))
                     .isZero();
@@ -262,13 +262,13 @@ class MetricsEndpointTest {
             scrape(http); // the first loads classes
 
             long began = System.nanoTime();
-            double first = scrape(http).value("sluicemq_gathering_seconds");
-            double second = scrape(http).value("sluicemq_gathering_seconds");
+            double first = scrape(http).value("sluicemq_scrape_duration_seconds");
+            double second = scrape(http).value("sluicemq_scrape_duration_seconds");
 
             if (System.nanoTime() - began < Duration.ofMillis(900).toNanos()) {
                 assertThat(second).isEqualTo(first);
             }
-            scrapeUntil(http, each -> each.value("sluicemq_gathering_seconds") != second);
+            scrapeUntil(http, each -> each.value("sluicemq_scrape_duration_seconds") != second);
         }
     }
 
