@@ -4,6 +4,7 @@ import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.SluiceMQBuilder;
+import io.sluicemq.testkit.ChildJvm;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -66,13 +67,9 @@ public final class HeapMeasuredBroker implements AutoCloseable {
     }
 
     private static HeapMeasuredBroker start(List<String> arguments) throws IOException {
-        List<String> command =
-                new ArrayList<>(List.of(Path.of(System.getProperty("java.home"), "bin", "java").toString(), "-Xmx1g",
-                        "--enable-native-access=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow", LOGGING, "-cp",
-                        System.getProperty("java.class.path"), HeapMeasuredBroker.class.getName()));
-        command.addAll(arguments);
+        ProcessBuilder builder = ChildJvm.builder(List.of("-Xmx1g", LOGGING), HeapMeasuredBroker.class, arguments);
         return new HeapMeasuredBroker(
-                new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start(),
+                builder.redirectError(ProcessBuilder.Redirect.INHERIT).start(),
                 arguments.contains(HTTP));
     }
 
@@ -97,14 +94,11 @@ public final class HeapMeasuredBroker implements AutoCloseable {
     }
 
     private long readResponse() throws IOException {
-        String line = responses.readLine();
-        while (line != null && !line.startsWith("= ")) {
-            line = responses.readLine();
-        }
+        String line = ChildJvm.readResponse(responses);
         if (line == null) {
             throw new IOException("the broker process exited");
         }
-        return Long.parseLong(line.substring(2));
+        return Long.parseLong(line);
     }
 
     @Override
@@ -139,13 +133,13 @@ public final class HeapMeasuredBroker implements AutoCloseable {
         try (SluiceMQ broker = builder.start();
                 BufferedReader requests =
                         new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
-            System.out.println("= " + broker.amqpPort());
-            broker.httpUri().ifPresent(uri -> System.out.println("= " + URI.create(uri).getPort()));
+            ChildJvm.respond(broker.amqpPort());
+            broker.httpUri().ifPresent(uri -> ChildJvm.respond(URI.create(uri).getPort()));
             while (requests.readLine() != null) {
                 for (int i = 0; i < COLLECTIONS; i++) {
                     System.gc();
                 }
-                System.out.println("= " + ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed());
+                ChildJvm.respond(ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed());
             }
         }
         if (data != null) {

@@ -22,13 +22,16 @@ import java.util.stream.Stream;
  */
 final class KillableBrokerProcess implements AutoCloseable {
 
+    /** Avoids preallocating 64 MiB segments for tests whose data fits in a smaller one. */
+    static final String SMALL_SEGMENTS = "--set=storage.segment-size=8MiB";
+
     private static final long START_TIMEOUT_SECONDS = 60;
     private static final long STOP_TIMEOUT_SECONDS = 30;
     private static final Pattern READY =
             Pattern.compile("SluiceMQ ready in (\\d+) ms: amqp://127\\.0\\.0\\.1:(\\d+) .*");
 
     private static final TestBrokerAotCache JVM = new TestBrokerAotCache("-Xmx256m", "-XX:+UseSerialGC",
-            "--enable-native-access=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow");
+            "-XX:TieredStopAtLevel=1", "--enable-native-access=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow");
 
     private final Process process;
     private final int port;

@@ -323,7 +323,7 @@ class FullDiskTest {
             } catch (IOException e) {
                 failure = e.getMessage();
             }
-            assumeTrue(failure.isEmpty(), "a process can't be limited here: " + failure);
+            assumeTrue(failure.isEmpty(), "Missing prerequisite: prlimit (Debian package util-linux)");
 
             assertThat(broker.awaitExit()).isEqualTo(1);
 

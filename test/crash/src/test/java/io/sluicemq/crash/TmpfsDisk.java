@@ -31,7 +31,7 @@ final class TmpfsDisk implements AutoCloseable {
         } catch (IOException e) {
             failure = e.getMessage();
         }
-        assumeTrue(failure.isEmpty(), "a small file system can't be mounted here: " + failure);
+        assumeTrue(failure.isEmpty(), "Missing prerequisite: permission to mount a tmpfs (Debian package mount)");
         return new TmpfsDisk(point);
     }
 

@@ -2,6 +2,7 @@ package io.sluicemq.hostile;
 
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.SluiceMQBuilder;
+import io.sluicemq.testkit.ChildJvm;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -17,8 +18,6 @@ import java.util.stream.Stream;
 
 /** Runs a broker in a child JVM ({@link #main}) with a chosen heap size, and queries its statistics. */
 public final class ForkedBroker implements AutoCloseable {
-
-    private static final String RESPONSE_PREFIX = "= ";
 
     private static final Pattern COLLECTOR = Pattern.compile("-XX:\\+Use\\w+GC");
 
@@ -39,17 +38,14 @@ public final class ForkedBroker implements AutoCloseable {
      */
     public static ForkedBroker start(String... flags) throws IOException {
         Path log = Files.createTempFile("hosted-broker", ".log");
-        List<String> command = new ArrayList<>(List.of(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                "--enable-native-access=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow"));
+        List<String> options = new ArrayList<>();
         if (Stream.of(flags).noneMatch(COLLECTOR.asMatchPredicate())) {
-            command.add("-XX:+UseSerialGC");
+            options.add("-XX:+UseSerialGC");
         }
-        command.add("-Dlogback.configurationFile=io/sluicemq/hostile/logback.xml");
-        command.addAll(List.of(flags));
-        command.addAll(List.of("-cp", System.getProperty("java.class.path"), ForkedBroker.class.getName()));
+        options.add("-Dlogback.configurationFile=io/sluicemq/hostile/logback.xml");
+        options.addAll(List.of(flags));
         return new ForkedBroker(
-                new ProcessBuilder(command).redirectError(log.toFile()).start(), log);
+                ChildJvm.builder(options, ForkedBroker.class, List.of()).redirectError(log.toFile()).start(), log);
     }
 
     /** The broker's counters as text, its internal errors, and its heap and direct memory use after a GC. */
@@ -78,14 +74,11 @@ public final class ForkedBroker implements AutoCloseable {
         if (command != null) {
             process.outputWriter(StandardCharsets.UTF_8).append(command).append('\n').flush();
         }
-        String response = responses.readLine();
-        while (response != null && !response.startsWith(RESPONSE_PREFIX)) {
-            response = responses.readLine(); // skip output from the JVM itself
-        }
+        String response = ChildJvm.readResponse(responses);
         if (response == null) {
             throw new AssertionError("the broker process exited:\n" + String.join("\n", log()));
         }
-        return response.substring(RESPONSE_PREFIX.length());
+        return response;
     }
 
     @Override
@@ -113,10 +106,10 @@ public final class ForkedBroker implements AutoCloseable {
         }
         try (SluiceMQ broker = builder.start();
                 BufferedReader in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
-            System.out.println(RESPONSE_PREFIX + broker.amqpPort());
+            ChildJvm.respond(broker.amqpPort());
             while (in.readLine() != null) {
                 System.gc();
-                System.out.println(RESPONSE_PREFIX + broker.failedTasks() + "|"
+                ChildJvm.respond(broker.failedTasks() + "|"
                         + ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed() + "|" + directBytes() + "|"
                         + broker.counters() + " " + broker.listenerCounters());
             }

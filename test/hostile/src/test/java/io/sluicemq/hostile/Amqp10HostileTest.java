@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
+import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.config.LimitConfigKeys;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -34,7 +36,7 @@ import org.junit.jupiter.api.Test;
 /** Hostile AMQP 1.0 clients get an error without affecting others, leaking resources or causing stack traces. */
 class Amqp10HostileTest {
 
-    private final LeakCheckedBroker broker = new LeakCheckedBroker();
+    private LeakCheckedBroker broker = new LeakCheckedBroker();
 
     @AfterEach
     void assertHealthy() throws IOException {
@@ -46,6 +48,12 @@ class Amqp10HostileTest {
         }
         broker.assertHealthy();
         broker.close();
+    }
+
+    private void restartWithShortHandshakeTimeout() {
+        broker.close();
+        broker = new LeakCheckedBroker(
+                SluiceMQ.builder().limit(LimitConfigKeys.HANDSHAKE_TIMEOUT, Duration.ofSeconds(3)));
     }
 
     private Amqp10HostileClient connect() throws IOException {
@@ -151,6 +159,7 @@ class Amqp10HostileTest {
     // §2.4.1
     @Test
     void shouldTimeOutSlowHandshake() throws IOException {
+        restartWithShortHandshakeTimeout();
         Amqp10HostileClient[] slow = {connect(), inSasl(), connect()};
         slow[2].send(java.util.Arrays.copyOf(Amqp10TestFrames.SASL, 5));
         for (Amqp10HostileClient peer : slow) {
@@ -162,6 +171,7 @@ class Amqp10HostileTest {
     // §2.3
     @Test
     void shouldTimeOutTrickledFrame() throws IOException {
+        restartWithShortHandshakeTimeout();
         try (Amqp10HostileClient peer = connect()) {
             peer.send(Amqp10TestFrames.SASL, java.util.Arrays.copyOf(Amqp10TestFrames.head(16_000, 2, 1, 0), 8));
             peer.readToEnd();

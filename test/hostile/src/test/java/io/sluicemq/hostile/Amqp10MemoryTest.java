@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.Frame;
+import io.sluicemq.testkit.ChildJvm;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.MessageDigest;
@@ -246,7 +247,7 @@ class Amqp10MemoryTest {
     /** Several links on several connections start 100 MiB transfers and never finish. Only they may be affected. */
     @Test
     void shouldBoundMemoryOfUnfinishedMessages() throws Exception {
-        broker = ForkedBroker.start("-Xmx128m");
+        broker = ForkedBroker.start("-Xmx128m", ChildJvm.QUICK_JIT);
         List<Thread> floods = new ArrayList<>();
         for (int i = 0; i < 5; i++) {
             Amqp10HostileClient peer = peer(0);
@@ -268,7 +269,7 @@ class Amqp10MemoryTest {
                 }
             }));
         }
-        await().pollDelay(Duration.ofSeconds(1)).until(() -> broker.stats().counters().contains("connections=5,"));
+        assertThat(TrafficProbe.awaitStall(broker, "bytesIn", MIB).counters()).contains("connections=5,");
         assertMemoryBounded();
         for (Amqp10HostileClient peer : peers) {
             peer.reset();
@@ -280,7 +281,7 @@ class Amqp10MemoryTest {
 
     @Test
     void shouldBoundDeliveriesToNonReadingPeers() throws Exception {
-        broker = ForkedBroker.start("-Xmx128m");
+        broker = ForkedBroker.start("-Xmx128m", ChildJvm.QUICK_JIT);
         Amqp10HostileClient publisher = peer(0).attachSender(0, "q");
         for (int i = 0; i < 200; i++) {
             publisher.send(Amqp10TestFrames.frame(
@@ -297,14 +298,14 @@ class Amqp10MemoryTest {
                         Amqp10TestFrames.frame(0, Amqp10HostileClient.credit(handle, 1_000)));
             }
         }
-        await().pollDelay(Duration.ofSeconds(1)).until(() -> broker.stats().counters().contains("connections=21,"));
+        assertThat(TrafficProbe.awaitStall(broker, "bytesOut", MIB).counters()).contains("connections=21,");
         assertMemoryBounded();
     }
 
     /** The client sends echoes, begins and attaches without reading the responses. */
     @Test
     void shouldBoundUnreadResponses() throws Exception {
-        broker = ForkedBroker.start("-Xmx128m");
+        broker = ForkedBroker.start("-Xmx128m", ChildJvm.QUICK_JIT);
         Amqp10HostileClient lazy = peer(SMALL_RECEIVE_BUFFER);
         byte[][] echoes = new byte[2_000][];
         Arrays.fill(echoes, Amqp10TestFrames.frame(0, Amqp10HostileClient.credit(0, 1).setHandle(0).setEcho(true)));
@@ -319,7 +320,7 @@ class Amqp10MemoryTest {
                 // The broker closed the connection.
             }
         });
-        await().pollDelay(Duration.ofSeconds(2)).until(() -> broker.stats().failedTasks() == 0);
+        assertThat(TrafficProbe.awaitStall(broker, "bytesIn", all.length).failedTasks()).isZero();
         assertMemoryBounded();
         lazy.reset();
         flood.join();

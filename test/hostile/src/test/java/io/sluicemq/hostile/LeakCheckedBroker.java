@@ -9,6 +9,7 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import io.sluicemq.broker.engine.BrokerCounters;
 import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.SluiceMQBuilder;
 import io.sluicemq.server.config.LimitConfigKeys;
 import io.sluicemq.transport.ListenerCounters;
 import java.io.IOException;
@@ -21,16 +22,17 @@ final class LeakCheckedBroker implements AutoCloseable {
 
     private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
-    private final SluiceMQ broker = SluiceMQ.builder()
-            .port(0)
-            .ioThreads(2)
-            // All clients share one address, so disable login throttling, which is tested elsewhere.
-            .limit(LimitConfigKeys.MAX_LOGIN_FAILURES, 1_000_000)
-            .start();
+    private final SluiceMQ broker;
     private final Logger logger = (Logger) LoggerFactory.getLogger("io.sluicemq");
     private final ListAppender<ILoggingEvent> log = new ListAppender<>();
 
     LeakCheckedBroker() {
+        this(SluiceMQ.builder());
+    }
+
+    LeakCheckedBroker(SluiceMQBuilder builder) {
+        // All clients share one address, so disable login throttling, which is tested elsewhere.
+        broker = builder.port(0).ioThreads(2).limit(LimitConfigKeys.MAX_LOGIN_FAILURES, 1_000_000).start();
         logger.setLevel(Level.INFO);
         logger.setAdditive(false);
         logger.addAppender(log);

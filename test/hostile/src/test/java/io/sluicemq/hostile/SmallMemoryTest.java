@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import io.sluicemq.protocol.amqp091.codec.RawArguments;
 import io.sluicemq.protocol.amqp091.codec.RawFrame;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
+import io.sluicemq.testkit.ChildJvm;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -31,7 +32,7 @@ class SmallMemoryTest {
 
     @BeforeEach
     void start() throws IOException {
-        broker = ForkedBroker.start("-Xmx" + HEAP_MIB + "m");
+        broker = ForkedBroker.start("-Xmx" + HEAP_MIB + "m", ChildJvm.QUICK_JIT);
     }
 
     @AfterEach
@@ -127,7 +128,7 @@ class SmallMemoryTest {
         publisher.depth(1, "q");
         Amqp091HostileClient getter = peer(SMALL_RECEIVE_BUFFER);
         flood(getter, many(RawFrames.join(RawFrames.get(1, "q", false), RawFrames.recover(1, true)), 500), 100);
-        await().pollDelay(Duration.ofSeconds(1)).until(() -> broker.stats().counters().contains("connections=2,"));
+        assertThat(TrafficProbe.awaitStall(broker, "bytesOut", 200_000).counters()).contains("connections=2,");
         assertMemoryBounded();
     }
 
