@@ -2,6 +2,7 @@ package io.sluicemq.dist;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.server.ProductVersion;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -30,7 +31,7 @@ class ArchiveIT {
     static void unpack() throws IOException, InterruptedException {
         Path parent = Files.createDirectory(temp.resolve("a folder with blanks"));
         elsewhere = Files.createDirectory(temp.resolve("else where"));
-        String name = "sluicemq-" + VersionProvider.productVersion();
+        String name = "sluicemq-" + ProductVersion.get();
         Path archive = Path.of("target", name + ".tar.gz").toAbsolutePath();
         assertThat(archive).isRegularFile();
         assertThat(ScriptRunner.run(parent, Map.of(), "tar", "-xzf", archive.toString()).exitCode())
@@ -65,7 +66,7 @@ class ArchiveIT {
 
     @Test
     void shouldRunAsAPlainJar() throws Exception {
-        String jar = home.resolve("lib/sluicemq-dist-" + VersionProvider.productVersion() + ".jar").toString();
+        String jar = home.resolve("lib/sluicemq-dist-" + ProductVersion.get() + ".jar").toString();
         assertPrintsVersion(ScriptRunner.run(elsewhere, Map.of(), JAVA + "/bin/java", "-jar", jar, "--version"));
     }
 
@@ -178,7 +179,7 @@ class ArchiveIT {
 
     private static void assertPrintsVersion(ScriptRunner.Result result) {
         assertThat(result.err()).isEmpty();
-        assertThat(result.out()).singleElement().asString().startsWith("SluiceMQ " + VersionProvider.productVersion());
+        assertThat(result.out()).singleElement().asString().startsWith("SluiceMQ " + ProductVersion.get());
         assertThat(result.exitCode()).isZero();
     }
 

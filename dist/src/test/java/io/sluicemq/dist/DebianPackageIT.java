@@ -3,6 +3,7 @@ package io.sluicemq.dist;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.sluicemq.server.ProductVersion;
 import java.io.BufferedReader;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,7 +21,7 @@ class DebianPackageIT {
     @Test
     void shouldContainWorkingBroker() throws Exception {
         assumeTrue(Files.isExecutable(Path.of("/usr/bin/dpkg-deb")), "needs dpkg-deb");
-        Path deb = Path.of("target", "sluicemq_" + VersionProvider.productVersion() + "_all.deb").toAbsolutePath();
+        Path deb = Path.of("target", "sluicemq_" + ProductVersion.get() + "_all.deb").toAbsolutePath();
         assertThat(ScriptRunner.run(root, Map.of(), "dpkg-deb", "-x", deb.toString(), root.toString()).exitCode())
                 .isZero();
         String script = root.resolve("usr/share/sluicemq/bin/sluicemq").toString();

@@ -1,5 +1,6 @@
 package io.sluicemq.dist;
 
+import io.sluicemq.server.ProductVersion;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -41,7 +42,7 @@ final class TestInstallation {
 
     /** The name of the archive's top-level directory. */
     static String name() {
-        return "sluicemq-" + VersionProvider.productVersion();
+        return "sluicemq-" + ProductVersion.get();
     }
 
     static Path archive() {

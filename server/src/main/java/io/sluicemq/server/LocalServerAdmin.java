@@ -35,7 +35,7 @@ import java.util.stream.Collectors;
 /** Admin operations on the server process in this JVM. Immutable; must not be called on an event loop. */
 final class LocalServerAdmin implements ServerAdmin {
 
-    private final SluiceMQ broker;
+    private final BrokerRuntime broker;
     private final Authenticator authenticator;
     private final Loop loop;
     private final BrokerAdmin admin;
@@ -46,7 +46,7 @@ final class LocalServerAdmin implements ServerAdmin {
     private volatile String nodeName;
 
     /** @param loop the event loop that authenticates logins */
-    LocalServerAdmin(SluiceMQ broker, Authenticator authenticator, Loop loop, BrokerAdmin admin,
+    LocalServerAdmin(BrokerRuntime broker, Authenticator authenticator, Loop loop, BrokerAdmin admin,
             ServerMetricsCollector metrics) {
         this.broker = broker;
         this.authenticator = authenticator;
@@ -129,13 +129,13 @@ final class LocalServerAdmin implements ServerAdmin {
 
     @Override
     public Map<String, String> settings() {
-        return SettingsFlattener.flatten(broker.settings());
+        return SettingsFlattener.flatten(broker.reloader().settings());
     }
 
     @Override
     public ReloadView reload(AdminCaller actor) {
         try {
-            ReloadResult reload = broker.reload(actor.toString());
+            ReloadResult reload = broker.reloader().reload(actor.toString());
             admin.recordEvent(BrokerEvent.Kind.RELOADED, "", reload.file().toString(), reload.toString());
             return new ReloadView(reload.file().toString(), reload.applied(), reload.needRestart());
         } catch (ConfigException e) {
@@ -159,24 +159,24 @@ final class LocalServerAdmin implements ServerAdmin {
 
     @Override
     public void setAddressLimits(AdminCaller actor, String match, Map<String, String> limits) {
-        broker.limitAddresses(match, limits);
+        broker.reloader().limitAddresses(match, limits);
         AuditLogger.logChange(LogEvent.LIMITS_SET, actor.toString(),
                 "set limits of addresses '" + match + "': " + limits);
     }
 
     @Override
     public Map<String, Map<String, String>> runtimeLimits() {
-        return broker.runtimeLimits();
+        return broker.reloader().runtimeLimits();
     }
 
     @Override
     public Map<String, Map<String, Long>> virtualHostLimits() {
-        return broker.hostLimits().all();
+        return broker.reloader().hostLimits().all();
     }
 
     @Override
     public void setVirtualHostLimit(AdminCaller actor, String virtualHost, String limit, Optional<Long> max) {
-        broker.hostLimits().set(virtualHost, limit, max);
+        broker.reloader().hostLimits().set(virtualHost, limit, max);
         String text = "set the limit " + limit + " of vhost '" + virtualHost + "': "
                 + max.map(String::valueOf).orElse("none");
         AuditLogger.logChange(LogEvent.LIMITS_SET, actor.toString(), text);

@@ -1,6 +1,15 @@
 package io.sluicemq.server;
 
+import io.sluicemq.base.option.ConfigLocation;
+import io.sluicemq.base.option.ConfigProblem;
+import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.broker.flow.AddressSettings;
+import io.sluicemq.server.config.AddressConfigKeys;
+import io.sluicemq.server.config.ConfigException;
+import io.sluicemq.server.config.ConfigKeyPath;
+import io.sluicemq.server.config.ServerConfig;
+import io.sluicemq.server.config.ServerConfigKeys;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -13,18 +22,38 @@ import java.util.stream.Collectors;
  */
 final class RuntimeAddressOverrides {
 
-    interface RuleParser {
-        AddressSettings.Rule parse(String match, Map<String, String> limits);
-    }
-
-    private final RuleParser parser;
     /** By pattern, then by configuration key. */
     private final Map<String, Map<String, String>> limits = new LinkedHashMap<>();
     /** Whether the embedding application has replaced the configured settings. */
     private boolean replaced;
 
-    RuntimeAddressOverrides(RuleParser parser) {
-        this.parser = parser;
+    /** Parses the keys of one pattern, and copies them into {@code canonical} with deprecated names replaced. */
+    static AddressSettings.Rule parse(String match, Map<String, String> limits, Map<String, String> canonical) {
+        ConfigLocation location = ConfigLocation.of("the request");
+        List<ConfigProblem> problems = new ArrayList<>();
+        ConfigValues settings = new ConfigValues(ServerConfigKeys.ROOT, location);
+        ConfigValues section = settings.add(AddressConfigKeys.ADDRESS_SETTINGS, location);
+        try {
+            section.set(AddressConfigKeys.MATCH, match, location);
+        } catch (InvalidOptionValueException e) {
+            throw new IllegalArgumentException("'" + match + "': expected " + e.expected(), e);
+        }
+        limits.forEach((name, value) -> {
+            try {
+                canonical.put(ConfigKeyPath.of(name, location).set(section, value, problems), value);
+            } catch (InvalidOptionValueException e) {
+                problems.add(ConfigProblem.of(location, name, "invalid key '" + name + "': expected " + e.expected()));
+            }
+        });
+        return validate(settings, problems).getFirst();
+    }
+
+    static List<AddressSettings.Rule> validate(ConfigValues settings, List<ConfigProblem> problems) {
+        try {
+            return ServerConfig.of(settings, problems).addressSettings().rules();
+        } catch (ConfigException e) {
+            throw new IllegalArgumentException(StartupException.of(e).getMessage(), e);
+        }
     }
 
     synchronized void set(String match, Map<String, String> values) {
@@ -64,7 +93,7 @@ final class RuntimeAddressOverrides {
 
     /** Whether the configuration has the same value as the override. */
     private boolean isConfigured(String match, Map.Entry<String, String> limit, AddressSettings next) {
-        AddressSettings.Rule parsed = parser.parse(match, Map.of(limit.getKey(), limit.getValue()));
+        AddressSettings.Rule parsed = parse(match, Map.ofEntries(limit), new LinkedHashMap<>());
         return next.rules().stream()
                 .anyMatch(rule -> rule.match().equals(match) && parsed.withDefaults(rule).equals(rule));
     }

@@ -120,7 +120,7 @@ public final class StandaloneServer {
     /** Handles SIGHUP; the outcome is only logged. */
     private static void reload(SluiceMQ broker) {
         try {
-            broker.reload("SIGHUP");
+            broker.reloader().reload("SIGHUP");
         } catch (ConfigException e) {
             LogEvent.CONFIGURATION_INVALID.log(LOG, "Configuration is invalid; reload applied no changes:");
             e.problems().forEach(problem -> LogEvent.CONFIGURATION_ERROR.log(LOG, "{}", problem));

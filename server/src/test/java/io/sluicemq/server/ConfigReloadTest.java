@@ -63,20 +63,20 @@ class ConfigReloadTest {
         Path file = Files.writeString(dir.resolve("a.yaml"),
                 "address-settings: [{match: orders, max-size-messages: 10, address-full-policy: block}]\n");
         try (SluiceMQ broker = SluiceMQ.builder().config(file).port(0).start()) {
-            broker.limitAddresses("orders", Map.of("max-size-messages", "40"));
-            broker.limitAddresses("bills", Map.of("max-size-bytes", "1MiB"));
-            broker.hostLimits().set("/", "max-queues", Optional.of(5L));
-            assertThat(broker.runtimeLimits()).isEqualTo(
+            broker.reloader().limitAddresses("orders", Map.of("max-size-messages", "40"));
+            broker.reloader().limitAddresses("bills", Map.of("max-size-bytes", "1MiB"));
+            broker.reloader().hostLimits().set("/", "max-queues", Optional.of(5L));
+            assertThat(broker.reloader().runtimeLimits()).isEqualTo(
                     Map.of("orders", Map.of("max-size-messages", "40"), "bills", Map.of("max-size-bytes", "1MiB")));
 
             assertThat(broker.reload()).hasToString("Reloaded " + file + ": changed address-settings of orders"
                     + " (reverted: max-size-messages=40, set at run time), address-settings of bills (reverted:"
                     + " max-size-bytes=1MiB, set at run time), virtual-host-limits of / (reverted: max-queues=5, set at"
                     + " run time)");
-            assertThat(broker.runtimeLimits()).isEmpty();
-            assertThat(broker.hostLimits().all().get("/")).isEmpty();
+            assertThat(broker.reloader().runtimeLimits()).isEmpty();
+            assertThat(broker.reloader().hostLimits().all().get("/")).isEmpty();
 
-            broker.limitAddresses("orders", Map.of("max-size-messages", "20"));
+            broker.reloader().limitAddresses("orders", Map.of("max-size-messages", "20"));
             Files.writeString(file,
                     "address-settings: [{match: orders, max-size-messages: 20, address-full-policy: block}]\n");
             assertThat(broker.reload().applied()).as("an override that matches the file is not reverted")

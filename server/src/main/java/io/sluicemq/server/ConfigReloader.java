@@ -1,0 +1,170 @@
+package io.sluicemq.server;
+
+import io.sluicemq.base.AuditLogger;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.option.ConfigLocation;
+import io.sluicemq.base.option.ConfigProblem;
+import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.broker.flow.AddressSettings;
+import io.sluicemq.server.config.ConfigDiff;
+import io.sluicemq.server.config.ConfigException;
+import io.sluicemq.server.config.HttpConfigKeys;
+import io.sluicemq.server.config.ListenerConfig;
+import io.sluicemq.server.config.ListenerConfigKeys;
+import io.sluicemq.server.config.ServerConfigKeys;
+import io.sluicemq.transport.TlsServerContext;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Applies reloads and runtime overrides to a running broker, one at a time. Must not be called on an event loop. */
+final class ConfigReloader {
+
+    private static final Logger LOG = LoggerFactory.getLogger(ConfigReloader.class);
+    private static final Duration EXPIRY_WARNING_PERIOD = Duration.ofDays(14);
+    private static final String HTTP_TLS = HttpConfigKeys.HTTP.key() + "." + HttpConfigKeys.HTTP_TLS.key();
+
+    private final BrokerRuntime runtime;
+    private final ConfigSource.LoadedConfig started;
+    private final RuntimeAddressOverrides overrides = new RuntimeAddressOverrides();
+    private final VirtualHostLimitRegistry hostLimits;
+    /** The most recently loaded configuration. */
+    private ConfigSource.LoadedConfig current;
+    /** Null for plain HTTP. */
+    private TlsServerContext httpTls;
+    private AddressSettings addressSettings;
+
+    ConfigReloader(BrokerRuntime runtime, ConfigSource.LoadedConfig loaded) {
+        this.runtime = runtime;
+        this.started = loaded;
+        this.current = loaded;
+        this.addressSettings = loaded.config().addressSettings();
+        this.hostLimits = new VirtualHostLimitRegistry(runtime.engine(), loaded.config());
+        this.httpTls = loaded.config().http().enabled() ? loaded.httpTls() : null;
+    }
+
+    synchronized ConfigValues settings() {
+        return current.settings();
+    }
+
+    synchronized void replaceAddressSettings(List<AddressOptions> rules) {
+        runtime.requireRunning();
+        ConfigLocation location = ConfigLocation.of("the call");
+        ConfigValues settings = new ConfigValues(ServerConfigKeys.ROOT, location);
+        List<ConfigProblem> problems = new ArrayList<>();
+        rules.forEach(rule -> rule.addTo(settings, location, problems));
+        apply(new AddressSettings(RuntimeAddressOverrides.validate(settings, problems), addressSettings.topics()));
+        overrides.onReplaced();
+    }
+
+    /**
+     * Overrides keys of one address pattern until the next {@link #reload}. Other keys and patterns are not affected.
+     *
+     * @throws IllegalArgumentException if a key or value is invalid; nothing is changed
+     */
+    synchronized void limitAddresses(String match, Map<String, String> limits) {
+        runtime.requireRunning();
+        Map<String, String> canonical = new LinkedHashMap<>();
+        AddressSettings.Rule parsed = RuntimeAddressOverrides.parse(match, limits, canonical);
+        List<AddressSettings.Rule> rules = new ArrayList<>();
+        for (AddressSettings.Rule rule : addressSettings.rules()) {
+            if (rule.match().equals(match)) {
+                parsed = parsed.withDefaults(rule);
+            } else {
+                rules.add(rule);
+            }
+        }
+        rules.add(parsed);
+        apply(new AddressSettings(rules, addressSettings.topics()));
+        overrides.set(match, canonical);
+    }
+
+    /** The overrides set by {@link #limitAddresses} since the last reload, by pattern. */
+    Map<String, Map<String, String>> runtimeLimits() {
+        return overrides.all();
+    }
+
+    VirtualHostLimitRegistry hostLimits() {
+        return hostLimits;
+    }
+
+    private void apply(AddressSettings settings) {
+        addressSettings = settings;
+        BrokerRuntime.await(runtime.engine().addressSettings(settings), "applying address settings");
+    }
+
+    /** @param actor the actor recorded in the audit log */
+    synchronized ReloadResult reload(String actor) throws ConfigException {
+        runtime.requireRunning();
+        if (started.source().file() == null) {
+            throw new IllegalStateException("this broker was started without a configuration file");
+        }
+        ConfigSource.LoadedConfig next = started.source().read();
+        runtime.users().replace(next.config(), next.stored(), next.users(), actor);
+        AddressSettings before = addressSettings;
+        apply(next.config().addressSettings());
+        List<String> reverted = overrides.revert(before, addressSettings);
+        VirtualHostLimitRegistry.ReloadOutcome hosts = hostLimits.replace(next.config());
+        List<String> applied = ConfigDiff.keys(current.settings(), next.settings());
+        List<String> needRestart = ConfigDiff.keys(started.settings(), next.settings());
+        applied.retainAll(ReloadResult.RELOADABLE);
+        needRestart.removeAll(ReloadResult.RELOADABLE);
+        reloadTls(next, applied, needRestart);
+        applied.addAll(reverted);
+        applied.addAll(hosts.reverted());
+        hosts.needRestart()
+                .forEach(name -> needRestart.add("virtual-host-limits of '" + name + "', which had none"));
+        current = next;
+        ReloadResult reload = new ReloadResult(next.source().file(), applied, needRestart);
+        LogEvent.CONFIGURATION_RELOADED.log(LOG, "{}", reload);
+        AuditLogger.logChange(LogEvent.RELOAD_AUDIT, actor, reload.toString());
+        return reload;
+    }
+
+    /** Applies changed TLS files to new connections. No other listener setting is reloadable. */
+    private void reloadTls(ConfigSource.LoadedConfig next, List<String> applied, List<String> needRestart) {
+        runtime.listeners().forEach((name, listener) -> {
+            TlsServerContext read = next.tls().get(name);
+            if (read != null && listener.tls() != null && !read.isEquivalentTo(listener.tls())) {
+                listener.tls(read);
+                applied.add(
+                        ListenerConfigKeys.LISTENERS.key() + "." + name + "." + ListenerConfigKeys.LISTENER_TLS.key());
+                LogEvent.CERTIFICATE_RENEWED.log(LOG, "Reloaded TLS files of listener {}: {}", name, read);
+                warnIfExpiring(name, read);
+            }
+        });
+        TlsServerContext ofHttp = next.httpTls();
+        if (ofHttp != null && httpTls != null && !ofHttp.isEquivalentTo(httpTls)) {
+            runtime.replaceHttpTls(ofHttp);
+            httpTls = ofHttp;
+            applied.add(HTTP_TLS);
+            LogEvent.CERTIFICATE_RENEWED.log(LOG, "Reloaded TLS files of HTTP: {}", ofHttp);
+            warnIfExpiring(ConfigSource.HTTP, ofHttp);
+        }
+        if ((started.httpTls() == null) == (ofHttp == null)) {
+            needRestart.removeIf(key -> key.startsWith(HTTP_TLS + "."));
+        }
+        if (started.config().listeners().stream().map(ConfigReloader::withoutFiles).toList()
+                .equals(next.config().listeners().stream().map(ConfigReloader::withoutFiles).toList())) {
+            needRestart.remove(ListenerConfigKeys.LISTENERS.key());
+        }
+    }
+
+    /** The listener settings that require a restart to change. */
+    private static Map.Entry<String, Boolean> withoutFiles(ListenerConfig listener) {
+        return Map.entry(listener.name() + " " + listener.address(), listener.tls() != null);
+    }
+
+    static void warnIfExpiring(String listener, TlsServerContext tls) {
+        if (tls.validUntil().isBefore(Instant.now().plus(EXPIRY_WARNING_PERIOD))) {
+            LogEvent.CERTIFICATE_EXPIRING.log(LOG,
+                    "TLS certificate of {} expires soon or has expired: {}; renew it and run 'sluicemq reload'",
+                    listener.equals(ConfigSource.HTTP) ? "HTTP" : "listener " + listener, tls);
+        }
+    }
+}
