@@ -2,6 +2,7 @@ package io.sluicemq.dist;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
@@ -675,6 +676,7 @@ class BrokerCommandsTest {
         assertThat(script.code()).isZero();
         assertThat(script.out()).contains("complete -F").contains("describe").contains("bashcompinit")
                 .contains("\"depth\"").contains("\"monitor\"").doesNotContain("\"MONITOR\"");
+        assumeTrue(ScriptRunner.succeeds("bash", "--version"), "Missing prerequisite: bash (Debian package bash)");
         Process bash = new ProcessBuilder("bash", "-n").redirectErrorStream(true).start();
         try (var in = bash.outputWriter()) {
             in.write(script.out());

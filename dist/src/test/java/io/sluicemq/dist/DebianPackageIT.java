@@ -20,7 +20,8 @@ class DebianPackageIT {
 
     @Test
     void shouldContainWorkingBroker() throws Exception {
-        assumeTrue(Files.isExecutable(Path.of("/usr/bin/dpkg-deb")), "needs dpkg-deb");
+        assumeTrue(ScriptRunner.succeeds("dpkg-deb", "--version"),
+                "Missing prerequisite: dpkg-deb (Debian package dpkg)");
         Path deb = Path.of("target", "sluicemq_" + ProductVersion.get() + "_all.deb").toAbsolutePath();
         assertThat(ScriptRunner.run(root, Map.of(), "dpkg-deb", "-x", deb.toString(), root.toString()).exitCode())
                 .isZero();

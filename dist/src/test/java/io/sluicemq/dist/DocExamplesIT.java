@@ -3,7 +3,6 @@ package io.sluicemq.dist;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -28,6 +27,18 @@ class DocExamplesIT {
 
     /** Covered by {@link CliDocsTest}. */
     private static final String COMMAND_LINE = "docs/cli.md";
+
+    /** A page that contains {@code marker} needs a tool, without which the shell command {@code probe} fails. */
+    private record Prerequisite(String marker, String name, String probe) {}
+
+    private static final List<Prerequisite> PREREQUISITES = List.of(
+            new Prerequisite("import pika", "pika (Debian package python3-pika)", "python3 -c 'import pika'"),
+            new Prerequisite("import proton", "Qpid Proton (Debian package python3-qpid-proton)",
+                    "python3 -c 'import proton'"),
+            new Prerequisite("python3 ", "python3 (Debian package python3)", "python3 --version"),
+            new Prerequisite("amqp-", "amqp-tools (Debian package amqp-tools)", "amqp-publish --help"),
+            new Prerequisite("curl ", "curl (Debian package curl)", "curl --version"),
+            new Prerequisite("openssl ", "openssl (Debian package openssl)", "openssl version"));
 
     @TempDir
     static Path temp;
@@ -64,33 +75,19 @@ class DocExamplesIT {
     @MethodSource("pages")
     void shouldRunPageExamples(DocPage page) throws Exception {
         String missing = missing(page);
-        assumeTrue(missing == null, () -> page + " needs what this machine lacks: " + missing);
+        assumeTrue(missing == null, () -> "Missing prerequisite: " + missing);
 
         assertThat(RUNS.get(page.name()).get()).isEmpty();
     }
 
     private static String missing(DocPage page) {
-        for (Map.Entry<String, List<String>> need : DocPageRunner.prerequisites().entrySet()) {
-            if (page.blocks().stream().anyMatch(block -> block.text().contains(need.getKey()))
-                    && !FOUND.computeIfAbsent(need.getKey(), key -> works(need.getValue()))) {
-                return need.getKey();
+        for (Prerequisite need : PREREQUISITES) {
+            if (page.blocks().stream().anyMatch(block -> block.text().contains(need.marker()))
+                    && !FOUND.computeIfAbsent(need.probe(),
+                            probe -> ScriptRunner.succeeds("/bin/sh", "-c", "PATH=/usr/bin:/bin:$PATH " + probe))) {
+                return need.name();
             }
         }
         return null;
-    }
-
-    private static boolean works(List<String> command) {
-        try {
-            return new ProcessBuilder(command)
-                    .redirectErrorStream(true)
-                    .redirectOutput(ProcessBuilder.Redirect.DISCARD)
-                    .start()
-                    .waitFor() == 0;
-        } catch (IOException absent) {
-            return false;
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            return false;
-        }
     }
 }

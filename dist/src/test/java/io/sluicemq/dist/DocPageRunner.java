@@ -58,16 +58,6 @@ final class DocPageRunner {
                 Pattern.compile("--seconds \\d+"), "--seconds 1 --warmup 0 --rate 1000");
     }
 
-    /** Optional tools that pages require, each with a command that fails if the tool is missing. */
-    static Map<String, List<String>> prerequisites() {
-        return Map.of(
-                "import pika", List.of("/usr/bin/python3", "-c", "import pika"),
-                "import proton", List.of("/usr/bin/python3", "-c", "import proton"),
-                "amqp-", List.of("amqp-publish", "--help"),
-                "curl ", List.of("curl", "--version"),
-                "openssl ", List.of("openssl", "version"));
-    }
-
     static boolean hasRunnableBlocks(DocPage page) {
         return page.blocks().stream().anyMatch(DocPageRunner::runs);
     }
@@ -101,7 +91,7 @@ final class DocPageRunner {
             boolean ended = process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS);
             if (!ended || process.exitValue() != 0) {
                 problems.add(page + ":" + Files.readString(dir.resolve("run/at")).strip()
-                        + (ended ? ": a command has failed with " + process.exitValue() : ": it goes on for too long")
+                        + (ended ? ": a command has failed with " + process.exitValue() : ": timed out")
                         + "\n" + Files.readString(err));
             }
         } finally {
@@ -117,10 +107,10 @@ final class DocPageRunner {
 
     private Map<String, String> environment() throws IOException {
         return Map.of(
-                "PATH", dir.resolve("run/tools") + ":" + System.getProperty("java.home") + "/bin:/usr/bin:/bin",
+                "PATH", dir.resolve("run/tools") + ":" + System.getProperty("java.home") + "/bin:/usr/bin:/bin:"
+                        + System.getenv("PATH"),
                 "JAVA_HOME", System.getProperty("java.home"),
                 "SLUICEMQ_LOG_LEVEL", "WARN",
-                "SLUICEMQ_JAVA_OPTS", "-XX:TieredStopAtLevel=1",
                 "SLUICEMQ_URL", substitute("http://127.0.0.1:15672"),
                 "SLUICEMQ__LISTENERS__AMQP__PORT", substitute("5672"),
                 "SLUICEMQ__HTTP__PORT", substitute("15672"),
@@ -138,12 +128,13 @@ final class DocPageRunner {
                 exec '%s/bin/sluicemq' "$@"
                 """.formatted(installation));
         Files.createSymbolicLink(dir.resolve("bin/sluicemq"), sluicemq);
-        tool(tools.resolve("curl"), "exec /usr/bin/curl --fail \"$@\"\n");
+        // The wrappers drop their own directory from the PATH to reach the real program.
+        tool(tools.resolve("curl"), "PATH=${PATH#*:} exec curl --fail \"$@\"\n");
         for (String name : List.of("publish", "get", "consume", "declare-queue", "delete-queue")) {
             tool(tools.resolve("amqp-" + name), """
                     case " $* " in
-                        *--port*|*--url*|*--ssl*|*--help*) exec /usr/bin/amqp-%1$s "$@" ;;
-                        *) exec /usr/bin/amqp-%1$s --port 5672 "$@" ;;
+                        *--port*|*--url*|*--ssl*|*--help*) PATH=${PATH#*:} exec amqp-%1$s "$@" ;;
+                        *) PATH=${PATH#*:} exec amqp-%1$s --port 5672 "$@" ;;
                     esac
                     """.formatted(name));
         }

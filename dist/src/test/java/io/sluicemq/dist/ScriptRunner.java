@@ -24,8 +24,25 @@ final class ScriptRunner {
         builder.environment().clear();
         builder.environment().put("PATH", "/usr/bin" + File.pathSeparator + "/bin");
         builder.environment().put("HOME", dir.toString());
+        builder.environment().put("JAVA_OPTS", "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC");
         builder.environment().putAll(environment);
         return builder;
+    }
+
+    /** Whether a program is installed and exits with 0. */
+    static boolean succeeds(String... command) {
+        try {
+            return new ProcessBuilder(command)
+                    .redirectErrorStream(true)
+                    .redirectOutput(ProcessBuilder.Redirect.DISCARD)
+                    .start()
+                    .waitFor() == 0;
+        } catch (IOException absent) {
+            return false;
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return false;
+        }
     }
 
     /** Runs a command to completion. */

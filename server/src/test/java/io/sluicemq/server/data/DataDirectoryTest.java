@@ -129,7 +129,7 @@ class DataDirectoryTest {
     @Test
     void shouldRejectUnwritableDirectory() throws IOException {
         Files.setPosixFilePermissions(temp, PosixFilePermissions.fromString("r-xr-xr-x"));
-        assumeFalse(Files.isWritable(temp), "this user may write everywhere");
+        assumeFalse(Files.isWritable(temp), "file permissions do not restrict root");
 
         assertThatThrownBy(() -> DataDirectory.open(temp))
                 .hasMessage("cannot use data directory " + temp + ": not writable");

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.sluicemq.server.SluiceMQ;
+import java.io.File;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
@@ -12,35 +13,37 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs RabbitMQ's management CLI, from the Debian package rabbitmq-server, against the HTTP API. */
 class RabbitmqadminTest {
 
-    private static final Path SCRIPT = Path.of("/usr/bin/rabbitmqadmin");
+    private static final Path SCRIPT = Stream.of(System.getenv("PATH").split(File.pathSeparator))
+            .map(entry -> Path.of(entry, "rabbitmqadmin")).filter(Files::isReadable).findFirst().orElse(null);
 
     @TempDir
     static Path dir;
 
-    private static SluiceMQ broker;
+    private SluiceMQ broker;
 
-    @BeforeAll
-    static void start() {
-        assumeTrue(Files.isReadable(SCRIPT), SCRIPT + " is not there");
+    @BeforeEach
+    void start() {
+        assumeTrue(SCRIPT != null, "Missing prerequisite: rabbitmqadmin (Debian package rabbitmq-server)");
         broker = SluiceMQ.builder().port(0).httpPort(0).start();
     }
 
-    @AfterAll
-    static void stop() {
+    @AfterEach
+    void stop() {
         if (broker != null) {
             broker.close();
         }
     }
 
-    private static String run(String... arguments) throws IOException, InterruptedException {
+    private String run(String... arguments) throws IOException, InterruptedException {
         URI uri = URI.create(broker.httpUri().orElseThrow());
         List<String> command = new ArrayList<>(List.of(
                 "python3", SCRIPT.toString(), "--host", uri.getHost(), "--port", Integer.toString(uri.getPort())));
