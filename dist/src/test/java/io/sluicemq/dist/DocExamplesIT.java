@@ -25,7 +25,7 @@ class DocExamplesIT {
 
     private static final int PARALLELISM = 2;
 
-    /** Covered by {@link CliDocsTest}. */
+    /** Covered by {@link CliDocsIT}. */
     private static final String COMMAND_LINE = "docs/cli.md";
 
     /** A page that contains {@code marker} needs a tool, without which the shell command {@code probe} fails. */

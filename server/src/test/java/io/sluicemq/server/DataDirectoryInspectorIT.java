@@ -27,7 +27,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-class DataDirectoryInspectorTest {
+class DataDirectoryInspectorIT {
 
     private static final String FIRST_SEGMENT = "0000000000000000.log";
     private static final JournalOptions OPTIONS = JournalOptions.defaults().withSegmentBytes(1 << 20);

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
 
 /** HTTP authentication, authorization and malformed requests. */
-class HttpAccessTest {
+class HttpAccessIT {
 
     private static SluiceMQ broker;
     private static HttpTestClient http;

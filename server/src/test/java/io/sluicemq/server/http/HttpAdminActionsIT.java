@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
 
-class HttpAdminActionsTest {
+class HttpAdminActionsIT {
 
     @TempDir
     Path dir;

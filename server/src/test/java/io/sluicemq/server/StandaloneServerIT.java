@@ -24,7 +24,7 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-class StandaloneServerTest {
+class StandaloneServerIT {
 
     private static final Pattern READY = Pattern.compile(
             "SluiceMQ ready in (\\d+) ms: (amqp://127\\.0\\.0\\.1:\\d+), http://127\\.0\\.0\\.1:\\d+ \\(data in \\./data\\)");

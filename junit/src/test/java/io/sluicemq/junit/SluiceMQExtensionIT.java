@@ -25,7 +25,7 @@ import org.junit.platform.testkit.engine.EngineTestKit;
 import org.junit.platform.testkit.engine.Events;
 
 /** Runs the nested classes as separate JUnit executions and checks their observations. */
-class SluiceMQExtensionTest {
+class SluiceMQExtensionIT {
 
     private static final List<String> SEEN = new ArrayList<>();
 
@@ -48,7 +48,7 @@ class SluiceMQExtensionTest {
         run(OneForEach.class).assertStatistics(events -> events.started(2).succeeded(2));
 
         assertThat(SEEN.stream().distinct()).hasSize(2);
-        SEEN.forEach(SluiceMQExtensionTest::assertStopped);
+        SEEN.forEach(SluiceMQExtensionIT::assertStopped);
     }
 
     @Test

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs RabbitMQ's management CLI, from the Debian package rabbitmq-server, against the HTTP API. */
-class RabbitmqadminTest {
+class RabbitmqadminIT {
 
     private static final Path SCRIPT = Stream.of(System.getenv("PATH").split(File.pathSeparator))
             .map(entry -> Path.of(entry, "rabbitmqadmin")).filter(Files::isReadable).findFirst().orElse(null);

@@ -30,7 +30,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-class SluiceMQTest {
+class SluiceMQIT {
 
     @TempDir
     Path dir;

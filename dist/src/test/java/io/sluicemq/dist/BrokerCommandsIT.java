@@ -30,7 +30,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import tools.jackson.databind.JsonNode;
 
 /** End-to-end tests of the commands that use the HTTP API. */
-class BrokerCommandsTest {
+class BrokerCommandsIT {
 
     /** Contains terminal control characters, which must be escaped in output. */
     private static final String ODD = "o/d %d \u001b[31m\u202e";

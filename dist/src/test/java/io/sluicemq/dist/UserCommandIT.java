@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** {@code sluicemq user}, with a broker and without. */
-class UserCommandTest {
+class UserCommandIT {
 
     @TempDir
     private Path dir;

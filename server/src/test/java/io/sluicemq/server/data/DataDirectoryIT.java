@@ -21,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-class DataDirectoryTest {
+class DataDirectoryIT {
 
     private static final String FORMAT = "sluicemq data folder, format 1\n";
 

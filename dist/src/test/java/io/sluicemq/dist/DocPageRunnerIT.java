@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Checks that incorrect documentation is detected. */
-class DocPageRunnerTest {
+class DocPageRunnerIT {
 
     @TempDir
     Path temp;

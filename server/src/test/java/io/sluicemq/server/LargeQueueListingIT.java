@@ -43,7 +43,7 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Checks the results and scan cost of queue listings and the flow map with 100,000 idle queues. */
-class LargeQueueListingTest {
+class LargeQueueListingIT {
 
     private static final int QUEUES = 100_000;
     private static final AdminCaller ANN = new AdminCaller(UserPrincipal.named("ann", UserAccess.ALL), "10.0.0.1:5");

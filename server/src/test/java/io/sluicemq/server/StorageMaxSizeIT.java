@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Client-visible behaviour when the journal reaches {@code storage.max-size}. */
-class StorageMaxSizeTest {
+class StorageMaxSizeIT {
 
     private static final int MESSAGES = 1_000;
     private static final long MAX_BYTES = 6 << 20;

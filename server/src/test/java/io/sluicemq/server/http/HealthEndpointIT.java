@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Unauthenticated health checks and metrics during resource alarms. */
-class HealthEndpointTest {
+class HealthEndpointIT {
 
     @TempDir
     Path dir;

@@ -2,6 +2,7 @@ package io.sluicemq.dist;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
@@ -27,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Runs every command in docs/cli.md, in order. A real shell parses each line and records the arguments, and the command
  * then runs in this JVM, because one process per command as in {@link DocExamplesIT} would be too slow.
  */
-class CliDocsTest {
+class CliDocsIT {
 
     /** Local commands, which are documented on other pages. */
     private static final Set<String> ELSEWHERE =
@@ -47,6 +48,7 @@ class CliDocsTest {
 
     @Test
     void shouldRunEveryCommandOfThePage() throws Exception {
+        assumeTrue(ScriptRunner.succeeds("bash", "--version"), "Missing prerequisite: bash (Debian package bash)");
         Files.writeString(dir.resolve("ann.secret"), "espresso\n");
         Files.setPosixFilePermissions(dir.resolve("ann.secret"), PosixFilePermissions.fromString("rw-------"));
         Files.writeString(dir.resolve("order.json"), "{\"cups\": 2}");

@@ -24,7 +24,7 @@ import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Reload and runtime changes, through the embedding API and the admin socket. */
-class ConfigReloadTest {
+class ConfigReloadIT {
 
     private static final JsonMapper JSON = JsonMapper.builder().build();
 

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
 
 /** The read-only HTTP endpoints of a broker with one client. */
-class HttpListingTest {
+class HttpListingIT {
 
     private static SluiceMQ broker;
     private static HttpTestClient http;

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-class UserRegistryTest {
+class UserRegistryIT {
 
     private static final Peer LOCAL = new Peer("127.0.0.1:50123", true);
     private static final Peer REMOTE = new Peer("192.0.2.7:50123", false);
