@@ -1,2 +1,6 @@
-/** The protocol-independent broker core: routing, flow control, queues, transactions and recovery. */
+/**
+ * The protocol-independent broker core. Producers are blocked in {@code admission}, confirms are released in
+ * {@code confirm}, and slow consumers are detected under {@code queue}. See docs/internals/threading.md for the
+ * layering.
+ */
 package io.sluicemq.broker;

@@ -6,7 +6,7 @@ import io.sluicemq.api.admin.ServerMetricsSnapshot.JournalMetrics;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.ListenerMetrics;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.ReadDelayMetrics;
 import io.sluicemq.base.TaskFailureHandler;
-import io.sluicemq.broker.engine.BrokerStore;
+import io.sluicemq.broker.recovery.BrokerStore;
 import io.sluicemq.store.Journal;
 import io.sluicemq.store.Journal.SegmentUsage;
 import io.sluicemq.transport.ListenerCounters;

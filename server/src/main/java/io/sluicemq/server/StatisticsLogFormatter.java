@@ -1,6 +1,6 @@
 package io.sluicemq.server;
 
-import io.sluicemq.broker.engine.BrokerCounters;
+import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.transport.ListenerCounters;
 import java.util.Collection;
 

@@ -20,7 +20,7 @@ import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.TaskFailureHandler;
-import io.sluicemq.broker.engine.BrokerConfig;
+import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.management.http.ApiResponse;
 import io.sluicemq.management.http.HttpApi;

@@ -2,7 +2,7 @@ package io.sluicemq.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.broker.engine.BrokerCounters;
+import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.transport.ListenerCounters;
 import java.util.List;
 import org.junit.jupiter.api.Test;

@@ -7,13 +7,30 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.PerNameCounter;
-import io.sluicemq.base.Quota;
+import io.sluicemq.broker.admin.AddressStateCollector;
+import io.sluicemq.broker.admin.AdminMessageFactory;
+import io.sluicemq.broker.admin.EngineAdmin;
+import io.sluicemq.broker.admission.credit.CreditRegistry;
+import io.sluicemq.broker.alarm.ResourceAlarm;
+import io.sluicemq.broker.checkpoint.CheckpointCoordinator;
+import io.sluicemq.broker.checkpoint.CompactionHandler;
+import io.sluicemq.broker.config.BrokerConfig;
+import io.sluicemq.broker.config.VirtualHostQuotas;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.AddressSettings;
 import io.sluicemq.broker.flow.AddressState;
 import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.memory.MemoryBudget;
+import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.metrics.LoopCounters;
+import io.sluicemq.broker.recovery.BrokerStore;
+import io.sluicemq.broker.session.SessionRegistry;
+import io.sluicemq.broker.vhost.VirtualHost;
 import io.sluicemq.store.JournalState;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -25,9 +42,8 @@ import java.util.function.Function;
 /** Assembles the broker from virtual hosts and event loops. Callable from any loop; loops own all mutable state. */
 public final class BrokerEngine implements Broker {
 
-    private final BrokerConfig config;
     private final LoopContext[] contexts;
-    private final MemoryBudget memory;
+    private final SessionRegistry[] sessions;
     private final Map<String, VirtualHost> hosts = new LinkedHashMap<>();
 
     private CheckpointCoordinator checkpoints;
@@ -43,23 +59,25 @@ public final class BrokerEngine implements Broker {
      */
     public BrokerEngine(
             BrokerConfig config, List<? extends Loop> loops, BrokerStore store, Consumer<JournalState> stateListener) {
-        this.config = config;
-        this.memory = new MemoryBudget(config.memoryBudgetBytes(), loops.get(0));
+        MemoryBudget memory = new MemoryBudget(config.memoryBudgetBytes(), loops.get(0));
         this.contexts = new LoopContext[loops.size()];
+        this.sessions = new SessionRegistry[loops.size()];
+        CreditRegistry[] credits = new CreditRegistry[loops.size()];
         for (int i = 0; i < contexts.length; i++) {
             if (loops.get(i).index() != i) {
                 throw new IllegalArgumentException(
                         "event loop at position " + i + " has index " + loops.get(i).index());
             }
             contexts[i] = new LoopContext(loops.get(i), contexts.length, memory, config.participant());
+            credits[i] = new CreditRegistry();
+            sessions[i] = new SessionRegistry(contexts[i], credits[i], sessions);
         }
-        memory.contexts(contexts);
         long firstQueueId = 1 + (store == null ? 0 : store.recovery().highestQueueId());
         PerNameCounter queuesByUser = new PerNameCounter();
         int home = 0;
         for (String name : config.virtualHosts()) {
             hosts.put(name, new VirtualHost(
-                    name, contexts[home % contexts.length], contexts, config, firstQueueId + home,
+                    name, contexts[home % contexts.length], contexts, credits, config, firstQueueId + home,
                     config.virtualHosts().size(), queuesByUser));
             home++;
         }
@@ -83,7 +101,7 @@ public final class BrokerEngine implements Broker {
 
                 @Override
                 public void onStateChanged(JournalState state) {
-                    context.logState(state);
+                    context.onJournalState(state);
                     if (context == contexts[0]) {
                         checkpoints.segmentEmptied(); // segments may have been emptied earlier
                         stateListener.accept(state);
@@ -143,75 +161,12 @@ public final class BrokerEngine implements Broker {
                     new BrokerError.NotFound(BrokerError.Kind.VIRTUAL_HOST, spec.virtualHost(), spec.virtualHost()));
             return;
         }
-        if (!spec.user().canAccess(spec.virtualHost())) {
-            LoopContext context = contexts[loop.index()];
-            context.counters.refusedAccesses++;
-            context.accessAudit.logDenied("access of user '" + spec.user().name() + "' to vhost '" + spec.virtualHost()
-                    + "' by " + spec.name(), loop.nanoTime());
-            callback.onFailure(new BrokerError.AccessRefused(
-                    spec.user().name(),
-                    BrokerError.Kind.VIRTUAL_HOST,
-                    spec.virtualHost(),
-                    spec.virtualHost(),
-                    "access to vhost '" + spec.virtualHost() + "' refused for user '" + spec.user().name() + "'"));
-            return;
-        }
-        Quota userQuota = spec.user().usage().connections();
-        Quota hostQuota = host.usage().connections();
-        if (!hostQuota.tryAcquire()) {
-            callback.onFailure(
-                    limitReached(contexts[loop.index()], "connections", host.name(), host.name(), hostQuota.limit(),
-                            spec.name()));
-            return;
-        }
-        if (!userQuota.tryAcquire()) {
-            hostQuota.release(1);
-            callback.onFailure(limitReached(contexts[loop.index()], "connections", spec.user().name(), host.name(),
-                    userQuota.limit(), spec.name()));
-            return;
-        }
-        if (spec.identity().isEmpty()) {
-            openSession(spec, host, contexts[loop.index()], callback);
-            return;
-        }
-        Callback<Void> admission = new Callback<>() {
-            @Override
-            public void onSuccess(Void result) {
-                openSession(spec, host, contexts[loop.index()], callback);
-            }
-
-            @Override
-            public void onFailure(BrokerError error) {
-                userQuota.release(1);
-                hostQuota.release(1);
-                callback.onFailure(error);
-            }
-        };
-        host.acquireClientId(loop, spec.identity(), spec.sole(), new CrossLoopCallback<>(loop, admission));
-    }
-
-    BrokerError limitReached(
-            LoopContext context, String resource, String owner, String virtualHost, long limit, Object session) {
-        context.counters.refusedByUserLimit++;
-        context.limitAudit.logDenied(
-                "request by " + session + " over the limit of " + limit + " " + resource + " for '" + owner + "'",
-                context.loop.nanoTime());
-        return new BrokerError.LimitReached(resource, owner, virtualHost, limit);
-    }
-
-    private void openSession(SessionSpec spec, VirtualHost host, LoopContext context,
-            Callback<BrokerSession> callback) {
-        ServerSession session = new ServerSession(spec, host, context, this);
-        context.sessions.add(session);
-        session.onOpened();
-        callback.onSuccess(session);
-        session.onAlarmChanged(context.alarm());
-        session.accessChanged(); // permissions may have changed while the client ID was acquired
+        sessions[loop.index()].open(spec, host, callback);
     }
 
     /** Returns the admin interface of this broker. */
     public BrokerAdmin operations(AdminMessageFactory messageFactory) {
-        return new EngineAdmin(this, hosts, contexts, messageFactory);
+        return new EngineAdmin(this, hosts, contexts, sessions, messageFactory);
     }
 
     /**
@@ -219,18 +174,8 @@ public final class BrokerEngine implements Broker {
      * the others. May be called from any thread.
      */
     public CompletableFuture<Void> accessChanged() {
-        List<CompletableFuture<?>> all = new ArrayList<>();
-        for (LoopContext context : contexts) {
-            Loop loop = context.loop;
-            all.add(BatchedLoopQuery.query(loop, () -> List.copyOf(context.sessions))
-                    .thenCompose(clients -> BatchedLoopQuery.query(
-                            loop, clients, BatchedLoopQuery.CONNECTIONS,
-                            session -> BatchedLoopQuery.guarded(loop, session::accessChanged)))
-                    .thenCompose(consumers -> BatchedLoopQuery.query(
-                            loop, consumers.stream().flatMap(List::stream).toList(), BatchedLoopQuery.CONSUMERS,
-                            consumer -> BatchedLoopQuery.guarded(loop, consumer::accessChanged))));
-        }
-        return CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new));
+        return CompletableFuture.allOf(
+                Arrays.stream(sessions).map(SessionRegistry::accessChanged).toArray(CompletableFuture<?>[]::new));
     }
 
     /** Sums the counters of all loops. The result is not an atomic snapshot. */
@@ -253,10 +198,7 @@ public final class BrokerEngine implements Broker {
 
     /** Returns the active resource alarm, if any. May be called from any thread. */
     public CompletableFuture<Optional<ResourceAlarm>> resourceAlarm() {
-        CompletableFuture<Optional<ResourceAlarm>> found = new CompletableFuture<>();
-        LoopContext first = contexts[0]; // all loops see the same alarm
-        first.loop.execute(() -> found.complete(Optional.ofNullable(first.shortageNow())));
-        return found;
+        return contexts[0].alarms.query();
     }
 
     /** Applies the settings to existing and future addresses. May be called from any thread. */
@@ -268,7 +210,7 @@ public final class BrokerEngine implements Broker {
                 ofHost.add(new CompletableFuture<>());
             }
             all.addAll(ofHost);
-            host.home().loop.execute(() -> host.addressSettings(settings, contexts, ofHost));
+            host.home().loop.execute(() -> host.addressSettings(settings, ofHost));
         }
         return CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new));
     }
@@ -312,7 +254,7 @@ public final class BrokerEngine implements Broker {
      * @param blockedOnly whether to return only addresses with blocked producers
      */
     public CompletableFuture<List<AddressState>> addressStates(String virtualHost, String name, boolean blockedOnly) {
-        return AddressStateCollector.collect(hosts.values(), contexts,
+        return new AddressStateCollector(hosts.values(), contexts, sessions).collect(
                 new AddressStateCollector.AddressFilter(virtualHost, name, blockedOnly), Function.identity());
     }
 
@@ -324,7 +266,7 @@ public final class BrokerEngine implements Broker {
         }
         LoopContext context = contexts[next];
         Loop home = contexts[0].loop;
-        home.send(context.loop, () -> context.afterParked(
+        home.send(context.loop, () -> context.journalBackpressure.afterParked(
                 () -> context.loop.send(home, () -> afterParked(next + 1, task))));
     }
 
@@ -336,11 +278,7 @@ public final class BrokerEngine implements Broker {
         return contexts.length;
     }
 
-    MemoryBudget memory() {
-        return memory;
-    }
-
-    String newName() {
-        return config.names().get();
+    SessionRegistry sessions(int index) {
+        return sessions[index];
     }
 }

@@ -5,6 +5,7 @@ import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFormat;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.confirm.DurabilityWaitQueue;
 import io.sluicemq.store.Journal;
 import io.sluicemq.store.JournalClient;
 import io.sluicemq.store.JournalListener;

@@ -12,6 +12,7 @@ import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import io.sluicemq.broker.metrics.BrokerCounters;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;

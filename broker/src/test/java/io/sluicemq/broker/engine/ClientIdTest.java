@@ -7,6 +7,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.testkit.ManualLoopGroup;

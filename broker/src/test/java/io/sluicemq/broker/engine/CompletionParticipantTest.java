@@ -8,6 +8,8 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.broker.config.BrokerConfig;
+import io.sluicemq.broker.confirm.CompletionParticipant;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import java.util.ArrayList;

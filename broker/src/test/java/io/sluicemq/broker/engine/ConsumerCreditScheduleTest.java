@@ -14,6 +14,7 @@ import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.Message;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import io.sluicemq.broker.metrics.BrokerCounters;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

@@ -17,6 +17,7 @@ import io.sluicemq.broker.flow.AddressSettings.Rule;
 import io.sluicemq.broker.flow.AddressState;
 import io.sluicemq.broker.flow.CapacityAccount;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.session.ServerSession;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

@@ -54,7 +54,7 @@ class JournalBackpressureTest {
                 producer.publish(answers.size() % 3 == 0 ? message("", "q", text) : persistent("q", text), answer);
             }
         });
-        assertThat(broker.engine.context(0).isParking()).isTrue();
+        assertThat(broker.engine.context(0).journalBackpressure.isParking()).isTrue();
         boolean[] congested = new boolean[1];
         int[] resumed = new int[1];
         producer.does(() -> congested[0] = producer.client.congested(() -> resumed[0]++));
@@ -85,7 +85,7 @@ class JournalBackpressureTest {
             producer.client.publish(message("", "t", "last"), null);
             producer.client.publish(persistent("", "alone", "free"), null);
         });
-        assertThat(broker.engine.context(0).isParking()).isTrue();
+        assertThat(broker.engine.context(0).journalBackpressure.isParking()).isTrue();
         broker.resumeDisk();
         List<String> expected = numbered("m", 50);
         expected.add("last");
@@ -99,7 +99,7 @@ class JournalBackpressureTest {
         producer.declares("t", Map.of());
         broker.pauseDisk();
         producer.does(() -> numbered("m", 50).forEach(text -> producer.client.publish(persistent("q", text), null)));
-        assertThat(broker.engine.context(0).isParking()).isTrue();
+        assertThat(broker.engine.context(0).journalBackpressure.isParking()).isTrue();
         assertThat(producer.publishesConfirmed(message("", "t", "now")).done).isTrue();
         assertThat(taker.consumes("t", 0).texts()).containsExactly("now");
         broker.resumeDisk();

@@ -2,8 +2,11 @@ package io.sluicemq.broker.engine;
 
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFilter;
+import io.sluicemq.broker.config.BrokerConfig;
+import io.sluicemq.broker.confirm.CompletionParticipant;
 import io.sluicemq.broker.flow.AddressSettings;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.recovery.BrokerStore;
 import io.sluicemq.store.Journal;
 import io.sluicemq.store.JournalOptions;
 import io.sluicemq.store.JournalState;

@@ -6,6 +6,7 @@ import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.MetricsSnapshot;
 import io.sluicemq.api.admin.MetricsSnapshot.AddressMetrics;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.broker.flow.AddressSettings;
 import io.sluicemq.broker.flow.AddressSettings.Rule;

@@ -12,6 +12,7 @@ import io.sluicemq.api.Message;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.testkit.LogCapture;
 import java.util.ArrayList;
 import java.util.List;

@@ -10,6 +10,7 @@ import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.Message;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.store.JournalOptions;
 import io.sluicemq.store.sim.SimulatedDisk.Loss;
 import java.util.ArrayList;

@@ -12,6 +12,7 @@ import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.broker.flow.AddressSettings;
 import io.sluicemq.broker.flow.AddressSettings.Rule;
+import io.sluicemq.broker.metrics.BrokerCounters;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

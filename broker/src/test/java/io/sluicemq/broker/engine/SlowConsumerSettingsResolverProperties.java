@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.ConsumerTarget.DisconnectScope;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.flow.AddressSettings;
 import io.sluicemq.broker.flow.SlowConsumerPolicy;
 import io.sluicemq.broker.flow.SlowConsumerSettings;

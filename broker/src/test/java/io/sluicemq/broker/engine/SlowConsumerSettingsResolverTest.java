@@ -16,6 +16,7 @@ import io.sluicemq.broker.flow.AddressState;
 import io.sluicemq.broker.flow.SlowConsumerPolicy;
 import io.sluicemq.broker.flow.SlowConsumerTopicRules;
 import io.sluicemq.broker.flow.SlowConsumerTopicRules.TopicRule;
+import io.sluicemq.broker.metrics.SlowConsumerReporter;
 import io.sluicemq.testkit.LogCapture;
 import java.util.ArrayList;
 import java.util.Arrays;

@@ -13,6 +13,7 @@ import io.sluicemq.api.ConsumerTarget.DisconnectScope;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.flow.AddressState;
 import io.sluicemq.broker.flow.SlowConsumerPolicy;
+import io.sluicemq.broker.metrics.BrokerCounters;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 

@@ -11,6 +11,7 @@ import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.Message;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.store.JournalState;
 import java.util.ArrayList;

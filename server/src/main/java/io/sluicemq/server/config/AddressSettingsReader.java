@@ -6,7 +6,7 @@ import io.sluicemq.base.option.ConfigSectionList;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.SpellingSuggester;
-import io.sluicemq.broker.engine.VirtualHostQuotas;
+import io.sluicemq.broker.config.VirtualHostQuotas;
 import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.AddressPattern;

@@ -8,7 +8,7 @@ import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.HostPort;
 import io.sluicemq.base.option.OptionType;
 import io.sluicemq.base.option.SpellingSuggester;
-import io.sluicemq.broker.engine.VirtualHostQuotas;
+import io.sluicemq.broker.config.VirtualHostQuotas;
 import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.AddressSettings;
 import io.sluicemq.security.PermissionGrant;

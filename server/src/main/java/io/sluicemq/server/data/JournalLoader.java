@@ -1,7 +1,7 @@
 package io.sluicemq.server.data;
 
 import io.sluicemq.base.LogEvent;
-import io.sluicemq.broker.engine.BrokerStore;
+import io.sluicemq.broker.recovery.BrokerStore;
 import io.sluicemq.server.config.LimitsConfig;
 import io.sluicemq.server.config.StorageConfig;
 import io.sluicemq.store.CorruptJournalException;

@@ -75,16 +75,22 @@ class ArchitectureTest {
     /** No message may enter a queue without passing admission control. */
     @Test
     void shouldHaveOneWayIntoQueues() {
-        String engine = "io.sluicemq.broker.engine.";
+        String broker = "io.sluicemq.broker.";
+        String proxy = broker + "eventloop.QueueProxy";
+        String request = broker + "admission.AdmissionRequest";
         String queue = "io.sluicemq.broker.queue.Queue";
         assertThat(methodsOf(queue)).contains("enqueue", "enqueuePromised");
-        assertThat(methodsOf(engine + "QueueProxy")).contains("enqueue");
-        ArchitectureRules.onlyFrom(queue, "enqueue", engine + "QueueProxy").check(ProductionCode.CLASSES);
-        ArchitectureRules.onlyFrom(queue, "enqueuePromised", engine + "TransactionWork").check(ProductionCode.CLASSES);
-        ArchitectureRules.onlyFrom(engine + "QueueProxy", "enqueue", engine + "Publishes", engine + "DeadLetters")
+        assertThat(methodsOf(proxy)).contains("enqueue");
+        assertThat(methodsOf(request)).contains("onAdmitted");
+        ArchitectureRules.onlyFrom(queue, "enqueue", proxy).check(ProductionCode.CLASSES);
+        ArchitectureRules.onlyFrom(queue, "enqueuePromised", broker + "transaction.LocalTransaction")
+                .check(ProductionCode.CLASSES);
+        ArchitectureRules.onlyFrom(proxy, "enqueue",
+                broker + "session.PublishHandler", broker + "deadletter.DeadLetterPublisher")
                 .check(ProductionCode.CLASSES);
         // These enqueue only after capacity has been reserved.
-        ArchitectureRules.onlyFrom(engine + "Arrival", "admitted", engine + "Entrance").check(ProductionCode.CLASSES);
+        ArchitectureRules.onlyFrom(request, "onAdmitted", broker + "admission.AdmissionController")
+                .check(ProductionCode.CLASSES);
     }
 
     /** Operators search and alert by the IDs in docs/log-events.md. */

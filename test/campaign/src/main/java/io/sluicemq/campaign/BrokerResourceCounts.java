@@ -1,6 +1,6 @@
 package io.sluicemq.campaign;
 
-import io.sluicemq.broker.engine.BrokerCounters;
+import io.sluicemq.broker.metrics.BrokerCounters;
 
 /** The broker counters that must return to zero when all clients have cleaned up. */
 public record BrokerResourceCounts(

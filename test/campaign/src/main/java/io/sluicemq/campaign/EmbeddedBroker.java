@@ -1,7 +1,7 @@
 package io.sluicemq.campaign;
 
-import io.sluicemq.broker.engine.BrokerCounters;
 import io.sluicemq.broker.flow.AddressState;
+import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.SluiceMQBuilder;

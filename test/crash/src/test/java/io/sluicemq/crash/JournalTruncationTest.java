@@ -7,7 +7,7 @@ import ch.qos.logback.classic.Logger;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ShutdownSignalException;
-import io.sluicemq.broker.engine.BrokerStore;
+import io.sluicemq.broker.recovery.BrokerStore;
 import io.sluicemq.store.Journal;
 import io.sluicemq.store.JournalOptions;
 import io.sluicemq.store.ThreadWorkerScheduler;

@@ -1,6 +1,6 @@
 package io.sluicemq.hostile;
 
-import io.sluicemq.broker.engine.BrokerCounters;
+import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.protocol.amqp091.codec.RawArguments;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
 import io.sluicemq.server.SluiceMQ;

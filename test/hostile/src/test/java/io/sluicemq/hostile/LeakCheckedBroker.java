@@ -7,7 +7,7 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
-import io.sluicemq.broker.engine.BrokerCounters;
+import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.SluiceMQBuilder;
 import io.sluicemq.server.config.LimitConfigKeys;

@@ -1,7 +1,6 @@
 package io.sluicemq.simulation;
 
 import io.sluicemq.base.BoundedUsage;
-import io.sluicemq.broker.engine.BrokerCounters;
 import io.sluicemq.broker.engine.EngineInspector;
 import io.sluicemq.broker.engine.EngineInspector.BlockedRequestView;
 import io.sluicemq.broker.flow.AddressFullPolicy;
@@ -9,6 +8,7 @@ import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.CapacityAccount;
 import io.sluicemq.broker.flow.CapacityRequest;
 import io.sluicemq.broker.flow.GateOracle;
+import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.queue.Queue;
 import java.util.ArrayList;
 import java.util.HashMap;

@@ -3,7 +3,7 @@ package io.sluicemq.simulation;
 import io.sluicemq.api.ConsumerTarget.DisconnectScope;
 import io.sluicemq.api.Message;
 import io.sluicemq.base.BoundedUsage;
-import io.sluicemq.broker.engine.BrokerConfig;
+import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.broker.flow.AddressLimits;

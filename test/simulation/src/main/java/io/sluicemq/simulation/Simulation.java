@@ -2,7 +2,7 @@ package io.sluicemq.simulation;
 
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.base.Loop;
-import io.sluicemq.broker.engine.BrokerCounters;
+import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.sim.SimulatedDisk;
 import io.sluicemq.store.sim.SimulatedDisk.Loss;

@@ -10,7 +10,7 @@ final class FaultyLoop implements Loop {
         /** A gate is not notified of released capacity. */
         LOST_WAKE_UP("io.sluicemq.broker.flow.CapacityAccount$$Lambda", 1),
         /** A loop is not notified that its producers' credit blocks others. */
-        LOST_RECALL("io.sluicemq.broker.engine.CreditRegistry$$Lambda", 2),
+        LOST_RECALL("io.sluicemq.broker.admission.credit.CreditRegistry$$Lambda", 2),
         /** A grant is duplicated, so its holder releases capacity that it never had. */
         DOUBLE_RELEASE("io.sluicemq.broker.flow.BlockedProducerGate$$Lambda", 3);
 

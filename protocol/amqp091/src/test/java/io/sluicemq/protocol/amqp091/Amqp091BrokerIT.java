@@ -3,9 +3,9 @@ package io.sluicemq.protocol.amqp091;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerSession.ReplyAddress;
-import io.sluicemq.broker.engine.BrokerConfig;
-import io.sluicemq.broker.engine.BrokerCounters;
+import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
+import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;
 import io.sluicemq.protocol.amqp091.codec.MethodId;

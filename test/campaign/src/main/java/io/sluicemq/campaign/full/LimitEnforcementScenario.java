@@ -2,9 +2,9 @@ package io.sluicemq.campaign.full;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
-import io.sluicemq.broker.engine.BrokerCounters;
 import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.broker.flow.AddressState;
+import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.campaign.full.FullSpeedPublisher.Mode;
 import io.sluicemq.server.AddressOptions;

@@ -1,8 +1,17 @@
 package io.sluicemq.broker.engine;
 
+import io.sluicemq.broker.admission.AdmissionController;
+import io.sluicemq.broker.admission.AdmissionRequest;
+import io.sluicemq.broker.admission.BlockedRequest;
+import io.sluicemq.broker.admission.ProducerWaitQueue;
+import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.flow.CapacityAccount;
 import io.sluicemq.broker.flow.CapacityRequest;
+import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.session.ServerSession;
+import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
@@ -25,7 +34,7 @@ public final class EngineInspector {
 
     private VirtualHost host() {
         for (int i = 0; host == null && i < engine.loops(); i++) {
-            for (ServerSession client : engine.context(i).sessions) {
+            for (ServerSession client : engine.sessions(i).all()) {
                 host = client.host();
             }
         }
@@ -54,7 +63,7 @@ public final class EngineInspector {
     public long[] credit(CapacityAccount account) {
         long[] sum = {0, 0};
         for (int i = 0; i < engine.loops(); i++) {
-            long[] held = engine.context(i).credits.reservedIn(account);
+            long[] held = engine.sessions(i).credits().reservedIn(account);
             sum[0] += held[0];
             sum[1] += held[1];
         }
@@ -63,7 +72,7 @@ public final class EngineInspector {
 
     public boolean waitsForJournal() {
         for (int i = 0; i < engine.loops(); i++) {
-            if (engine.context(i).isParking()) {
+            if (engine.context(i).journalBackpressure.isParking()) {
                 return true;
             }
         }
@@ -109,7 +118,7 @@ public final class EngineInspector {
     public List<BlockedRequestView> waiting() {
         List<BlockedRequestView> all = new ArrayList<>();
         for (int i = 0; i < engine.loops(); i++) {
-            engine.context(i).sessions.forEach(client -> add(client.admission(), all));
+            engine.sessions(i).all().forEach(client -> add(client.admission(), all));
             if (host() != null) {
                 add(host().effects(i).admission(), all);
             }
@@ -121,7 +130,7 @@ public final class EngineInspector {
     public List<BlockedRequestView> waiting(String connection) {
         List<BlockedRequestView> all = new ArrayList<>();
         for (int i = 0; i < engine.loops(); i++) {
-            for (ServerSession client : engine.context(i).sessions) {
+            for (ServerSession client : engine.sessions(i).all()) {
                 if (client.toString().equals(connection)) {
                     add(client.admission(), all);
                 }

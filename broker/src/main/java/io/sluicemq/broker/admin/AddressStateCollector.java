@@ -1,0 +1,404 @@
+package io.sluicemq.broker.admin;
+
+import io.sluicemq.api.admin.BackpressureView;
+import io.sluicemq.base.Loop;
+import io.sluicemq.broker.eventloop.BatchedLoopQuery;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.broker.flow.AddressLimits;
+import io.sluicemq.broker.flow.AddressState;
+import io.sluicemq.broker.flow.AddressState.BlockedProducer;
+import io.sluicemq.broker.flow.AddressState.ConsumerLag;
+import io.sluicemq.broker.flow.AddressState.ConsumerState;
+import io.sluicemq.broker.flow.AddressState.QueueState;
+import io.sluicemq.broker.flow.CapacityAccount;
+import io.sluicemq.broker.flow.CapacityRequest;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.Queue.ConsumerSample;
+import io.sluicemq.broker.queue.SlowConsumerEvent;
+import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.session.SessionRegistry;
+import io.sluicemq.broker.vhost.VirtualHost;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.PriorityQueue;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+
+/**
+ * Collects the usage, blocked producers and consumers of addresses, reading each value on the loop that owns it.
+ * Consumers are sampled twice to measure their rate.
+ */
+public final class AddressStateCollector {
+
+    private static final long SAMPLE_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+    private static final int MAX_QUEUES_PER_HOST = 5;
+    private static final int MAX_QUEUES_PER_EXCHANGE = 100;
+    /** At this fraction of a limit, most messages no longer fit. */
+    private static final double FULL_RATIO = 0.95;
+
+    private final Collection<VirtualHost> hosts;
+    private final LoopContext[] contexts;
+    private final SessionRegistry[] sessions;
+
+    public AddressStateCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, SessionRegistry[] sessions) {
+        this.hosts = hosts;
+        this.contexts = contexts;
+        this.sessions = sessions;
+    }
+
+    /** Selects addresses; a null virtual host or name matches all. */
+    public record AddressFilter(String virtualHost, String name, boolean blockedOnly) {
+
+        boolean includes(CapacityAccount account) {
+            return (virtualHost == null || virtualHost.equals(account.virtualHost()))
+                    && (name == null || name.equals(account.name()))
+                    && (!blockedOnly || account.hasWaiters());
+        }
+    }
+
+    private record QueueSample(Queue queue, int ready, int unsettled, List<ConsumerSample> consumers) {
+
+        static QueueSample of(Queue queue) {
+            return new QueueSample(queue, queue.ready(), queue.unsettled(), queue.consumers());
+        }
+    }
+
+    private record AccountSample(CapacityAccount account, List<CapacityRequest> tickets, List<QueueSample> queues,
+            long nowNanos) {}
+
+    public <T> CompletableFuture<List<T>> collect(
+            AddressFilter filter,
+            Function<AddressState, T> mapper) {
+        List<CompletableFuture<List<AccountSample>>> parts = new ArrayList<>();
+        if (filter.name() != null) {
+            parts.add(named(filter));
+        } else {
+            for (LoopContext context : contexts) {
+                parts.add(queues(context).thenCompose(queues -> BatchedLoopQuery.query(
+                        context.loop, queues, BatchedLoopQuery.QUEUES, queue -> queueAccount(context, queue, filter))));
+            }
+        }
+        for (VirtualHost host : hosts) {
+            parts.add(sharedAccounts(host, filter::includes));
+        }
+        return BatchedLoopQuery.concat(parts).thenCompose(samples -> resample(samples, mapper));
+    }
+
+    /** Takes the second sample after the interval, in batches to bound the work per loop iteration. */
+    private <T> CompletableFuture<List<T>> resample(
+            List<AccountSample> samples, Function<AddressState, T> mapper) {
+        List<T> results = new ArrayList<>(samples.size());
+        return afterSampleInterval(contexts[0].loop)
+                .thenCompose(ignored -> resampleFrom(samples, 0, mapper, results))
+                .thenApply(ignored -> Collections.unmodifiableList(results));
+    }
+
+    private <T> CompletableFuture<Void> resampleFrom(
+            List<AccountSample> samples, int from, Function<AddressState, T> mapper,
+            List<T> results) {
+        if (from == samples.size()) {
+            return CompletableFuture.completedFuture(null);
+        }
+        List<AccountSample> part = samples.subList(from, Math.min(samples.size(), from + BatchedQueueQuery.BATCH_SIZE));
+        return compare(part)
+                .thenCompose(queues -> BatchedLoopQuery.concat(part.stream()
+                        .map(sample -> state(sample, queues).thenApply(List::of))
+                        .toList()))
+                .thenCompose(states -> {
+                    states.forEach(each -> results.add(mapper.apply(each)));
+                    return resampleFrom(samples, from + part.size(), mapper, results);
+                });
+    }
+
+    // ---- addresses under pressure
+
+    /** Returns addresses with blocked producers, then full ones; at most {@code max} per virtual host. */
+    CompletableFuture<BackpressureView> pressure(int max) {
+        List<CompletableFuture<List<PressureCandidates>>> parts = new ArrayList<>();
+        for (LoopContext context : contexts) {
+            parts.add(queues(context).thenCompose(queues -> {
+                Map<String, PressureCandidates> found = new HashMap<>();
+                return BatchedLoopQuery.query(context.loop, queues, BatchedLoopQuery.QUEUES, queue -> {
+                    CapacityAccount account = queue.account();
+                    if (!queue.isRemoved() && isUnderPressure(account)) {
+                        found.computeIfAbsent(account.virtualHost(), name -> new PressureCandidates(name, max))
+                                .add(account, () -> new AccountSample(
+                                        account, account.gate().tickets(), List.of(QueueSample.of(queue)),
+                                        context.loop.nanoTime()));
+                    }
+                    return null;
+                }).thenApply(ignored -> List.copyOf(found.values()));
+            }));
+        }
+        for (VirtualHost host : hosts) {
+            parts.add(sharedAccounts(host, AddressStateCollector::isUnderPressure).thenApply(samples -> {
+                PressureCandidates found = new PressureCandidates(host.name(), max);
+                samples.forEach(each -> found.add(each.account(), () -> each));
+                return List.of(found);
+            }));
+        }
+        return BatchedLoopQuery.concat(parts).thenCompose(all -> {
+            Map<String, PressureCandidates> byHost = new HashMap<>();
+            all.forEach(each -> byHost.merge(each.host, each, PressureCandidates::plus));
+            List<AccountSample> samples = new ArrayList<>();
+            Map<String, Integer> omitted = new HashMap<>();
+            byHost.forEach((host, found) -> {
+                List<AccountSample> kept = found.kept();
+                samples.addAll(kept);
+                omitted.put(host, found.seen - kept.size());
+            });
+            return resample(samples, AdminViewMapper::address)
+                    .thenApply(addresses -> new BackpressureView(addresses, omitted));
+        });
+    }
+
+    private static boolean isUnderPressure(CapacityAccount account) {
+        return account.hasWaiters() || usageRatio(account) >= FULL_RATIO;
+    }
+
+    /** The used fraction of the tightest limit. */
+    private static double usageRatio(CapacityAccount account) {
+        AddressLimits limits = account.baseLimits();
+        return limits.policy() == AddressFullPolicy.PAGE
+                ? usageRatio(account.usedBytes(), limits.pageLimitBytes())
+                : Math.max(
+                        usageRatio(account.usedBytes(), limits.maxBytes()),
+                        usageRatio(account.usedMessages(), limits.maxMessages()));
+    }
+
+    private static double usageRatio(long used, long limit) {
+        return limit == AddressLimits.NONE ? 0 : limit == 0 ? 1 : (double) used / limit;
+    }
+
+    /** A bounded selection of one virtual host's addresses. Used by one loop at a time. */
+    private static final class PressureCandidates {
+
+        private final String host;
+        private final int max;
+        private final List<AccountSample> blocked = new ArrayList<>();
+        private final List<AccountSample> full = new ArrayList<>();
+        private int seen;
+
+        PressureCandidates(String host, int max) {
+            this.host = host;
+            this.max = max;
+        }
+
+        void add(CapacityAccount account, Supplier<AccountSample> sample) {
+            seen++;
+            List<AccountSample> kind = account.hasWaiters() ? blocked : full;
+            if (kind.size() < max) {
+                kind.add(sample.get());
+            }
+        }
+
+        PressureCandidates plus(PressureCandidates other) {
+            blocked.addAll(other.blocked);
+            full.addAll(other.full);
+            seen += other.seen;
+            return this;
+        }
+
+        List<AccountSample> kept() {
+            List<AccountSample> kept = new ArrayList<>(blocked);
+            full.sort(Comparator.comparingDouble(each -> -usageRatio(each.account())));
+            kept.addAll(full);
+            return kept.subList(0, Math.min(max, kept.size()));
+        }
+    }
+
+    // ---- accounts
+
+    /** Samples the queue with the filter's name in each virtual host. */
+    private CompletableFuture<List<AccountSample>> named(AddressFilter filter) {
+        return BatchedLoopQuery.concat(hosts.stream()
+                .map(host -> host.table().queue(filter.name()))
+                .filter(Objects::nonNull)
+                .map(proxy -> BatchedLoopQuery.query(
+                        proxy.home().loop, List.of(proxy.queue()), BatchedLoopQuery.QUEUES,
+                        queue -> queueAccount(proxy.home(), queue, filter)))
+                .toList());
+    }
+
+    private static CompletableFuture<List<Queue>> queues(LoopContext context) {
+        return BatchedLoopQuery.query(context.loop, () -> List.copyOf(context.queues));
+    }
+
+    /** Returns null if the queue is filtered out or deleted. */
+    private static AccountSample queueAccount(LoopContext context, Queue queue, AddressFilter filter) {
+        return queue.isRemoved() || !filter.includes(queue.account())
+                ? null
+                : new AccountSample(
+                        queue.account(), queue.account().gate().tickets(), List.of(QueueSample.of(queue)),
+                        context.loop.nanoTime());
+    }
+
+    /** A sample of an exchange's or virtual host's account. */
+    private record SharedAccountSample(CapacityAccount account, List<CapacityRequest> tickets, long nowNanos,
+            Set<String> bound) {
+
+        AccountSample with(List<QueueSample> queues) {
+            return new AccountSample(account, tickets, queues, nowNanos);
+        }
+    }
+
+    /** Samples the exchange and virtual host accounts, each with its largest queues. */
+    private CompletableFuture<List<AccountSample>> sharedAccounts(
+            VirtualHost host, Predicate<CapacityAccount> filter) {
+        return BatchedLoopQuery.query(host.home().loop, () -> {
+            List<SharedAccountSample> others = new ArrayList<>();
+            long now = host.home().loop.nanoTime();
+            for (CapacityAccount account : host.exchangeAccounts().values()) {
+                if (filter.test(account)) {
+                    others.add(new SharedAccountSample(account, account.gate().tickets(), now,
+                            host.boundQueues(account.name())));
+                }
+            }
+            CapacityAccount own = host.account();
+            if (own != null && filter.test(own)) {
+                others.add(new SharedAccountSample(own, own.gate().tickets(), now, null));
+            }
+            return others;
+        }).thenCompose(others -> BatchedLoopQuery.concat(others.stream()
+                .map(each -> largestQueues(host, each).thenApply(queues -> List.of(each.with(queues))))
+                .toList()));
+    }
+
+    private CompletableFuture<List<QueueSample>> largestQueues(
+            VirtualHost host, SharedAccountSample other) {
+        int max = other.bound() == null ? MAX_QUEUES_PER_HOST : MAX_QUEUES_PER_EXCHANGE;
+        Map<LoopContext, List<Queue>> bound = new IdentityHashMap<>();
+        if (other.bound() != null) {
+            RoutingTable<QueueProxy> table = host.table();
+            for (String name : other.bound()) {
+                QueueProxy proxy = table.queue(name);
+                if (proxy != null) {
+                    bound.computeIfAbsent(proxy.home(), home -> new ArrayList<>()).add(proxy.queue());
+                }
+            }
+        }
+        List<CompletableFuture<List<QueueSample>>> parts = new ArrayList<>();
+        for (LoopContext context : contexts) {
+            CompletableFuture<List<Queue>> queues = other.bound() == null
+                    ? queues(context)
+                    : CompletableFuture.completedFuture(bound.getOrDefault(context, List.of()));
+            parts.add(queues.thenCompose(all -> {
+                PriorityQueue<Queue> largest =
+                        new PriorityQueue<>(Comparator.comparingLong((Queue each) -> each.account().usedBytes()));
+                return BatchedLoopQuery.query(context.loop, all, BatchedLoopQuery.QUEUES, queue -> {
+                    if (!queue.isRemoved() && queue.account().virtualHost().equals(host.name())) {
+                        largest.add(queue);
+                        if (largest.size() > max) {
+                            largest.remove();
+                        }
+                    }
+                    return null;
+                }).thenCompose(ignored -> BatchedLoopQuery.query(
+                        context.loop, List.copyOf(largest), BatchedLoopQuery.QUEUES, QueueSample::of));
+            }));
+        }
+        return BatchedLoopQuery.concat(parts).thenApply(all -> all.stream()
+                .sorted(Comparator.comparingLong(each -> -each.queue().account().usedBytes()))
+                .limit(max)
+                .toList());
+    }
+
+    private record SampleComparison(QueueSample before, QueueState state) {}
+
+    private static CompletableFuture<Map<QueueSample, QueueState>> compare(List<AccountSample> samples) {
+        Map<Loop, Set<QueueSample>> byLoop = new IdentityHashMap<>();
+        samples.forEach(sample -> sample.queues().forEach(queue -> byLoop
+                .computeIfAbsent(queue.queue().loop(), loop -> Collections.newSetFromMap(new IdentityHashMap<>()))
+                .add(queue)));
+        List<CompletableFuture<List<SampleComparison>>> parts = new ArrayList<>();
+        byLoop.forEach((loop, queues) -> parts.add(BatchedLoopQuery.query(
+                loop, List.copyOf(queues), BatchedLoopQuery.QUEUES,
+                before -> new SampleComparison(before, compare(before)))));
+        return BatchedLoopQuery.concat(parts).thenApply(all -> {
+            Map<QueueSample, QueueState> states = new IdentityHashMap<>();
+            all.forEach(each -> states.put(each.before(), each.state()));
+            return states;
+        });
+    }
+
+    private CompletableFuture<AddressState> state(
+            AccountSample sample, Map<QueueSample, QueueState> states) {
+        CapacityAccount account = sample.account();
+        List<QueueState> queues = sample.queues().stream().map(states::get).toList();
+        CompletableFuture<List<BlockedProducer>> waiting = BatchedLoopQuery.concat(blockedProducers(sample));
+        CompletableFuture<List<long[]>> credit = account.creditHolders() == 0
+                ? CompletableFuture.completedFuture(List.of())
+                : BatchedLoopQuery.concat(List.of(contexts).stream()
+                        .map(context -> BatchedLoopQuery.query(context.loop,
+                                () -> List.of(sessions[context.loop.index()].credits().reservedIn(account))))
+                        .toList());
+        return waiting.thenCombine(credit, (producers, reserved) -> new AddressState(
+                account.virtualHost(), account.name(), account.kind().label(), account.baseLimits(),
+                account.usedBytes(), account.usedMessages(), account.peakBytes(),
+                reserved.stream().mapToLong(each -> each[0]).sum(), reserved.stream().mapToLong(each -> each[1]).sum(),
+                account.droppedMessages(), account.rejectedMessages(), producers, queues));
+    }
+
+    private static List<CompletableFuture<List<BlockedProducer>>> blockedProducers(AccountSample sample) {
+        List<CompletableFuture<List<BlockedProducer>>> parts = new ArrayList<>();
+        String limit = sample.account().blockedBy();
+        for (CapacityRequest ticket : sample.tickets()) {
+            int position = parts.size() + 1;
+            CapacityRequest.Requester holder = ticket.requester();
+            parts.add(BatchedLoopQuery.query(ticket.loop(), () -> !holder.isWaitingFor(ticket)
+                    ? List.<BlockedProducer>of() // unblocked since the sample
+                    : List.of(new BlockedProducer(
+                            holder.connection(), holder.producer(), limit,
+                            TimeUnit.NANOSECONDS.toMillis(sample.nowNanos() - ticket.sinceNanos()), position,
+                            holder.parkedMessages(), holder.parkedBytes()))));
+        }
+        return parts;
+    }
+
+    private static QueueState compare(QueueSample before) {
+        Queue queue = before.queue();
+        Map<Object, Long> settledBefore = new HashMap<>();
+        before.consumers().forEach(each -> settledBefore.put(each.identity(), each.settledMessages()));
+        double seconds = SAMPLE_INTERVAL_NANOS / 1e9;
+        List<ConsumerState> consumers = queue.consumers().stream()
+                .map(now -> new ConsumerState(
+                        now.connection(), now.tag(), now.unsettledMessages(),
+                        (now.settledMessages() - settledBefore.getOrDefault(now.identity(), now.settledMessages()))
+                                / seconds,
+                        measure(now)))
+                .collect(Collectors.toList());
+        return new QueueState(
+                queue.name(), queue.ready(), queue.delayed(), queue.unsettled(), queue.slowConsumerSettings(),
+                consumers,
+                queue.isPaused());
+    }
+
+    private static ConsumerLag measure(ConsumerSample sample) {
+        SlowConsumerEvent.LagMeasurement measure = sample.lag();
+        return measure == null
+                ? null
+                : new ConsumerLag(
+                        measure.messages(), measure.bytes(), measure.oldestMillis(), measure.perSecond(),
+                        sample.slowMillis());
+    }
+
+    private static CompletableFuture<Void> afterSampleInterval(Loop loop) {
+        CompletableFuture<Void> later = new CompletableFuture<>();
+        loop.execute(() -> loop.schedule(SAMPLE_INTERVAL_NANOS, () -> later.complete(null)));
+        return later;
+    }
+}

@@ -1,0 +1,131 @@
+package io.sluicemq.broker.admin;
+
+import io.sluicemq.api.BrokerSession.BindingSpec;
+import io.sluicemq.api.BrokerSession.ExchangeSpec;
+import io.sluicemq.api.admin.AddressView;
+import io.sluicemq.api.admin.ConsumerView;
+import io.sluicemq.api.admin.ExchangeView;
+import io.sluicemq.api.admin.LimitsView;
+import io.sluicemq.api.admin.QueueDescriptor;
+import io.sluicemq.api.admin.QueueView;
+import io.sluicemq.api.admin.ResourceAlarmView;
+import io.sluicemq.broker.alarm.ResourceAlarm;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.flow.AddressLimits;
+import io.sluicemq.broker.flow.AddressState;
+import io.sluicemq.broker.flow.CapacityAccount;
+import io.sluicemq.broker.flow.SlowConsumerSettings;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.Queue.ConsumerSample;
+import io.sluicemq.broker.queue.QueueConsumer;
+import io.sluicemq.broker.queue.QueueStatistics;
+import io.sluicemq.broker.routing.Binding;
+import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.session.ServerSession;
+import java.util.Locale;
+
+/** Converts broker state to admin API views. Queue statistics must be read on the queue's loop. */
+final class AdminViewMapper {
+
+    private AdminViewMapper() {}
+
+    static ExchangeView exchange(String virtualHost, Exchange<QueueProxy> exchange) {
+        var spec = exchange.spec();
+        return new ExchangeView(
+                virtualHost,
+                new ExchangeSpec(
+                        spec.name(), spec.type().label(), spec.durable(), spec.autoDelete(), spec.internal(),
+                        spec.arguments().asMap()),
+                exchange.bindingCount());
+    }
+
+    static BindingSpec binding(Binding binding) {
+        return new BindingSpec(
+                binding.source(), binding.destination(), binding.kind() == Binding.Kind.EXCHANGE, binding.routingKey(),
+                binding.arguments().asMap());
+    }
+
+    static QueueDescriptor info(String virtualHost, QueueProxy proxy) {
+        Queue queue = proxy.queue();
+        return new QueueDescriptor(
+                virtualHost, queue.spec(), queue.owner() == null ? "" : queue.owner().toString(),
+                queue.loop().index());
+    }
+
+    static QueueView view(QueueDescriptor info, Queue queue) {
+        QueueStatistics stats = queue.statistics();
+        CapacityAccount account = queue.account();
+        return new QueueView(
+                info, stats.readyMessages(), stats.readyBytes(), stats.unsettledMessages(),
+                stats.unsettledBytes(), stats.delayedMessages(), stats.delayedBytes(),
+                stats.residentMessages(), stats.residentBytes(), stats.consumers(), stats.oldestMillis(),
+                stats.paused(), account.usedBytes(), account.usedMessages(), limits(account.limits()),
+                account.droppedMessages(), account.rejectedMessages(),
+                account.hasWaiters() ? account.gate().tickets().size() : 0, stats.rates());
+    }
+
+    static LimitsView limits(AddressLimits limits) {
+        return new LimitsView(
+                limits.policy().name().toLowerCase(Locale.ROOT), limits.maxBytes(), limits.maxMessages(),
+                limits.pageLimitBytes());
+    }
+
+    static boolean isUnlimited(AddressLimits limits) {
+        return limits.maxBytes() == AddressLimits.NONE && limits.maxMessages() == AddressLimits.NONE
+                && limits.pageLimitBytes() == AddressLimits.NONE;
+    }
+
+    static ConsumerView consumer(QueueDescriptor queue, ConsumerSample sample) {
+        QueueConsumer consumer = (QueueConsumer) sample.identity();
+        var spec = consumer.spec();
+        String user = consumer.client() instanceof ServerSession session ? session.user() : "";
+        return new ConsumerView(
+                queue.virtualHost(), queue.name(), sample.connection(), user, spec.tag(), spec.settled(),
+                spec.browseOnly(), spec.exclusive(), spec.priority(), spec.prefetch(),
+                spec.credit().name().toLowerCase(Locale.ROOT), sample.unsettledMessages(), sample.settledMessages(),
+                sample.slowMillis());
+    }
+
+    static AddressView address(AddressState state) {
+        return new AddressView(
+                state.virtualHost(), state.address(), state.kind(), limits(state.limits()), state.usedBytes(),
+                state.usedMessages(), state.highestBytes(), state.creditBytes(), state.creditMessages(),
+                state.droppedMessages(), state.refusedMessages(),
+                state.waiting().stream()
+                        .map(each -> new AddressView.BlockedProducer(
+                                each.connection(), each.producer(), each.limit(), each.waitingMillis(), each.position(),
+                                each.parkedMessages(), each.parkedBytes()))
+                        .toList(),
+                state.queues().stream().map(AdminViewMapper::holder).toList());
+    }
+
+    private static AddressView.QueueUsage holder(AddressState.QueueState queue) {
+        return new AddressView.QueueUsage(
+                queue.name(), queue.readyMessages(), queue.delayedMessages(), queue.unsettledMessages(), queue.paused(),
+                queue.consumers().stream()
+                        .map(each -> new AddressView.ConsumerUsage(
+                                each.connection(), each.tag(), each.unsettledMessages(), each.settledPerSecond(),
+                                each.measure() == null ? -1 : each.measure().slowMillis(), measure(each.measure())))
+                        .toList(),
+                rule(queue.consumerRule()));
+    }
+
+    private static AddressView.SlowConsumerRule rule(SlowConsumerSettings rule) {
+        return rule == null
+                ? null
+                : new AddressView.SlowConsumerRule(
+                        rule.maxMessages(), rule.maxBytes(), rule.maxAgeMillis(), rule.minPerSecond(),
+                        rule.policy().name().toLowerCase(Locale.ROOT));
+    }
+
+    private static AddressView.ConsumerLag measure(AddressState.ConsumerLag measure) {
+        return measure == null
+                ? null
+                : new AddressView.ConsumerLag(
+                        measure.messages(), measure.bytes(), measure.oldestMillis(), measure.perSecond());
+    }
+
+    static ResourceAlarmView alarm(ResourceAlarm alarm) {
+        return new ResourceAlarmView(alarm.reason(), alarm.sinceMillis());
+    }
+}

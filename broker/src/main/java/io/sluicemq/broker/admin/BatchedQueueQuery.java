@@ -1,0 +1,100 @@
+package io.sluicemq.broker.admin;
+
+import io.sluicemq.api.admin.QueueDescriptor;
+import io.sluicemq.broker.eventloop.BatchedLoopQuery;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.routing.RoutingTable;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BiFunction;
+import java.util.function.Consumer;
+import java.util.function.Function;
+
+/**
+ * Queries many queues on their loops in batches, so that both querying and merging take bounded time per iteration.
+ * Each step runs on the loop that responded last; steps never overlap.
+ */
+public final class BatchedQueueQuery<T> {
+
+    public static final int BATCH_SIZE = 4 * BatchedLoopQuery.QUEUES;
+
+    private record IndexedQueue(int index, QueueDescriptor info, Queue queue) {}
+
+    private record IndexedResult<T>(int index, T result) {}
+
+    private final List<QueueDescriptor> selected;
+    private final Function<String, RoutingTable<QueueProxy>> tables;
+    private final BiFunction<QueueDescriptor, Queue, T> query;
+    private final Consumer<List<T>> collector;
+    private final CompletableFuture<Void> done = new CompletableFuture<>();
+    private int next;
+
+    private BatchedQueueQuery(
+            List<QueueDescriptor> selected, Function<String, RoutingTable<QueueProxy>> tables,
+            BiFunction<QueueDescriptor, Queue, T> query, Consumer<List<T>> collector) {
+        this.selected = selected;
+        this.tables = tables;
+        this.query = query;
+        this.collector = collector;
+    }
+
+    /**
+     * Queries each queue that still exists; completes after the last batch.
+     *
+     * @param tables maps a virtual host name to its routing table
+     * @param collector receives each batch of results, in the order of {@code selected}
+     */
+    public static <T> CompletableFuture<Void> of(
+            List<QueueDescriptor> selected, Function<String, RoutingTable<QueueProxy>> tables,
+            BiFunction<QueueDescriptor, Queue, T> query, Consumer<List<T>> collector) {
+        BatchedQueueQuery<T> batched = new BatchedQueueQuery<>(selected, tables, query, collector);
+        batched.nextBatch();
+        return batched.done;
+    }
+
+    private void nextBatch() {
+        if (next == selected.size()) {
+            done.complete(null);
+            return;
+        }
+        List<QueueDescriptor> batch = selected.subList(next, Math.min(selected.size(), next + BATCH_SIZE));
+        next += batch.size();
+        queryBatch(batch).whenComplete((results, failure) -> {
+            if (failure != null) {
+                done.completeExceptionally(failure);
+            } else {
+                collector.accept(results);
+                nextBatch();
+            }
+        });
+    }
+
+    private CompletableFuture<List<T>> queryBatch(List<QueueDescriptor> batch) {
+        Map<LoopContext, List<IndexedQueue>> byLoop = new HashMap<>();
+        int index = 0;
+        for (QueueDescriptor info : batch) {
+            QueueProxy proxy = tables.apply(info.virtualHost()).queue(info.name());
+            if (proxy != null) {
+                byLoop.computeIfAbsent(proxy.home(), home -> new ArrayList<>())
+                        .add(new IndexedQueue(index, info, proxy.queue()));
+            }
+            index++;
+        }
+        List<CompletableFuture<List<IndexedResult<T>>>> parts = new ArrayList<>();
+        byLoop.forEach((context, queues) -> parts.add(BatchedLoopQuery.query(
+                context.loop, queues, BatchedLoopQuery.QUEUES,
+                each -> each.queue().isRemoved()
+                        ? null
+                        : new IndexedResult<>(each.index(), query.apply(each.info(), each.queue())))));
+        return BatchedLoopQuery.concat(parts).thenApply(all -> all.stream()
+                .sorted(Comparator.comparingInt(IndexedResult::index))
+                .map(IndexedResult::result)
+                .toList());
+    }
+}

@@ -1,0 +1,100 @@
+package io.sluicemq.broker.admin;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.ConsumerHandle;
+import io.sluicemq.api.ConsumerSpec;
+import io.sluicemq.api.ConsumerTarget;
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.admin.MessageView;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.QueueConsumer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+
+/** Reads a queue's first messages for an admin request without removing them. Owned by the session's loop. */
+@LoopOwned
+final class BrowseOperation implements ConsumerTarget {
+
+    private final AdminActions.AdminAction<List<MessageView>> action;
+    private final String queue;
+    private final int max;
+    private final int maxBodyBytes;
+    private final List<MessageView> views = new ArrayList<>();
+    private ConsumerHandle consumer;
+    private long bytes;
+
+    BrowseOperation(AdminActions.AdminAction<List<MessageView>> action, String queue, int max, int maxBodyBytes) {
+        this.action = action;
+        this.queue = queue;
+        this.max = max;
+        this.maxBodyBytes = maxBodyBytes;
+    }
+
+    void start() {
+        ConsumerSpec spec = new ConsumerSpec(
+                queue, "operator", true, false, false, 0, ConsumerSpec.CreditMode.LIMIT, 0, true, null,
+                Map.of(QueueConsumer.ADMIN_ARGUMENT, true));
+        action.session().subscribe(spec, this, action.then(subscribed -> {
+            consumer = subscribed;
+            consumer.limit(max);
+            consumer.drain(action.then(all -> end()));
+        }));
+    }
+
+    private void end() {
+        consumer.cancel(new Callback<>() {
+            @Override
+            public void onSuccess(Void result) {
+                action.done(List.copyOf(views));
+            }
+
+            @Override
+            public void onFailure(BrokerError error) {
+                action.failed(error);
+            }
+        });
+    }
+
+    @Override
+    public void deliver(Delivery delivery) {
+        if (action.isDone()) {
+            return;
+        }
+        action.guarded(() -> {
+            if (bytes < MessageViewMapper.MAX_BYTES) {
+                views.add(MessageViewMapper.of(delivery, maxBodyBytes));
+                bytes += views.getLast().body().length;
+            }
+        });
+        if (!action.isDone()) {
+            consumer.written(delivery.windowBytes());
+        }
+    }
+
+    @Override
+    public void onCancelled(String reason) {
+        action.failed(new BrokerError.Unavailable(reason));
+    }
+
+    @Override
+    public void disconnectSlowConsumer(DisconnectScope cut) {
+        // Browsers are exempt from slow consumer detection.
+    }
+
+    @Override
+    public long sentBytes() {
+        return bytes;
+    }
+
+    @Override
+    public void onCreditNeeded() {
+        throw new IllegalStateException("a queue browser does not use shared credit");
+    }
+
+    @Override
+    public void onCreditReturned(int messages) {
+        throw new IllegalStateException("a queue browser does not use shared credit");
+    }
+}

@@ -1,0 +1,441 @@
+package io.sluicemq.broker.admin;
+
+import io.sluicemq.api.Broker;
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerSession.BindingSpec;
+import io.sluicemq.api.BrokerSession.ExchangeSpec;
+import io.sluicemq.api.BrokerSession.QueueSpec;
+import io.sluicemq.api.BrokerSession.QueueStatus;
+import io.sluicemq.api.admin.AddressView;
+import io.sluicemq.api.admin.AdminCaller;
+import io.sluicemq.api.admin.AdminPublishRequest;
+import io.sluicemq.api.admin.BackpressureView;
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.api.admin.BrokerOverview;
+import io.sluicemq.api.admin.BrokerOverview.LoopView;
+import io.sluicemq.api.admin.ConnectionView;
+import io.sluicemq.api.admin.ConsumerView;
+import io.sluicemq.api.admin.ExchangeView;
+import io.sluicemq.api.admin.LimitsView;
+import io.sluicemq.api.admin.MessageMoveResult;
+import io.sluicemq.api.admin.MessageRates;
+import io.sluicemq.api.admin.MessageView;
+import io.sluicemq.api.admin.MetricsSnapshot;
+import io.sluicemq.api.admin.MoveTarget;
+import io.sluicemq.api.admin.OperationRejectedException;
+import io.sluicemq.api.admin.QueueDescriptor;
+import io.sluicemq.api.admin.QueueView;
+import io.sluicemq.api.admin.ResourceAlarmView;
+import io.sluicemq.api.admin.VirtualHostView;
+import io.sluicemq.base.AuditLogger;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.broker.eventloop.BatchedLoopQuery;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.flow.AddressLimits;
+import io.sluicemq.broker.flow.CapacityAccount;
+import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.metrics.LoopCounters;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.session.SessionRegistry;
+import io.sluicemq.broker.vhost.VirtualHost;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BiFunction;
+
+/**
+ * Implements the admin API. Immutable; may be called from any thread. Topology is read from the published routing
+ * table, and loop-owned state through {@link BatchedLoopQuery}.
+ */
+public final class EngineAdmin implements BrokerAdmin {
+
+    private final SessionRegistry[] sessions;
+    private final Map<String, VirtualHost> hosts;
+    private final LoopContext[] contexts;
+    private final AdminActions actions;
+    private final AddressStateCollector addresses;
+
+    public EngineAdmin(
+            Broker engine, Map<String, VirtualHost> hosts, LoopContext[] contexts, SessionRegistry[] sessions,
+            AdminMessageFactory messageFactory) {
+        this.sessions = sessions;
+        this.hosts = hosts;
+        this.contexts = contexts;
+        this.addresses = new AddressStateCollector(hosts.values(), contexts, sessions);
+        this.actions = new AdminActions(engine, contexts, messageFactory);
+    }
+
+    private VirtualHost host(String name) {
+        VirtualHost host = hosts.get(name);
+        if (host == null) {
+            throw new OperationRejectedException(new BrokerError.NotFound(BrokerError.Kind.VIRTUAL_HOST, name, name));
+        }
+        return host;
+    }
+
+    // ---- queries
+
+    @Override
+    public CompletableFuture<BrokerOverview> overview() {
+        long requestedNanos = contexts[0].loop.nanoTime();
+        List<CompletableFuture<List<LoopOverview>>> parts = new ArrayList<>();
+        for (LoopContext context : contexts) {
+            parts.add(BatchedLoopQuery.query(
+                    context.loop,
+                    () -> List.of(LoopOverview.of(context, sessions[context.loop.index()], requestedNanos))));
+        }
+        return BatchedLoopQuery.concat(parts).thenCombine(contexts[0].alarms.query(), (all, alarm) -> {
+            LoopCounters sum = new LoopCounters();
+            MessageRates rates = MessageRates.NONE;
+            List<LoopView> loops = new ArrayList<>();
+            for (LoopOverview part : all) {
+                sum.add(part.counters());
+                rates = rates.plus(part.rates());
+                loops.add(part.view());
+            }
+            BrokerCounters counters = sum.toCounters();
+            return new BrokerOverview(
+                    CounterNames.of(counters), rates, counters.messageBytes(), contexts[0].memory.budget().budgetBytes(),
+                    alarm.map(AdminViewMapper::alarm), loops);
+        });
+    }
+
+    @Override
+    public CompletableFuture<MetricsSnapshot> metrics() {
+        List<QueueDescriptor> all = new ArrayList<>();
+        hosts.keySet().forEach(name -> all.addAll(queues(name)));
+        return new MetricsCollector(hosts.values(), contexts, sessions).collect(all, this::onQueues);
+    }
+
+    @Override
+    public CompletableFuture<Void> pingLoops() {
+        List<CompletableFuture<?>> all = new ArrayList<>();
+        for (LoopContext context : contexts) {
+            all.add(BatchedLoopQuery.query(context.loop, () -> true));
+        }
+        return CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new));
+    }
+
+    static Map<String, Long> countersByName(LoopCounters counters) {
+        Map<String, Long> named = CounterNames.of(counters.toCounters());
+        named.put("acknowledged", counters.acknowledged);
+        named.put("redelivered", counters.redelivered);
+        named.put("cycled", counters.droppedByRing);
+        named.put("pagedOut", counters.pagedOut);
+        named.put("pagedOutBytes", counters.pagedOutBytes);
+        named.put("readBack", counters.pagedIn);
+        named.put("readBackBytes", counters.pagedInBytes);
+        return named;
+    }
+
+    private record LoopOverview(LoopCounters counters, MessageRates rates, LoopView view) {
+
+        static LoopOverview of(LoopContext context, SessionRegistry sessions, long requestedNanos) {
+            LoopCounters copy = new LoopCounters();
+            copy.add(context.counters);
+            return new LoopOverview(
+                    copy, context.metrics.rates(),
+                    new LoopView(
+                            context.loop.index(), context.queues.size(), sessions.all().size(),
+                            Math.max(0, context.loop.nanoTime() - requestedNanos)));
+        }
+    }
+
+    @Override
+    public List<String> virtualHosts() {
+        return List.copyOf(hosts.keySet());
+    }
+
+    @Override
+    public CompletableFuture<Optional<VirtualHostView>> virtualHost(String name) {
+        VirtualHost host = hosts.get(name);
+        if (host == null) {
+            return CompletableFuture.completedFuture(Optional.empty());
+        }
+        RoutingTable<QueueProxy> table = host.table();
+        QueueTotals sums = new QueueTotals();
+        return BatchedQueueQuery.of(queues(name), this::table, AdminViewMapper::view, views -> views.forEach(sums::add))
+                .thenApply(all -> {
+                    CapacityAccount account = host.account();
+                    LimitsView limits =
+                            AdminViewMapper.limits(account == null ? AddressLimits.UNLIMITED : account.limits());
+                    return Optional.of(new VirtualHostView(
+                            name, table.queueCount(), table.exchangeCount(), sums.ready, sums.unsettled,
+                            sums.consumers, sums.rates, limits, account == null ? 0 : account.usedBytes(),
+                            account == null ? 0 : account.usedMessages()));
+                });
+    }
+
+    private static final class QueueTotals {
+
+        private MessageRates rates = MessageRates.NONE;
+        private long ready;
+        private long unsettled;
+        private long consumers;
+
+        void add(QueueView queue) {
+            rates = rates.plus(queue.rates());
+            ready += queue.readyMessages();
+            unsettled += queue.unsettledMessages();
+            consumers += queue.consumers();
+        }
+    }
+
+    @Override
+    public List<ExchangeView> exchanges(String virtualHost) {
+        return host(virtualHost).table().exchanges().stream()
+                .map(exchange -> AdminViewMapper.exchange(virtualHost, exchange))
+                .toList();
+    }
+
+    @Override
+    public Optional<ExchangeView> exchange(String virtualHost, String name) {
+        return Optional.ofNullable(host(virtualHost).table().exchange(name))
+                .map(exchange -> AdminViewMapper.exchange(virtualHost, exchange));
+    }
+
+    @Override
+    public List<BindingSpec> bindings(String virtualHost) {
+        return host(virtualHost).table().exchanges().stream()
+                .flatMap(exchange -> exchange.bindings().stream())
+                .map(AdminViewMapper::binding)
+                .toList();
+    }
+
+    @Override
+    public List<BindingSpec> bindingsTo(String virtualHost, String destination, boolean toExchange) {
+        RoutingTable<QueueProxy> table = host(virtualHost).table();
+        return (toExchange ? table.bindingsToExchange(destination) : table.bindingsToQueue(destination)).stream()
+                .map(AdminViewMapper::binding)
+                .toList();
+    }
+
+    @Override
+    public int queueCount(String virtualHost) {
+        return host(virtualHost).table().queueCount();
+    }
+
+    @Override
+    public int exchangeCount(String virtualHost) {
+        return host(virtualHost).table().exchangeCount();
+    }
+
+    @Override
+    public List<QueueDescriptor> queues(String virtualHost) {
+        return host(virtualHost).table().queues().stream()
+                .map(proxy -> AdminViewMapper.info(virtualHost, proxy))
+                .toList();
+    }
+
+    @Override
+    public Optional<QueueDescriptor> queue(String virtualHost, String name) {
+        return Optional.ofNullable(host(virtualHost).table().queue(name))
+                .map(proxy -> AdminViewMapper.info(virtualHost, proxy));
+    }
+
+    @Override
+    public CompletableFuture<List<QueueView>> describeQueues(Collection<QueueDescriptor> selected) {
+        return onQueues(selected, AdminViewMapper::view);
+    }
+
+    @Override
+    public CompletableFuture<List<ConsumerView>> consumers(Collection<QueueDescriptor> selected) {
+        return onQueues(selected, (info, queue) -> queue.consumers().stream()
+                .map(sample -> AdminViewMapper.consumer(info, sample))
+                .toList())
+                .thenApply(lists -> lists.stream().flatMap(List::stream).toList());
+    }
+
+    /** Queries each queue on its loop, skipping deleted ones. */
+    private <T> CompletableFuture<List<T>> onQueues(
+            Collection<QueueDescriptor> selected, BiFunction<QueueDescriptor, Queue, T> query) {
+        List<T> found = new ArrayList<>(selected.size());
+        return BatchedQueueQuery.of(List.copyOf(selected), this::table, query, found::addAll)
+                .thenApply(all -> Collections.unmodifiableList(found));
+    }
+
+    public RoutingTable<QueueProxy> table(String virtualHost) {
+        return host(virtualHost).table();
+    }
+
+    @Override
+    public CompletableFuture<List<ConnectionView>> connections() {
+        List<CompletableFuture<List<ConnectionView>>> parts = new ArrayList<>();
+        for (LoopContext context : contexts) {
+            SessionRegistry registry = sessions[context.loop.index()];
+            parts.add(BatchedLoopQuery.query(context.loop, () -> List.copyOf(registry.all()))
+                    .thenCompose(clients -> BatchedLoopQuery.query(
+                            context.loop, clients, BatchedLoopQuery.CONNECTIONS,
+                            session -> registry.all().contains(session) ? session.view() : null)));
+        }
+        return BatchedLoopQuery.concat(parts);
+    }
+
+    @Override
+    public CompletableFuture<List<AddressView>> addresses(String virtualHost, String name, boolean waitingOnly) {
+        return addresses.collect(
+                new AddressStateCollector.AddressFilter(virtualHost, name, waitingOnly),
+                AdminViewMapper::address);
+    }
+
+    @Override
+    public CompletableFuture<BackpressureView> backpressure(int max) {
+        return addresses.pressure(max);
+    }
+
+    @Override
+    public CompletableFuture<Optional<ResourceAlarmView>> resourceAlarm() {
+        return contexts[0].alarms.query().thenApply(found -> found.map(AdminViewMapper::alarm));
+    }
+
+    @Override
+    public CompletableFuture<List<BrokerEvent>> events() {
+        List<CompletableFuture<List<BrokerEvent>>> parts = new ArrayList<>();
+        for (LoopContext context : contexts) {
+            parts.add(BatchedLoopQuery.query(context.loop, context.metrics.events::all));
+        }
+        return BatchedLoopQuery.concat(parts).thenApply(all -> all.stream()
+                .sorted(Comparator.comparingLong(BrokerEvent::atMillis).reversed())
+                .toList());
+    }
+
+    @Override
+    public void recordEvent(BrokerEvent.Kind kind, String virtualHost, String subject, String text) {
+        contexts[0].loop.execute(() -> contexts[0].metrics.events.add(kind, virtualHost, subject, text));
+    }
+
+    // ---- actions
+
+    @Override
+    public CompletableFuture<QueueStatus> declareQueue(AdminCaller actor, String virtualHost, QueueSpec spec) {
+        return audited(actor, virtualHost, spec.name(), "declared the queue",
+                actions.runAs(actor, virtualHost, (session, callback) -> session.declareQueue(spec, callback)));
+    }
+
+    @Override
+    public CompletableFuture<Long> deleteQueue(
+            AdminCaller actor, String virtualHost, String name, boolean ifUnused, boolean ifEmpty) {
+        return audited(actor, virtualHost, name, "deleted the queue",
+                actions.runAs(actor, virtualHost,
+                        (session, callback) -> session.deleteQueue(name, ifUnused, ifEmpty, callback)));
+    }
+
+    @Override
+    public CompletableFuture<Long> purge(AdminCaller actor, String virtualHost, String queue) {
+        return audited(actor, virtualHost, queue, "purged the queue",
+                actions.runAs(actor, virtualHost, (session, callback) -> session.purgeQueue(queue, callback)));
+    }
+
+    @Override
+    public CompletableFuture<Void> declareExchange(AdminCaller actor, String virtualHost, ExchangeSpec spec) {
+        return audited(actor, virtualHost, spec.name(), "declared the exchange",
+                actions.runAs(actor, virtualHost, (session, callback) -> session.declareExchange(spec, callback)));
+    }
+
+    @Override
+    public CompletableFuture<Void> deleteExchange(AdminCaller actor, String virtualHost, String name,
+            boolean ifUnused) {
+        return audited(actor, virtualHost, name, "deleted the exchange",
+                actions.runAs(actor, virtualHost,
+                        (session, callback) -> session.deleteExchange(name, ifUnused, callback)));
+    }
+
+    @Override
+    public CompletableFuture<Void> bind(AdminCaller actor, String virtualHost, BindingSpec binding) {
+        return audited(actor, virtualHost, binding.destination(), "bound to exchange '" + binding.source() + "'",
+                actions.runAs(actor, virtualHost, (session, callback) -> session.bind(binding, callback)));
+    }
+
+    @Override
+    public CompletableFuture<Void> unbind(AdminCaller actor, String virtualHost, BindingSpec binding) {
+        return audited(actor, virtualHost, binding.destination(), "unbound from exchange '" + binding.source() + "'",
+                actions.runAs(actor, virtualHost, (session, callback) -> session.unbind(binding, callback)));
+    }
+
+    @Override
+    public CompletableFuture<Integer> publish(AdminCaller actor, String virtualHost, AdminPublishRequest publication) {
+        return actions.publish(actor, virtualHost, publication);
+    }
+
+    @Override
+    public CompletableFuture<List<MessageView>> get(
+            AdminCaller actor, String virtualHost, String queue, int max, GetMode mode, int maxBodyBytes) {
+        CompletableFuture<List<MessageView>> result = actions.get(actor, virtualHost, queue, max, mode, maxBodyBytes);
+        return switch (mode) {
+            case REQUEUE -> result;
+            case ACCEPT -> audited(actor, virtualHost, queue, "consumed messages from the queue", result);
+            case REJECT -> audited(actor, virtualHost, queue, "rejected messages from the queue", result);
+        };
+    }
+
+    @Override
+    public CompletableFuture<List<MessageView>> browse(
+            AdminCaller actor, String virtualHost, String queue, int max, int maxBodyBytes) {
+        return actions.browse(actor, virtualHost, queue, max, maxBodyBytes);
+    }
+
+    @Override
+    public CompletableFuture<MessageMoveResult> move(
+            AdminCaller actor, String virtualHost, String queue, long max, MoveTarget to) {
+        return audited(actor, virtualHost, queue, "moved messages from the queue",
+                actions.move(actor, virtualHost, queue, max, to));
+    }
+
+    @Override
+    public CompletableFuture<Void> pause(AdminCaller actor, String virtualHost, String queue, boolean paused) {
+        return audited(actor, virtualHost, queue, paused ? "paused the queue" : "resumed the queue",
+                actions.pause(actor, virtualHost, queue, paused));
+    }
+
+    @Override
+    public CompletableFuture<Boolean> closeConnection(AdminCaller actor, String name, String reason) {
+        List<CompletableFuture<List<Boolean>>> parts = new ArrayList<>();
+        for (LoopContext context : contexts) {
+            SessionRegistry registry = sessions[context.loop.index()];
+            parts.add(BatchedLoopQuery.query(context.loop, () -> List.of(registry.forceClose(name, actor, reason))));
+        }
+        return BatchedLoopQuery.concat(parts).thenApply(found -> {
+            boolean closed = found.contains(true);
+            if (closed) {
+                AuditLogger.logChange(LogEvent.CONNECTION_CLOSED_BY_OPERATOR, actor.toString(),
+                        "closed connection '" + name + "': " + reason);
+            }
+            return closed;
+        });
+    }
+
+    /** Records an event and an audit log line if the action succeeds. */
+    private <T> CompletableFuture<T> audited(
+            AdminCaller actor, String virtualHost, String subject, String description, CompletableFuture<T> action) {
+        action.thenRun(() -> {
+            recordEvent(BrokerEvent.Kind.ACT, virtualHost, subject, actor + " " + description);
+            AuditLogger.logChange(LogEvent.ADMIN_ACTION, actor.toString(),
+                    description + " '" + subject + "' in vhost '" + virtualHost + "'");
+        });
+        return action;
+    }
+
+    private static final class CounterNames {
+
+        static Map<String, Long> of(BrokerCounters counters) {
+            Map<String, Long> named = new LinkedHashMap<>();
+            for (var component : BrokerCounters.class.getRecordComponents()) {
+                try {
+                    named.put(component.getName(), (Long) component.getAccessor().invoke(counters));
+                } catch (ReflectiveOperationException e) {
+                    throw new IllegalStateException("cannot read counter " + component.getName(), e);
+                }
+            }
+            return named;
+        }
+    }
+}

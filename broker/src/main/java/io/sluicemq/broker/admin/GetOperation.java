@@ -1,0 +1,117 @@
+package io.sluicemq.broker.admin;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.admin.BrokerAdmin.GetMode;
+import io.sluicemq.api.admin.MessageView;
+import io.sluicemq.base.LoopOwned;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Gets messages from a queue one by one for an admin request and settles them together. Owned by the session's loop.
+ *
+ * <p>Invariant: each message is settled once: as requested, or released if the request was cancelled.
+ */
+@LoopOwned
+final class GetOperation {
+
+    private final AdminActions.AdminAction<List<MessageView>> action;
+    private final String queue;
+    private final int max;
+    private final GetMode mode;
+    private final int maxBodyBytes;
+    private final List<Delivery> taken = new ArrayList<>();
+    private final List<MessageView> views = new ArrayList<>();
+    private long bytes;
+
+    GetOperation(AdminActions.AdminAction<List<MessageView>> action, String queue, int max, GetMode mode,
+            int maxBodyBytes) {
+        this.action = action;
+        this.queue = queue;
+        this.max = max;
+        this.mode = mode;
+        this.maxBodyBytes = maxBodyBytes;
+    }
+
+    void next() {
+        action.session().get(queue, false, new Callback<>() {
+            @Override
+            public void onSuccess(Delivery delivery) {
+                onDelivery(delivery);
+            }
+
+            @Override
+            public void onFailure(BrokerError error) {
+                release();
+                action.failed(error);
+            }
+        });
+    }
+
+    private void onDelivery(Delivery delivery) {
+        if (delivery != null) {
+            taken.add(delivery);
+        }
+        if (action.isDone()) {
+            release();
+            return;
+        }
+        if (delivery == null) {
+            settle();
+            return;
+        }
+        try {
+            views.add(MessageViewMapper.of(delivery, maxBodyBytes));
+        } catch (RuntimeException e) {
+            release();
+            throw e;
+        }
+        bytes += views.getLast().body().length;
+        if (taken.size() < max && bytes < MessageViewMapper.MAX_BYTES) {
+            action.loop().execute(() -> action.guarded(this::resume)); // yield to other work
+        } else {
+            settle();
+        }
+    }
+
+    private void resume() {
+        if (action.isDone()) {
+            release();
+        } else {
+            next();
+        }
+    }
+
+    private void release() {
+        taken.forEach(each -> each.settle(Delivery.Outcome.RELEASED));
+        taken.clear();
+    }
+
+    private void settle() {
+        Delivery.Outcome outcome = switch (mode) {
+            case ACCEPT -> Delivery.Outcome.ACCEPTED;
+            case REQUEUE -> Delivery.Outcome.REQUEUED;
+            case REJECT -> Delivery.Outcome.REJECTED;
+        };
+        Completion settled = new Completion(action.loop()) {
+            @Override
+            protected void complete(BrokerError rejection) {
+                if (rejection == null) {
+                    action.done(List.copyOf(views));
+                } else {
+                    action.failed(rejection);
+                }
+            }
+        };
+        // Reverse order saves the queue a search for each requeue position.
+        for (Delivery each : taken.reversed()) {
+            settled.addPending();
+            each.settle(outcome, settled);
+        }
+        taken.clear();
+        settled.seal();
+    }
+}

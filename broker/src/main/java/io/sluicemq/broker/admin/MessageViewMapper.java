@@ -1,0 +1,34 @@
+package io.sluicemq.broker.admin;
+
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.PortableMessage;
+import io.sluicemq.api.admin.MessageView;
+import java.util.Arrays;
+
+/** Converts deliveries to admin API message views. */
+final class MessageViewMapper {
+
+    /** Approximate limit on the total body size in one response. */
+    static final long MAX_BYTES = 16L << 20;
+
+    private MessageViewMapper() {}
+
+    static MessageView of(Delivery delivery, int maxBodyBytes) {
+        Message message = delivery.message();
+        PortableMessage portable = message.format().toPortable(message);
+        byte[] bytes = message.body();
+        int from = 0;
+        int length = bytes.length;
+        if (portable.body() instanceof PortableMessage.Body.Data data) {
+            bytes = data.bytes();
+            from = data.from();
+            length = data.length();
+        }
+        return new MessageView(
+                message.format().name(), message.exchange(), message.routingKey(), delivery.redelivered(),
+                delivery.deliveryCount(), message.durable(), portable,
+                Arrays.copyOfRange(bytes, from, from + Math.min(length, maxBodyBytes)), length, delivery.remaining(),
+                message.publishedMillis(), message.deaths());
+    }
+}

@@ -1,0 +1,202 @@
+package io.sluicemq.broker.admin;
+
+import io.sluicemq.api.admin.BrokerOverview.LoopView;
+import io.sluicemq.api.admin.MetricsSnapshot;
+import io.sluicemq.api.admin.MetricsSnapshot.AddressMetrics;
+import io.sluicemq.api.admin.MetricsSnapshot.ProtocolMetrics;
+import io.sluicemq.api.admin.QueueDescriptor;
+import io.sluicemq.api.admin.QueueView;
+import io.sluicemq.base.HistogramData;
+import io.sluicemq.broker.alarm.ResourceAlarm;
+import io.sluicemq.broker.eventloop.BatchedLoopQuery;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.flow.CapacityAccount;
+import io.sluicemq.broker.flow.CapacityRequest;
+import io.sluicemq.broker.metrics.LoopCounters;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.SlowConsumerEvent;
+import io.sluicemq.broker.session.SessionRegistry;
+import io.sluicemq.broker.vhost.VirtualHost;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.IdentityHashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BiFunction;
+
+/** Collects a metrics snapshot, reading each value on its own loop. Immutable; may be called from any thread. */
+final class MetricsCollector {
+
+    interface QueueSampler {
+        CompletableFuture<List<QueueSample>> sample(
+                Collection<QueueDescriptor> selected, BiFunction<QueueDescriptor, Queue, QueueSample> query);
+    }
+
+    /** The account is present only if it has limits, blocked producers, drops or rejections. */
+    record QueueSample(QueueView view, Optional<AccountSample> account) {
+
+        static QueueSample of(QueueDescriptor info, Queue queue) {
+            return new QueueSample(
+                    AdminViewMapper.view(info, queue),
+                    AccountSample.of(queue.account(), queue.loop().nanoTime()));
+        }
+    }
+
+    /** Taken on the account's home loop. */
+    record AccountSample(CapacityAccount account, int waiting, long waitingMillis) {
+
+        static Optional<AccountSample> of(CapacityAccount account, long nowNanos) {
+            List<CapacityRequest> tickets = account.hasWaiters() ? account.gate().tickets() : List.of();
+            boolean relevant = !AdminViewMapper.isUnlimited(account.limits()) || !tickets.isEmpty()
+                    || account.droppedMessages() > 0 || account.rejectedMessages() > 0;
+            return relevant
+                    ? Optional.of(new AccountSample(
+                            account, tickets.size(),
+                            tickets.stream()
+                                    .mapToLong(each -> nowNanos - each.sinceNanos())
+                                    .map(TimeUnit.NANOSECONDS::toMillis)
+                                    .max()
+                                    .orElse(0)))
+                    : Optional.empty();
+        }
+
+        AddressMetrics with(long[] credit) {
+            return new AddressMetrics(
+                    account.virtualHost(), account.name(), account.kind().label(),
+                    AdminViewMapper.limits(account.limits()), account.usedBytes(), account.usedMessages(), credit[0],
+                    credit[1], account.droppedMessages(), account.rejectedMessages(), waiting, waitingMillis);
+        }
+    }
+
+    /** The bytes and messages that one loop's producers have reserved in an account. */
+    private record ReservedCredit(CapacityAccount account, long[] amounts) {}
+
+    private record LoopSample(
+            LoopCounters counters, LoopView view, Map<String, ProtocolMetrics> protocols, Map<String, Long> slow,
+            long alarmNanos,
+            long outstanding, long confirmed, long rejected, HistogramData confirmNanos, long blockedNow,
+            long blockedTotal,
+            HistogramData blockedNanos, long creditReservations) {
+
+        static LoopSample of(LoopContext context, SessionRegistry sessions, long requestedNanos) {
+            LoopCounters copy = new LoopCounters();
+            copy.add(context.counters);
+            Map<String, ProtocolMetrics> protocols = new TreeMap<>();
+            context.metrics.protocols.forEach((name, counts) -> protocols.put(
+                    name, new ProtocolMetrics(counts.connections, counts.channels, counts.consumers)));
+            Map<String, Long> slow = new LinkedHashMap<>();
+            for (SlowConsumerEvent.Action action : SlowConsumerEvent.Action.values()) {
+                slow.put(
+                        action.name().toLowerCase(Locale.ROOT).replace('_', '-'),
+                        context.metrics.slowConsumers.found(action));
+            }
+            return new LoopSample(
+                    copy,
+                    new LoopView(
+                            context.loop.index(), context.queues.size(), sessions.all().size(),
+                            Math.max(0, context.loop.nanoTime() - requestedNanos)),
+                    protocols, slow, context.alarms.totalNanos(), context.metrics.confirmMetrics.outstanding(),
+                    context.metrics.confirmMetrics.completed(),
+                    context.metrics.confirmMetrics.rejected(), context.metrics.confirmMetrics.latencyNanos(),
+                    context.metrics.blockedProducers.current(),
+                    context.metrics.blockedProducers.total(), context.metrics.blockedProducers.durationNanos(), sessions.credits().size());
+        }
+    }
+
+    private final SessionRegistry[] sessions;
+    private final Collection<VirtualHost> hosts;
+    private final LoopContext[] contexts;
+
+    MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, SessionRegistry[] sessions) {
+        this.sessions = sessions;
+        this.hosts = hosts;
+        this.contexts = contexts;
+    }
+
+    CompletableFuture<MetricsSnapshot> collect(Collection<QueueDescriptor> info, QueueSampler sampler) {
+        CompletableFuture<List<LoopSample>> loops = loops();
+        CompletableFuture<List<QueueSample>> queues = sampler.sample(info, QueueSample::of);
+        CompletableFuture<List<AccountSample>> others = BatchedLoopQuery.concat(
+                hosts.stream().map(this::sharedAccounts).toList());
+        CompletableFuture<List<ReservedCredit>> reserved = BatchedLoopQuery.concat(List.of(contexts).stream()
+                .map(context -> BatchedLoopQuery.query(context.loop, sessions[context.loop.index()].credits()::accounts)
+                        .thenCompose(accounts -> BatchedLoopQuery.query(
+                                context.loop, accounts, BatchedLoopQuery.QUEUES,
+                                account -> new ReservedCredit(account, sessions[context.loop.index()].credits().reservedIn(account)))))
+                .toList());
+        return CompletableFuture.allOf(queues, others, reserved, loops)
+                .thenCombine(contexts[0].alarms.query(), (ignored, alarm) -> {
+                    Map<CapacityAccount, long[]> credit = new IdentityHashMap<>();
+                    for (ReservedCredit each : reserved.resultNow()) {
+                        credit.merge(each.account(), each.amounts(), (a, b) -> new long[] {a[0] + b[0], a[1] + b[1]});
+                    }
+                    List<AddressMetrics> addresses = new ArrayList<>();
+                    queues.resultNow().forEach(queue -> queue.account()
+                            .ifPresent(sample -> addresses.add(with(sample, credit))));
+                    others.resultNow().forEach(sample -> addresses.add(with(sample, credit)));
+                    return sum(
+                            loops.resultNow(), alarm,
+                            queues.resultNow().stream().map(QueueSample::view).toList(), addresses);
+                });
+    }
+
+    private static AddressMetrics with(AccountSample sample, Map<CapacityAccount, long[]> credit) {
+        return sample.with(credit.getOrDefault(sample.account(), new long[2]));
+    }
+
+    /** Must be the first query, so that the measured loop latency excludes the other queries. */
+    private CompletableFuture<List<LoopSample>> loops() {
+        List<CompletableFuture<List<LoopSample>>> parts = new ArrayList<>();
+        for (LoopContext context : contexts) {
+            long requestedNanos = context.loop.nanoTime();
+            parts.add(BatchedLoopQuery.query(
+                    context.loop,
+                    () -> List.of(LoopSample.of(context, sessions[context.loop.index()], requestedNanos))));
+        }
+        return BatchedLoopQuery.concat(parts);
+    }
+
+    /** The exchange and virtual host accounts. */
+    private CompletableFuture<List<AccountSample>> sharedAccounts(VirtualHost host) {
+        List<CapacityAccount> accounts = new ArrayList<>(host.exchangeAccounts().values());
+        if (host.account() != null) {
+            accounts.add(host.account());
+        }
+        return BatchedLoopQuery.query(
+                host.home().loop, accounts, BatchedLoopQuery.QUEUES,
+                account -> AccountSample.of(account, host.home().loop.nanoTime()).orElse(null));
+    }
+
+    private MetricsSnapshot sum(
+            List<LoopSample> loops, Optional<ResourceAlarm> alarm, List<QueueView> queues,
+            List<AddressMetrics> addresses) {
+        LoopCounters counters = new LoopCounters();
+        Map<String, ProtocolMetrics> protocols = new TreeMap<>();
+        Map<String, Long> slow = new LinkedHashMap<>();
+        HistogramData confirmNanos = null;
+        HistogramData blockedNanos = null;
+        for (LoopSample each : loops) {
+            counters.add(each.counters());
+            each.protocols().forEach((name, counts) -> protocols.merge(name, counts, ProtocolMetrics::plus));
+            each.slow().forEach((action, count) -> slow.merge(action, count, Long::sum));
+            confirmNanos = confirmNanos == null ? each.confirmNanos() : confirmNanos.plus(each.confirmNanos());
+            blockedNanos = blockedNanos == null ? each.blockedNanos() : blockedNanos.plus(each.blockedNanos());
+        }
+        return new MetricsSnapshot(
+                EngineAdmin.countersByName(counters), contexts[0].memory.budget().budgetBytes(), alarm.map(AdminViewMapper::alarm),
+                loops.getFirst().alarmNanos(), // all loops see the same alarm
+                loops.stream().map(LoopSample::view).toList(), protocols, slow,
+                loops.stream().mapToLong(LoopSample::outstanding).sum(),
+                loops.stream().mapToLong(LoopSample::confirmed).sum(),
+                loops.stream().mapToLong(LoopSample::rejected).sum(), confirmNanos,
+                loops.stream().mapToLong(LoopSample::blockedNow).sum(),
+                loops.stream().mapToLong(LoopSample::blockedTotal).sum(), blockedNanos,
+                loops.stream().mapToLong(LoopSample::creditReservations).sum(), queues, addresses);
+    }
+}

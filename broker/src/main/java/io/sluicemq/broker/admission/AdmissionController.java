@@ -1,0 +1,255 @@
+package io.sluicemq.broker.admission;
+
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.flow.CapacityAccount;
+import io.sluicemq.broker.memory.LoopMemory;
+import io.sluicemq.broker.metrics.BlockedProducerMetrics;
+import io.sluicemq.broker.metrics.LoopCounters;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Admits, blocks, rejects or drops the requests of one session, or the dead-lettered messages of one virtual host on
+ * one loop. Capacity is reserved in all accounts or none; if one is full, its policy applies. Blocked requests wait in
+ * their producer's {@link ProducerWaitQueue}. Owned by the submitting loop.
+ *
+ * <p>Invariant: a request with no predecessor is waiting at an account's gate, or is about to.
+ */
+@LoopOwned
+public final class AdmissionController {
+
+    final Loop loop;
+    final LoopCounters counters;
+    final LoopMemory memory;
+    private final BlockedProducerMetrics blockedProducers;
+    private final String name;
+    /** Keyed by the identity of the ordering scope: a producer, a transaction or a dead-letter source queue. */
+    private final Map<Object, ProducerWaitQueue> waitQueues = new LinkedHashMap<>(0);
+    private final boolean internal;
+    private long nextSequence;
+
+    /** @param internal whether the requests are the broker's own, which gates serve before producers */
+    public AdmissionController(
+            Loop loop, LoopCounters counters, LoopMemory memory, BlockedProducerMetrics blockedProducers,
+            String name, boolean internal) {
+        this.loop = loop;
+        this.counters = counters;
+        this.memory = memory;
+        this.blockedProducers = blockedProducers;
+        this.name = name;
+        this.internal = internal;
+    }
+
+    String name() {
+        return name;
+    }
+
+    public boolean isInternal() {
+        return internal;
+    }
+
+    /** Whether no request is blocked. */
+    public boolean isIdle() {
+        return waitQueues.isEmpty();
+    }
+
+    /** Whether an earlier request with the same key is blocked on one of the targets. */
+    public boolean mustFollow(Object key, QueueProxy[] targets) {
+        ProducerWaitQueue queue = waitQueues.get(key);
+        return queue != null && queue.covers(targets);
+    }
+
+    /** Submits a request. Requests with the same {@code key} stay in order per target queue. */
+    public void submit(AdmissionRequest request, Object key) {
+        submit(request, key, loop.nanoTime());
+    }
+
+    /** Submits a request whose block timeout started at {@code sinceNanos}. */
+    public void submit(AdmissionRequest request, Object key, long sinceNanos) {
+        request.markSubmitted(nextSequence++, sinceNanos);
+        if (!waitQueues.isEmpty() && mustFollow(key, request.targets())) {
+            ProducerWaitQueue queue = waitQueues.get(key);
+            BlockedRequest blocked = new BlockedRequest(this, queue, key, request);
+            queue.add(blocked);
+            blocked.block(queue.first(blocked).account());
+            return;
+        }
+        CapacityAccount full = tryAdmit(request, null);
+        if (full != null) {
+            ProducerWaitQueue queue = waitQueues.get(key);
+            if (queue == null) {
+                queue = new ProducerWaitQueue(sinceNanos);
+                waitQueues.put(key, queue);
+                if (!internal) {
+                    blockedProducers.onBlocked();
+                }
+            }
+            BlockedRequest blocked = new BlockedRequest(this, queue, key, request);
+            queue.add(blocked);
+            blocked.block(full);
+            if (blocked.mayRetry()) {
+                blocked.waitAt(full);
+            }
+        }
+    }
+
+    /**
+     * Retries a blocked request and then its successors. Those that still lack capacity wait at a gate.
+     *
+     * @param pool capacity granted by a gate, or null
+     */
+    void retry(BlockedRequest first, CapacityAccount.Grant pool) {
+        ArrayDeque<BlockedRequest> ready = new ArrayDeque<>();
+        ready.add(first);
+        for (BlockedRequest next = ready.pollFirst(); next != null; next = ready.pollFirst()) {
+            if (!next.mayRetry()) {
+                continue; // its session closed while earlier requests were admitted
+            }
+            ProducerWaitQueue waitQueue = next.waitQueue();
+            AdmissionRequest request = next.request();
+            QueueProxy[] targets = request.targets();
+            // The request stays at the head until admitted, so re-entrant submissions queue behind it.
+            next.admitting(true);
+            CapacityAccount full = tryAdmit(request, pool);
+            next.admitting(false);
+            if (full == null) {
+                unblock(next, targets, ready);
+            } else {
+                if (targets != request.targets()) {
+                    waitQueue.dequeue(next, removedTargets(targets, request.targets()), ready);
+                }
+                if (next == first && pool != null) {
+                    next.onUnusableGrant(full);
+                } else {
+                    next.waitAt(full);
+                }
+            }
+        }
+        if (pool != null) {
+            pool.close(loop);
+        }
+    }
+
+    private void unblock(BlockedRequest blocked, QueueProxy[] targets, ArrayDeque<BlockedRequest> ready) {
+        ProducerWaitQueue waitQueue = blocked.waitQueue();
+        if (waitQueue.requests().contains(blocked)) { // false if the session closed during admission
+            waitQueue.dequeue(blocked, targets, ready);
+            waitQueue.remove(blocked);
+            if (waitQueue.isEmpty()) {
+                waitQueues.remove(blocked.key());
+                recordUnblocked(waitQueue);
+            }
+        }
+        blocked.unblock();
+    }
+
+    private void recordUnblocked(ProducerWaitQueue waitQueue) {
+        if (!internal) {
+            blockedProducers.onUnblocked(loop.nanoTime() - waitQueue.sinceNanos());
+        }
+    }
+
+    private static QueueProxy[] removedTargets(QueueProxy[] before, QueueProxy[] after) {
+        List<QueueProxy> kept = List.of(after);
+        return Arrays.stream(before).filter(target -> !kept.contains(target)).toArray(QueueProxy[]::new);
+    }
+
+    void onBlockTimeout(BlockedRequest expired) {
+        CapacityAccount account = expired.account();
+        ArrayDeque<BlockedRequest> ready = new ArrayDeque<>();
+        unblock(expired, expired.request().targets(), ready);
+        expired.request().onBlockTimeout(account);
+        ready.forEach(next -> retry(next, null));
+    }
+
+    /** Admits, rejects or drops the request and returns null, or returns the account on which it must block. */
+    CapacityAccount tryAdmit(AdmissionRequest request, CapacityAccount.Grant pool) {
+        while (true) {
+            CapacityAccount full = request.reserve(loop, pool);
+            if (full == null) {
+                request.onAdmitted();
+                return null;
+            }
+            switch (AdmissionRequest.policy(full)) {
+                case DROP -> request.dropFor(full);
+                case FAIL -> {
+                    counters.refusedByPolicy++;
+                    full.recordRejected();
+                    request.onRejected(full.fullError());
+                    return null;
+                }
+                case BLOCK, PAGE, RING -> {
+                    if (request.canEverFit(full)) {
+                        if (request.tryFreeCapacity(full)) {
+                            continue;
+                        }
+                        return full;
+                    }
+                    counters.refusedByPolicy++;
+                    full.recordRejected();
+                    request.onRejected(full.tooLargeError(request.bytesIn(full), request.messagesIn(full)));
+                    return null;
+                }
+            }
+        }
+    }
+
+    /** Rejects all blocked requests, reporting a timeout of {@code nanos}. */
+    public void rejectBlocked(long nanos) {
+        for (BlockedRequest blocked : blockedRequests()) {
+            if (blocked.isAdmitting() || !blockedRequests(blocked.key()).contains(blocked)) {
+                continue;
+            }
+            ArrayDeque<BlockedRequest> ready = new ArrayDeque<>();
+            unblock(blocked, blocked.request().targets(), ready);
+            blocked.request().onRejected(blocked.account().timeoutError(nanos));
+            ready.forEach(next -> retry(next, null));
+        }
+    }
+
+    public void cancel(Object key) {
+        for (BlockedRequest blocked : List.copyOf(blockedRequests(key))) {
+            ArrayDeque<BlockedRequest> ready = new ArrayDeque<>();
+            unblock(blocked, blocked.request().targets(), ready);
+            blocked.request().onCancelled();
+            ready.forEach(next -> retry(next, null));
+        }
+    }
+
+    /** The blocked requests with this key, in submission order. */
+    public Collection<BlockedRequest> blockedRequests(Object key) {
+        ProducerWaitQueue queue = waitQueues.get(key);
+        return queue == null ? List.of() : queue.requests();
+    }
+
+    public List<BlockedRequest> blockedRequests() {
+        List<BlockedRequest> all = new ArrayList<>();
+        waitQueues.values().forEach(waitQueue -> all.addAll(waitQueue.requests()));
+        return all;
+    }
+
+    /** Cancels all blocked requests and returns their number. */
+    public int close() {
+        int dropped = 0;
+        List<BlockedRequest> ended = blockedRequests().stream().filter(each -> !each.isAdmitting()).toList();
+        waitQueues.values().forEach(waitQueue -> {
+            waitQueue.clear();
+            recordUnblocked(waitQueue);
+        });
+        waitQueues.clear();
+        // Unblock all requests before running their callbacks, which may re-enter.
+        ended.forEach(BlockedRequest::unblock);
+        for (BlockedRequest blocked : ended) {
+            blocked.request().onCancelled();
+            dropped++;
+        }
+        return dropped;
+    }
+}

@@ -1,0 +1,246 @@
+package io.sluicemq.broker.admission;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Producer;
+import io.sluicemq.base.Loop;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.flow.AddressFullPolicy;
+import io.sluicemq.broker.flow.CapacityAccount;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.IdentityHashMap;
+import java.util.Set;
+
+/**
+ * An all-or-nothing request for capacity in a set of accounts: a publish, a dead-lettered message, a commit or a
+ * request for credit. Owned by the submitting loop. {@code target} parameters index {@link #targets()}.
+ */
+public abstract class AdmissionRequest {
+
+    private static final CapacityAccount[] NO_ACCOUNTS = {};
+
+    private QueueProxy[] targets;
+    /** Exchange accounts, which are charged once per message in addition to the queues. */
+    private final CapacityAccount[] exchanges;
+    private boolean[] reserved = {};
+    /** Gates that already served this request. Without this it could move between several gates forever. */
+    private Set<CapacityAccount> servedGates = Set.of();
+    private long seq;
+    private long sinceNanos;
+
+    protected AdmissionRequest(QueueProxy[] targets, CapacityAccount... exchanges) {
+        this.targets = targets;
+        this.exchanges = exchanges;
+    }
+
+    public final QueueProxy[] targets() {
+        return targets;
+    }
+
+    protected abstract long bytes(int target);
+
+    protected abstract long messages(int target);
+
+    protected abstract long exchangeBytes(CapacityAccount exchange);
+
+    public abstract long exchangeMessages(CapacityAccount exchange);
+
+    /** Bytes of message memory to charge while blocked; 0 if they are charged elsewhere. */
+    public abstract long memoryBytes();
+
+    /** The producer to notify when the request blocks, or null. */
+    protected abstract Producer producer();
+
+    /** Called once when the request blocks, because it or a predecessor lacks capacity in {@code account}. */
+    protected abstract void onBlocked(CapacityAccount account);
+
+    /** Called once capacity is reserved in each target for which {@link #isReserved} is true. */
+    protected abstract void onAdmitted();
+
+    /** Called on rejection; nothing is reserved. */
+    protected abstract void onRejected(BrokerError error);
+
+    /** Called when the account's block timeout rejects the request; nothing is reserved. */
+    protected abstract void onBlockTimeout(CapacityAccount account);
+
+    /** Called when the submitter closes or cancels the request; nothing is reserved. */
+    protected abstract void onCancelled();
+
+    /** Called when the drop policy of {@code full}, the target's account or its parent, removes a target. */
+    protected abstract void onDropped(int target, CapacityAccount full);
+
+    /** Drops the messages charged to a full exchange account and returns the remaining targets. */
+    protected abstract QueueProxy[] onDropped(CapacityAccount exchange);
+
+    /** Called before blocking; returns true if the request freed capacity itself and should be retried. */
+    protected boolean tryFreeCapacity(CapacityAccount full) {
+        return false;
+    }
+
+    public final boolean isReserved(int target) {
+        return reserved[target];
+    }
+
+    final void markSubmitted(long sequence, long nowNanos) {
+        seq = sequence;
+        sinceNanos = nowNanos;
+    }
+
+    final void markServed(CapacityAccount account) {
+        if (servedGates.isEmpty()) {
+            servedGates = Collections.newSetFromMap(new IdentityHashMap<>(2));
+        }
+        servedGates.add(account);
+    }
+
+    final long sequence() {
+        return seq;
+    }
+
+    protected final long sinceNanos() {
+        return sinceNanos;
+    }
+
+    long bytesFor(QueueProxy target) {
+        return bytesIn(target.queue().account());
+    }
+
+    long messagesFor(QueueProxy target) {
+        return messagesIn(target.queue().account());
+    }
+
+    /** The most bytes that the request could use if the gate granted them. */
+    protected long wantedBytes(CapacityAccount account) {
+        return bytesIn(account);
+    }
+
+    protected long wantedMessages(CapacityAccount account) {
+        return messagesIn(account);
+    }
+
+    /** The number of parked messages that this request counts as. */
+    public int publishes() {
+        return 1;
+    }
+
+    final long bytesIn(CapacityAccount account) {
+        if (account.kind() == CapacityAccount.Kind.EXCHANGE) {
+            return exchangeBytes(account);
+        }
+        long bytes = 0;
+        for (int i = 0; i < targets.length; i++) {
+            if (counts(i, account)) {
+                bytes += bytes(i);
+            }
+        }
+        return bytes;
+    }
+
+    final long messagesIn(CapacityAccount account) {
+        if (account.kind() == CapacityAccount.Kind.EXCHANGE) {
+            return exchangeMessages(account);
+        }
+        long messages = 0;
+        for (int i = 0; i < targets.length; i++) {
+            if (counts(i, account)) {
+                messages += messages(i);
+            }
+        }
+        return messages;
+    }
+
+    private boolean counts(int target, CapacityAccount account) {
+        CapacityAccount own = targets[target].queue().account();
+        return own == account || own.parent() == account;
+    }
+
+    /**
+     * Reserves capacity in all accounts or in none.
+     *
+     * @param pool capacity already granted by a gate, or null
+     * @return null on success, otherwise an account that lacks capacity
+     */
+    protected CapacityAccount reserve(Loop here, CapacityAccount.Grant pool) {
+        for (int i = 0; i < exchanges.length; i++) {
+            if (isChargedTo(exchanges[i])) {
+                CapacityAccount full = exchanges[i].reserve(
+                        here, exchangeBytes(exchanges[i]), exchangeMessages(exchanges[i]), pool, servedGates);
+                if (full != null) {
+                    releaseExchanges(here, i, pool);
+                    return full;
+                }
+            }
+        }
+        reserved = new boolean[targets.length];
+        for (int i = 0; i < targets.length; i++) {
+            CapacityAccount account = targets[i].queue().account();
+            if (account.isLimited()) {
+                CapacityAccount full = account.reserve(here, bytes(i), messages(i), pool, servedGates);
+                if (full != null) {
+                    release(here, pool);
+                    return full;
+                }
+                reserved[i] = true;
+            }
+        }
+        return null;
+    }
+
+    /** False if all messages through the exchange were dropped or reach no queue. */
+    protected boolean isChargedTo(CapacityAccount exchange) {
+        return exchangeMessages(exchange) > 0;
+    }
+
+    /** Undoes {@link #reserve}. */
+    public final void release(Loop here, CapacityAccount.Grant pool) {
+        for (int i = 0; i < targets.length; i++) {
+            if (reserved[i]) {
+                targets[i].queue().account().unreserve(here, bytes(i), messages(i), pool);
+                reserved[i] = false;
+            }
+        }
+        releaseExchanges(here, exchanges.length, pool);
+    }
+
+    private void releaseExchanges(Loop here, int count, CapacityAccount.Grant pool) {
+        for (int i = 0; i < count; i++) {
+            if (isChargedTo(exchanges[i])) {
+                exchanges[i].unreserve(here, exchangeBytes(exchanges[i]), exchangeMessages(exchanges[i]), pool);
+            }
+        }
+    }
+
+    protected static CapacityAccount[] exchanges(CapacityAccount exchange) {
+        return exchange == null ? NO_ACCOUNTS : new CapacityAccount[] {exchange};
+    }
+
+    /** Applies the drop policy: removes the targets charged to {@code full}. */
+    final void dropFor(CapacityAccount full) {
+        if (full.kind() == CapacityAccount.Kind.EXCHANGE) {
+            targets = onDropped(full);
+            return;
+        }
+        int kept = 0;
+        QueueProxy[] rest = new QueueProxy[targets.length];
+        for (int i = 0; i < targets.length; i++) {
+            if (counts(i, full)) {
+                onDropped(i, full);
+            } else {
+                rest[kept++] = targets[i];
+            }
+        }
+        targets = Arrays.copyOf(rest, kept);
+    }
+
+    /** Whether the request would fit if the account were empty. */
+    final boolean canEverFit(CapacityAccount account) {
+        return account.canEverFit(bytesIn(account), messagesIn(account));
+    }
+
+    /** The policy that applies when a reservation fails. A paging address blocks at its page limit. */
+    public static AddressFullPolicy policy(CapacityAccount account) {
+        return account.limits().policy() == AddressFullPolicy.PAGE
+                ? AddressFullPolicy.BLOCK
+                : account.limits().policy();
+    }
+}

@@ -1,0 +1,244 @@
+package io.sluicemq.broker.admission;
+
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.flow.AddressLimits;
+import io.sluicemq.broker.flow.CapacityAccount;
+import io.sluicemq.broker.flow.CapacityRequest;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * An admission request that is waiting for capacity. Owned by the submitting loop.
+ *
+ * <p>Invariant: a request without a predecessor is backing off or has exactly one {@link CapacityRequest}, at a gate or in
+ * flight. A request with a predecessor has no ticket.
+ */
+@LoopOwned
+public final class BlockedRequest implements CapacityRequest.Requester {
+
+    private static final int MAX_UNUSABLE_GRANTS = 64;
+    private static final long BACKOFF_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
+    /** Staggers the retries of requests that back off together. */
+    private static final int BACKOFF_SPREAD = 7;
+
+    private final AdmissionController admission;
+    private final Loop loop;
+    private final ProducerWaitQueue waitQueue;
+    private final Object key;
+    private final AdmissionRequest request;
+    private int predecessors;
+    private CapacityRequest ticket;
+    /** The account that last blocked this request or, initially, its predecessor. */
+    private CapacityAccount account;
+    private Loop.Timer timeoutTimer;
+    private int unusableGrants;
+    private Loop.Timer backoffTimer;
+    private boolean admitting;
+    private boolean finished;
+
+    BlockedRequest(AdmissionController admission, ProducerWaitQueue waitQueue, Object key, AdmissionRequest request) {
+        this.admission = admission;
+        this.loop = admission.loop;
+        this.waitQueue = waitQueue;
+        this.key = key;
+        this.request = request;
+    }
+
+    public AdmissionRequest request() {
+        return request;
+    }
+
+    public ProducerWaitQueue waitQueue() {
+        return waitQueue;
+    }
+
+    Object key() {
+        return key;
+    }
+
+    CapacityAccount account() {
+        return account;
+    }
+
+    void addPredecessor() {
+        predecessors++;
+    }
+
+    /** Returns whether the request is now first for all its targets. */
+    boolean removePredecessor() {
+        return --predecessors == 0;
+    }
+
+    public boolean hasPredecessor() {
+        return predecessors > 0;
+    }
+
+    void admitting(boolean now) {
+        admitting = now;
+    }
+
+    boolean isAdmitting() {
+        return admitting;
+    }
+
+    /** Whether the request has no predecessor and is not awaiting a gate's response. */
+    public boolean mayRetry() {
+        return !finished && !admitting && predecessors == 0 && ticket == null;
+    }
+
+    /** Charges the request's memory and notifies its producer. */
+    void block(CapacityAccount full) {
+        account = full;
+        long bytes = request.memoryBytes();
+        admission.memory.charge(bytes);
+        admission.counters.parkedMessages += request.publishes();
+        admission.counters.parkedBytes += bytes;
+        request.onBlocked(full);
+        if (request.producer() != null) {
+            request.producer().onParked(full.blockedReason(), Math.toIntExact(bytes));
+        }
+    }
+
+    void unblock() {
+        finished = true;
+        stopTimers();
+        leaveGate();
+        long bytes = request.memoryBytes();
+        admission.memory.release(bytes);
+        admission.counters.parkedMessages -= request.publishes();
+        admission.counters.parkedBytes -= bytes;
+        if (request.producer() != null) {
+            request.producer().onUnparked(Math.toIntExact(bytes));
+        }
+    }
+
+    private void leaveGate() {
+        CapacityRequest left = ticket;
+        ticket = null;
+        if (left != null) {
+            loop.send(left.account().home(), () -> left.account().gate().leave(left));
+        }
+    }
+
+    /** Waits at the gate of the full account. */
+    void waitAt(CapacityAccount full) {
+        account = full;
+        long[] demand = waitQueue.demand(this, full);
+        CapacityRequest next = new CapacityRequest(
+                full, this, loop, admission.isInternal(), request.bytesIn(full), request.messagesIn(full),
+                demand[0], demand[1], request.sinceNanos(), full.limits());
+        ticket = next;
+        scheduleTimeout();
+        loop.send(full.home(), () -> full.gate().enter(next));
+    }
+
+    @Override
+    public void onGranted(CapacityRequest granted, long bytes, long messages) {
+        CapacityAccount.Grant pool = new CapacityAccount.Grant(granted.account(), bytes, messages);
+        if (granted != ticket) {
+            pool.close(loop);
+            return;
+        }
+        ticket = null;
+        request.markServed(granted.account());
+        admission.retry(this, pool);
+    }
+
+    @Override
+    public void retry(CapacityRequest ended) {
+        if (ended == ticket) {
+            ticket = null;
+            admission.retry(this, null);
+        }
+    }
+
+    /** Called when one account granted capacity but {@code full} has none. */
+    void onUnusableGrant(CapacityAccount full) {
+        if (++unusableGrants < MAX_UNUSABLE_GRANTS) {
+            waitAt(full);
+        } else {
+            unusableGrants = 0;
+            backOff(full);
+        }
+    }
+
+    /** Breaks a livelock in which requests that need several accounts are each repeatedly granted only one. */
+    private void backOff(CapacityAccount full) {
+        account = full;
+        long nanos = BACKOFF_NANOS * (1 + request.sequence() % BACKOFF_SPREAD);
+        backoffTimer = loop.schedule(nanos, () -> {
+            backoffTimer = null;
+            if (mayRetry()) {
+                admission.retry(this, null);
+            }
+        });
+    }
+
+    // ---- block timeout
+
+    private void scheduleTimeout() {
+        if (timeoutTimer != null) {
+            timeoutTimer.cancel();
+            timeoutTimer = null;
+        }
+        long limitNanos = account.limits().blockTimeoutNanos();
+        if (limitNanos != AddressLimits.NONE && !admission.isInternal()) {
+            long waited = loop.nanoTime() - request.sinceNanos();
+            timeoutTimer = loop.schedule(Math.max(0, limitNanos - waited), this::onTimeout);
+        }
+    }
+
+    private void onTimeout() {
+        timeoutTimer = null;
+        if (ticket != null) {
+            admission.onBlockTimeout(this);
+        }
+    }
+
+    private void stopTimers() {
+        if (timeoutTimer != null) {
+            timeoutTimer.cancel();
+        }
+        if (backoffTimer != null) {
+            backoffTimer.cancel();
+        }
+    }
+
+    // ---- diagnostics
+
+    @Override
+    public String connection() {
+        return admission.name();
+    }
+
+    @Override
+    public String producer() {
+        if (request.producer() != null) {
+            return request.producer().description();
+        }
+        return admission.isInternal() ? "dead-lettering from " + key : String.valueOf(key);
+    }
+
+    @Override
+    public boolean isWaitingFor(CapacityRequest candidate) {
+        return candidate == ticket;
+    }
+
+    @Override
+    public int parkedMessages() {
+        int messages = 0;
+        for (BlockedRequest each : waitQueue.requests()) {
+            messages += waitQueue.first(each) == this ? each.request.publishes() : 0;
+        }
+        return messages;
+    }
+
+    @Override
+    public long parkedBytes() {
+        long bytes = 0;
+        for (BlockedRequest each : waitQueue.requests()) {
+            bytes += waitQueue.first(each) == this ? each.request.memoryBytes() : 0;
+        }
+        return bytes;
+    }
+}

@@ -1,0 +1,98 @@
+package io.sluicemq.broker.admission;
+
+import io.sluicemq.api.Message;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.flow.CapacityAccount;
+import io.sluicemq.broker.flow.ExchangeUsageCharge;
+import io.sluicemq.broker.metrics.LoopCounters;
+
+/** An admission request for a single message. Owned by the submitting loop. */
+@LoopOwned
+public abstract class MessageAdmissionRequest extends AdmissionRequest {
+
+    private final LoopCounters counters;
+    private final Message message;
+    private final CapacityAccount exchange;
+
+    /** @param exchange the exchange's account, or null */
+    protected MessageAdmissionRequest(LoopCounters counters, Message message, QueueProxy[] targets, CapacityAccount exchange) {
+        super(targets, exchanges(exchange));
+        this.counters = counters;
+        this.message = message;
+        this.exchange = exchange;
+    }
+
+    public final Message message() {
+        return message;
+    }
+
+    /** Attaches the exchange charge to the message and returns which targets have capacity reserved. */
+    protected final boolean[] takeReserved() {
+        QueueProxy[] targets = targets();
+        boolean[] reserved = new boolean[targets.length];
+        for (int i = 0; i < reserved.length; i++) {
+            reserved[i] = isReserved(i);
+        }
+        if (exchange != null && targets.length > 0) {
+            message.charge(new ExchangeUsageCharge(exchange, message.sizeBytes(), targets.length));
+        }
+        return reserved;
+    }
+
+    @Override
+    protected final long bytes(int target) {
+        return message.sizeBytes();
+    }
+
+    @Override
+    protected final long messages(int target) {
+        return 1;
+    }
+
+    @Override
+    final long bytesFor(QueueProxy target) {
+        return message.sizeBytes();
+    }
+
+    @Override
+    final long messagesFor(QueueProxy target) {
+        return 1;
+    }
+
+    @Override
+    protected final long exchangeBytes(CapacityAccount account) {
+        return account == exchange ? ExchangeUsageCharge.bytes(message.sizeBytes(), targets().length) : 0;
+    }
+
+    @Override
+    public final long exchangeMessages(CapacityAccount account) {
+        return account == exchange && targets().length > 0 ? 1 : 0;
+    }
+
+    @Override
+    protected final void onBlockTimeout(CapacityAccount account) {
+        counters.refusedByPolicy++;
+        account.recordRejected();
+        onRejected(account.blockTimeoutError());
+    }
+
+    @Override
+    public final long memoryBytes() {
+        return message.sizeBytes();
+    }
+
+    @Override
+    protected final void onDropped(int target, CapacityAccount full) {
+        counters.droppedByPolicy++;
+        full.recordDropped();
+    }
+
+    @Override
+    protected final QueueProxy[] onDropped(CapacityAccount full) {
+        counters.droppedByPolicy++;
+        full.recordDropped();
+        return RoutingResult.EMPTY.targets();
+    }
+}

@@ -1,0 +1,130 @@
+package io.sluicemq.broker.admission;
+
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.flow.CapacityAccount;
+import java.util.ArrayDeque;
+import java.util.Collection;
+import java.util.IdentityHashMap;
+import java.util.LinkedHashSet;
+import java.util.Map;
+import java.util.Queue;
+import java.util.Set;
+
+/**
+ * One producer's blocked publishes. Order is preserved per target queue, not across queues: a request may be admitted
+ * once it is first for all its targets. Owned by the producer's loop.
+ *
+ * <p>Invariant: a {@link BlockedRequest}'s predecessor count is the number of targets for which it is not first.
+ */
+@LoopOwned
+public final class ProducerWaitQueue {
+
+    /** The most requests whose demand is combined in one gate ticket. */
+    private static final int MAX_BATCH = 256;
+
+    private final long sinceNanos;
+    private final Set<BlockedRequest> requests = new LinkedHashSet<>(2);
+    private final Map<QueueProxy, ArrayDeque<BlockedRequest>> byQueue = new IdentityHashMap<>(2);
+
+    ProducerWaitQueue(long sinceNanos) {
+        this.sinceNanos = sinceNanos;
+    }
+
+    long sinceNanos() {
+        return sinceNanos;
+    }
+
+    boolean isEmpty() {
+        return requests.isEmpty();
+    }
+
+    /** In submission order. */
+    Collection<BlockedRequest> requests() {
+        return requests;
+    }
+
+    /** Whether a request is blocked on one of the targets. */
+    boolean covers(QueueProxy[] targets) {
+        for (QueueProxy target : targets) {
+            if (byQueue.containsKey(target)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    void add(BlockedRequest blocked) {
+        requests.add(blocked);
+        for (QueueProxy target : blocked.request().targets()) {
+            ArrayDeque<BlockedRequest> fifo = byQueue.computeIfAbsent(target, queue -> new ArrayDeque<>(2));
+            if (!fifo.isEmpty()) {
+                blocked.addPredecessor();
+            }
+            fifo.addLast(blocked);
+        }
+    }
+
+    /** Removes the head request for the targets, adding requests left without a predecessor to {@code ready}. */
+    void dequeue(BlockedRequest blocked, QueueProxy[] targets, Queue<BlockedRequest> ready) {
+        for (QueueProxy target : targets) {
+            ArrayDeque<BlockedRequest> fifo = byQueue.get(target);
+            if (fifo.pollFirst() != blocked) {
+                throw new IllegalStateException("admitted request was not first in line for " + target.queue());
+            }
+            if (fifo.isEmpty()) {
+                byQueue.remove(target);
+            } else if (fifo.peekFirst().removePredecessor()) {
+                ready.add(fifo.peekFirst());
+            }
+        }
+    }
+
+    void remove(BlockedRequest blocked) {
+        requests.remove(blocked);
+    }
+
+    void clear() {
+        requests.clear();
+        byQueue.clear();
+    }
+
+    /** The bytes and messages wanted by {@code first} and, for a queue account, by a batch of its successors. */
+    long[] demand(BlockedRequest first, CapacityAccount account) {
+        long[] demand = {first.request().wantedBytes(account), first.request().wantedMessages(account)};
+        if (account.kind() != CapacityAccount.Kind.QUEUE) {
+            return demand;
+        }
+        for (QueueProxy target : first.request().targets()) {
+            if (target.queue().account() == account) {
+                int count = 0;
+                for (BlockedRequest each : byQueue.get(target)) {
+                    if (count++ == MAX_BATCH) {
+                        break;
+                    }
+                    if (each != first) {
+                        demand[0] += each.request().bytesFor(target);
+                        demand[1] += each.request().messagesFor(target);
+                    }
+                }
+            }
+        }
+        return demand;
+    }
+
+    /** The request waiting at a gate on behalf of {@code blocked}: itself or a predecessor. */
+    BlockedRequest first(BlockedRequest blocked) {
+        BlockedRequest first = blocked;
+        while (first.hasPredecessor()) {
+            BlockedRequest behind = first;
+            for (QueueProxy target : behind.request().targets()) {
+                BlockedRequest head = byQueue.get(target).peekFirst();
+                if (head != behind) {
+                    first = head;
+                    break;
+                }
+            }
+        }
+        return first;
+    }
+}

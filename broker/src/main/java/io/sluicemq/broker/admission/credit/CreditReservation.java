@@ -1,0 +1,758 @@
+package io.sluicemq.broker.admission.credit;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.DeadLetterEvent;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageFormat;
+import io.sluicemq.api.Producer;
+import io.sluicemq.api.ProducerCredits;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.admission.AdmissionController;
+import io.sluicemq.broker.admission.AdmissionRequest;
+import io.sluicemq.broker.admission.RoutingView;
+import io.sluicemq.broker.alarm.ResourceAlarmMonitor;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.flow.CapacityAccount;
+import io.sluicemq.broker.routing.RoutingTable;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Capacity reserved in advance for one producer, in every account of its {@link CreditPlan}. A publish covered by the
+ * reservation does not touch the accounts. Owned by the session's loop.
+ *
+ * <p>A request takes free capacity. If there is none, a producer without credit blocks at a gate like a publish. A
+ * producer with credit retries after spending half of it, so it never waits while holding capacity.
+ *
+ * <p>When other producers are blocked, credit above the fair share is revoked immediately, and all credit after
+ * {@value #IDLE_MILLIS} ms without a publish. An idle producer restarts with one message and doubles its limit each
+ * time it uses its credit. Idle producers therefore reserve little, and scarce capacity rotates among them.
+ *
+ * <p>Invariants: each account of the plan has exactly this reservation's charge reserved, and a non-empty reservation
+ * is registered in {@link CreditRegistry}. While another producer waits for that capacity, an idle check is scheduled or a
+ * recall is in flight. Nothing is reserved while this producer's request or message waits at a gate.
+ */
+@LoopOwned
+public final class CreditReservation implements ProducerCredits {
+
+    private static final long IDLE_MILLIS = 100;
+    private static final int MAX_MESSAGES = 1 << 30;
+    private static final int NEVER = -1;
+    private static final long IDLE_NANOS = TimeUnit.MILLISECONDS.toNanos(IDLE_MILLIS);
+
+    /** The session that a reservation belongs to. */
+    public interface Owner {
+
+        Loop loop();
+
+        RoutingView host();
+
+        AdmissionController admission();
+
+        /** Routes by exchange and key only, ignoring filters and permissions. */
+        RoutingResult routeFor(Message probe);
+
+        void closed(CreditReservation credit);
+    }
+
+    private final Owner session;
+    private final Loop loop;
+    private final CreditRegistry registry;
+    private final ResourceAlarmMonitor alarms;
+    private final Producer producer;
+    private final Listener listener;
+    /** An empty message used to look up the producer's route. */
+    private final Message probe;
+
+    private RoutingTable<QueueProxy> table;
+    private CreditPlan plan = new CreditPlan(RoutingResult.EMPTY, null);
+    private boolean registered;
+    /** The producer's credit; {@code reserved} of these messages are backed by capacity. */
+    private int messages;
+
+    private int reserved;
+    /** Total bytes reserved. */
+    private long bytes;
+    /** The expected message size in the last request. */
+    private long bytesEach = 1;
+
+    /** Messages requested but not yet granted. */
+    private int requested;
+
+    private long requestedNanos;
+
+    /** The request submitted for admission, or null. */
+    private CreditRequest request;
+    /** An unsatisfied request is retried when the credit falls to this value. */
+    private int retryAt = NEVER;
+    /** The credit limit; reset to 1 when idle credit is revoked. */
+    private int max = MAX_MESSAGES;
+    /** Whether the producer has published since {@code max} last changed. */
+    private boolean grows;
+
+    private boolean inRequestCall;
+    private int grantedNow;
+    private int pendingGranted;
+    private int pendingRevoked;
+    private boolean notifyScheduled;
+
+    private boolean used;
+    private long activeNanos;
+    private Loop.Timer idleTimer;
+    /** Whether the block timeout expired while waiting for credit; the next message inherits that wait. */
+    private boolean timedOut;
+
+    private long blockedSinceNanos;
+    private boolean closed;
+
+    public CreditReservation(
+            Owner session, CreditRegistry registry, ResourceAlarmMonitor alarms,
+            String exchange, String routingKey, Producer producer, Listener listener) {
+        this.session = session;
+        this.loop = session.loop();
+        this.registry = registry;
+        this.alarms = alarms;
+        this.producer = producer;
+        this.listener = listener;
+        this.probe = new Message(
+                ProbeFormat.FORMAT, exchange, routingKey, List.of(), new byte[0], new byte[0], false, 0, Message.NO_TTL,
+                null);
+        registry.opened(this);
+    }
+
+    RoutingView host() {
+        return session.host();
+    }
+
+    // ---- called by the protocol
+
+    @Override
+    public int request(int more, long expectedBytes) {
+        loop.assertCurrent();
+        if (more < 1 || expectedBytes < 1) {
+            throw new IllegalArgumentException("invalid credit request: " + more + " x " + expectedBytes + " bytes");
+        }
+        if (closed || isRequestPending()) {
+            throw new IllegalStateException(this + (closed ? " is closed" : " already has a pending request"));
+        }
+        bytesEach = expectedBytes;
+        refreshPlan();
+        unreserveExcess();
+        requested = more;
+        inRequestCall = true;
+        grantedNow = 0;
+        try {
+            tryAcquire();
+        } finally {
+            inRequestCall = false;
+        }
+        return grantedNow;
+    }
+
+    @Override
+    public boolean isLimited() {
+        loop.assertCurrent();
+        refreshPlan();
+        return !plan.isEmpty();
+    }
+
+    @Override
+    public boolean isRequestPending() {
+        return requested > 0 || pendingGranted > 0;
+    }
+
+    @Override
+    public int messages() {
+        return messages;
+    }
+
+    @Override
+    public void release(int count) {
+        loop.assertCurrent();
+        int fewer = Math.min(count, messages);
+        int ofReserved = Math.min(fewer, reserved);
+        if (ofReserved > 0) {
+            unreserve(ofReserved, bytesOf(ofReserved));
+        }
+        messages -= fewer;
+        if (messages <= retryAt) {
+            scheduleNotify();
+        }
+    }
+
+    @Override
+    public void close() {
+        loop.assertCurrent();
+        if (closed) {
+            return;
+        }
+        closed = true;
+        if (idleTimer != null) {
+            idleTimer.cancel();
+        }
+        cancelRequest();
+        unreserve(reserved, bytes);
+        messages = 0;
+        registry.closed(this);
+        session.closed(this);
+        producer.credit(null);
+    }
+
+    // ---- spending credit
+
+    /** Spends one credit. Returns which targets have capacity reserved, or null if the message needs admission. */
+    public boolean[] spend(int sizeBytes, RoutingResult route, CapacityAccount exchange) {
+        if (messages == 0) {
+            return null;
+        }
+        if (host().table() != table) {
+            refreshPlan();
+            if (messages == 0) {
+                // The new route has no capacity: spend this credit anyway and revoke the rest.
+                messages = 1;
+                pendingRevoked--;
+            }
+        }
+        if (reserved == 0) {
+            spendOne();
+            return null;
+        }
+        if (!plan.covers(route, exchange)) {
+            spendUnreserved();
+            refreshPlan();
+            return null;
+        }
+        if (sizeBytes > bytes && !reserveMore(sizeBytes - bytes)) {
+            spendBlocked();
+            return null;
+        }
+        bytes -= sizeBytes;
+        reserved--;
+        if (reserved == 0) {
+            unreserve(0, bytes);
+        }
+        spendOne();
+        return plan.reserved();
+    }
+
+    /** Spends one credit on a message that does not use the reserved capacity. */
+    public void spendUnreserved() {
+        if (messages > 0) {
+            if (reserved > 0) {
+                unreserve(1, bytesOf(1));
+            }
+            spendOne();
+        }
+    }
+
+    /** Spends one credit on a message that must block, and revokes the rest. */
+    public void spendBlocked() {
+        if (messages > 0) {
+            unreserve(reserved, bytes);
+            int rest = messages - 1;
+            messages = 1;
+            spendOne();
+            notifyRevoked(rest);
+        }
+    }
+
+    private void spendOne() {
+        used = true;
+        grows = true;
+        messages--;
+        if (messages <= retryAt) {
+            scheduleNotify();
+        }
+    }
+
+    public boolean isTimedOut() {
+        return timedOut;
+    }
+
+    /** Clears the timeout flag and returns the time at which the producer blocked. */
+    public long takeBlockedSinceNanos() {
+        timedOut = false;
+        return blockedSinceNanos;
+    }
+
+    // ---- reserved capacity
+
+    /** Reserves extra bytes, all or nothing, for a message larger than expected. */
+    private boolean reserveMore(long moreBytes) {
+        CreditRequest more = new CreditRequest(0);
+        more.extraBytes = moreBytes;
+        if (more.reserve(loop, null) != null || more.obsolete) {
+            return false;
+        }
+        bytes += moreBytes;
+        return true;
+    }
+
+    private void unreserve(int fewerMessages, long fewerBytes) {
+        reserved -= fewerMessages;
+        bytes -= fewerBytes;
+        if (fewerMessages > 0 || fewerBytes > 0) {
+            for (QueueProxy target : plan.reservedTargets()) {
+                target.queue().account().unreserve(loop, fewerBytes, fewerMessages, null);
+            }
+            CapacityAccount exchange = plan.reservedExchange();
+            if (exchange != null) {
+                exchange.unreserve(
+                        loop, plan.bytesIn(exchange, fewerBytes, fewerMessages), fewerMessages, null);
+            }
+        }
+        unregisterIfEmpty();
+    }
+
+    /** Releases bytes left over because messages were smaller than expected. */
+    private void unreserveExcess() {
+        if (reserved > 0 && bytes > reserved * bytesEach) {
+            unreserve(0, bytes - reserved * bytesEach);
+        }
+    }
+
+    private void register() {
+        if (!registered) {
+            registered = true;
+            for (CapacityAccount account : plan.accounts()) {
+                registry.register(account, this);
+            }
+        }
+    }
+
+    private void unregisterIfEmpty() {
+        if (registered && reserved == 0 && bytes == 0) {
+            registered = false;
+            for (CapacityAccount account : plan.accounts()) {
+                registry.unregister(account, this);
+            }
+        }
+    }
+
+    long reservedBytes(CapacityAccount account) {
+        return plan.bytesIn(account, bytes, reserved);
+    }
+
+    long reservedMessages(CapacityAccount account) {
+        return plan.messagesIn(account, reserved);
+    }
+
+    void routesChanged() {
+        refreshPlan();
+    }
+
+    /** Moves the reservation to the current route and limits, revoking credit that no longer fits. */
+    private void refreshPlan() {
+        RoutingTable<QueueProxy> now = host().table();
+        RoutingResult route = session.routeFor(probe);
+        table = now;
+        CapacityAccount exchange = host().exchangeAccount(probe.exchange());
+        if (plan.isValidFor(route, exchange)) {
+            return;
+        }
+        int waiting = request == null ? 0 : requested;
+        if (waiting > 0) {
+            cancelRequest();
+        }
+        boolean wasEmpty = plan.isEmpty();
+        int previous = wasEmpty ? messages : reserved;
+        unreserve(reserved, bytes);
+        messages -= previous;
+        plan = new CreditPlan(route, exchange);
+        if (previous > 0) {
+            int found = plan.isEmpty() ? previous : new CreditRequest(previous).reserveNow();
+            messages += found;
+            notifyRevoked(previous - found);
+            checkIdleIfContended();
+        }
+        if (retryAt != NEVER) {
+            retryAt = messages;
+            scheduleNotify();
+        }
+        if (waiting > 0) {
+            requested = waiting;
+            if (plan.isEmpty()) {
+                granted(requested);
+            } else {
+                submitRequest(requestedNanos);
+            }
+        }
+    }
+
+    // ---- acquiring credit
+
+    /** Grants as much of the request as fits, or waits for capacity. */
+    private void tryAcquire() {
+        retryAt = NEVER;
+        if (alarms.reason() != null) {
+            registry.awaitResources(this);
+            return;
+        }
+        if (grows) {
+            grows = false;
+            max = (int) Math.min(MAX_MESSAGES, max * 2L);
+        }
+        if (plan.isEmpty()) {
+            granted(requested);
+        } else if (messages == 0) {
+            submitRequest(loop.nanoTime());
+        } else {
+            int found = max > messages ? new CreditRequest(Math.min(requested, max - messages)).reserveNow() : 0;
+            if (found > 0) {
+                granted(found);
+            } else {
+                retryAt = messages / 2;
+            }
+        }
+    }
+
+    private void submitRequest(long sinceNanos) {
+        requestedNanos = sinceNanos;
+        request = new CreditRequest(Math.min(requested, max));
+        session.admission().submit(request, this, sinceNanos);
+    }
+
+    private void cancelRequest() {
+        request = null;
+        requested = 0;
+        retryAt = NEVER;
+        session.admission().cancel(this);
+        registry.stopAwaitingResources(this);
+    }
+
+    void resourcesRecovered() {
+        tryAcquire();
+    }
+
+    private void granted(int count) {
+        request = null;
+        requested = 0;
+        messages += count;
+        activeNanos = loop.nanoTime();
+        used = false;
+        if (inRequestCall) {
+            grantedNow += count;
+        } else {
+            pendingGranted += count;
+            scheduleNotify();
+        }
+        checkIdleIfContended();
+    }
+
+    private void notifyRevoked(int count) {
+        if (count > 0) {
+            pendingRevoked += count;
+            scheduleNotify();
+        }
+    }
+
+    private void scheduleNotify() {
+        if (!notifyScheduled) {
+            notifyScheduled = true;
+            loop.atIterationEnd(this::notifyListener);
+        }
+    }
+
+    /** Runs at the end of the iteration, so that the protocol is never called re-entrantly. */
+    private void notifyListener() {
+        notifyScheduled = false;
+        int granted = pendingGranted;
+        int revoked = pendingRevoked;
+        pendingGranted = 0;
+        pendingRevoked = 0;
+        if (granted > 0 && !closed) {
+            listener.onGranted(granted);
+        }
+        if (revoked > 0 && !closed) {
+            listener.onRevoked(revoked);
+        }
+        if (messages <= retryAt && !closed) {
+            tryAcquire();
+        }
+    }
+
+    // ---- revoking credit
+
+    /** Called when a producer blocks on an account of this reservation, or the account's limits change. */
+    void recall(CapacityAccount account) {
+        if (!plan.hasSameLimits()) {
+            refreshPlan();
+        }
+        if (reserved > 0 && plan.reservesIn(account) && account.hasWaiters()) {
+            if (isIdle()) {
+                revokeIdle();
+                return;
+            }
+            long fairShare = Math.max(1, account.fairShareOfTotal(
+                    plan.bytesIn(account, bytesEach, 1), plan.messagesIn(account, 1)));
+            if (reserved > fairShare) {
+                revoke(reserved - (int) fairShare);
+            }
+            scheduleIdleCheck();
+        }
+    }
+
+    private void revoke(int count) {
+        unreserve(count, bytesOf(count));
+        messages -= count;
+        notifyRevoked(count);
+    }
+
+    /** The proportional share of the reserved bytes, computed without overflow. */
+    private long bytesOf(int count) {
+        return bytes / reserved * count + bytes % reserved * count / reserved;
+    }
+
+    private void revokeIdle() {
+        max = 1;
+        grows = false;
+        revoke(reserved);
+    }
+
+    private boolean isIdle() {
+        long now = loop.nanoTime();
+        if (used) {
+            used = false;
+            activeNanos = now;
+        }
+        return now - activeNanos >= IDLE_NANOS;
+    }
+
+    private void checkIdleIfContended() {
+        if (reserved > 0) {
+            for (CapacityAccount account : plan.accounts()) {
+                if (account.hasWaiters()) {
+                    scheduleIdleCheck();
+                    return;
+                }
+            }
+        }
+    }
+
+    private void scheduleIdleCheck() {
+        if (idleTimer == null) {
+            long remaining = activeNanos + IDLE_NANOS - loop.nanoTime();
+            idleTimer = loop.schedule(Math.max(0, remaining), this::checkIdle);
+        }
+    }
+
+    private void checkIdle() {
+        idleTimer = null;
+        for (CapacityAccount account : plan.accounts()) {
+            if (reserved > 0 && account.hasWaiters()) {
+                if (isIdle()) {
+                    revokeIdle();
+                } else {
+                    scheduleIdleCheck();
+                }
+                return;
+            }
+        }
+    }
+
+    @Override
+    public String toString() {
+        return "credit of " + producer.description();
+    }
+
+    /** Requests capacity for as many messages as fit, and at least one. */
+    private final class CreditRequest extends AdmissionRequest {
+
+        private final CreditPlan requestPlan = plan;
+        private final int wanted;
+        private final long each = bytesEach;
+        /** The number of messages in the current attempt. */
+        private int size = 1;
+        /** Additional bytes for a message that already has a reservation. */
+        private long extraBytes;
+
+        /** Whether a target would reject or drop the message. */
+        private boolean rejected;
+        /** Whether a target no longer needs a reservation, in which case none is kept. */
+        private boolean obsolete;
+
+        /** @param wanted the number of messages, or 0 to reserve only extra bytes */
+        CreditRequest(int wanted) {
+            super(plan.reservedTargets(), exchanges(plan.reservedExchange()));
+            this.wanted = wanted;
+            if (wanted == 0) {
+                size = 0;
+            }
+        }
+
+        @Override
+        protected CapacityAccount reserve(Loop here, CapacityAccount.Grant pool) {
+            register();
+            if (wanted > 0) {
+                size = grantable(pool);
+            }
+            CapacityAccount full = super.reserve(here, pool);
+            if (full != null && size > 1) {
+                size = 1;
+                full = super.reserve(here, pool);
+            }
+            if (full == null && !isAllNeeded()) {
+                // Limits or policies changed since the plan was created; the recall is still in flight.
+                release(here, pool);
+                obsolete = true;
+            }
+            if (full != null || obsolete) {
+                unregisterIfEmpty();
+            }
+            return full;
+        }
+
+        private boolean isAllNeeded() {
+            QueueProxy[] targets = targets();
+            for (int i = 0; i < targets.length; i++) {
+                if (!isReserved(i) || !CreditPlan.blocksProducers(targets[i].queue().account())) {
+                    return false;
+                }
+            }
+            return requestPlan.reservedExchange() == null || CreditPlan.blocksProducers(requestPlan.reservedExchange());
+        }
+
+        private int grantable(CapacityAccount.Grant pool) {
+            long max = wanted;
+            for (CapacityAccount account : requestPlan.accounts()) {
+                long accountBytes = requestPlan.bytesIn(account, each, 1);
+                long accountMessages = requestPlan.messagesIn(account, 1);
+                max = Math.min(max, pool != null && pool.belongsTo(account)
+                        ? pool.countFitting(accountBytes, accountMessages)
+                        : account.fairShareOfFree(accountBytes, accountMessages));
+            }
+            return (int) Math.max(1, max);
+        }
+
+        /** Reserves without blocking and returns the number of messages reserved. */
+        int reserveNow() {
+            if (reserve(loop, null) != null) {
+                return 0;
+            }
+            keep();
+            return size;
+        }
+
+        private void keep() {
+            if (rejected && !obsolete) {
+                release(loop, null);
+                unregisterIfEmpty();
+            } else if (!obsolete) {
+                reserved += size;
+                bytes += size * each;
+            }
+        }
+
+        @Override
+        protected void onAdmitted() {
+            keep();
+            granted(size);
+        }
+
+        /** Grants one unreserved credit, so that the producer sends a message and sees its outcome. */
+        @Override
+        protected void onRejected(BrokerError error) {
+            unregisterIfEmpty();
+            granted(1);
+        }
+
+        @Override
+        protected void onBlockTimeout(CapacityAccount account) {
+            timedOut = true;
+            blockedSinceNanos = sinceNanos();
+            onRejected(account.blockTimeoutError());
+        }
+
+        @Override
+        protected void onDropped(int target, CapacityAccount full) {
+            rejected = true;
+        }
+
+        @Override
+        protected QueueProxy[] onDropped(CapacityAccount exchange) {
+            rejected = true;
+            return RoutingResult.EMPTY.targets();
+        }
+
+        @Override
+        protected long bytes(int target) {
+            return size * each + extraBytes;
+        }
+
+        @Override
+        protected long messages(int target) {
+            return size;
+        }
+
+        @Override
+        protected long exchangeBytes(CapacityAccount exchange) {
+            return requestPlan.bytesIn(exchange, size * each + extraBytes, size);
+        }
+
+        @Override
+        public long exchangeMessages(CapacityAccount exchange) {
+            return size;
+        }
+
+        @Override
+        protected boolean isChargedTo(CapacityAccount exchange) {
+            return !rejected;
+        }
+
+        @Override
+        protected long wantedBytes(CapacityAccount account) {
+            return requestPlan.bytesIn(account, each, 1) * wanted;
+        }
+
+        @Override
+        protected long wantedMessages(CapacityAccount account) {
+            return requestPlan.messagesIn(account, wanted);
+        }
+
+        @Override
+        public int publishes() {
+            return 0;
+        }
+
+        @Override
+        public long memoryBytes() {
+            return 0;
+        }
+
+        @Override
+        protected Producer producer() {
+            return null;
+        }
+
+        @Override
+        protected void onBlocked(CapacityAccount account) {}
+
+        @Override
+        protected void onCancelled() {
+            unregisterIfEmpty();
+        }
+    }
+
+    /** The probe has no content; only its exchange and routing key matter. */
+    private enum ProbeFormat implements MessageFormat {
+        FORMAT;
+
+        @Override
+        public Map<String, Object> headers(Message message) {
+            return Map.of();
+        }
+
+        @Override
+        public List<DeadLetterEvent> senderSuppliedDeaths(Message message) {
+            return List.of();
+        }
+
+        @Override
+        public String originalExpiration(Message message) {
+            return null;
+        }
+    }
+}

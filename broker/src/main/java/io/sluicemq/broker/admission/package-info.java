@@ -1,0 +1,6 @@
+/**
+ * Admission control: blocks producers when an address is full and unblocks them in order. Every publish, commit and
+ * dead-lettered message reserves capacity in its accounts before it is journaled or enqueued. Start at
+ * {@code AdmissionController}; see docs/internals/admission.md.
+ */
+package io.sluicemq.broker.admission;

@@ -1,0 +1,373 @@
+package io.sluicemq.broker.checkpoint;
+
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LogRateLimiter;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.journal.TopologyRecord;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.QueueSnapshot;
+import io.sluicemq.broker.recovery.CheckpointChunkType;
+import io.sluicemq.broker.vhost.VirtualHost;
+import io.sluicemq.store.Checkpoint;
+import io.sluicemq.store.Journal;
+import io.sluicemq.store.JournalState;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Deque;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Schedules checkpoints and collects their contents from each loop in turn, a bounded amount per iteration. Owned by
+ * the first loop.
+ *
+ * <p>A checkpoint at position P must include the effects of all records below P, which may still be in flight between
+ * loops. Every loop therefore first sends a barrier to every loop; once a loop has all barriers, its queues contain all
+ * messages below P. They may also contain positions from P onwards: new messages, which recovery deduplicates, and
+ * copies made by compaction. Later removals are journaled after P, and recovery ignores the removal of an absent
+ * message.
+ *
+ * <p>Journal growth triggers a checkpoint, and so do empty segments, which can be deleted only when two checkpoints
+ * follow them. Otherwise a full disk would stay full after consumers drained it: acknowledgements barely grow the
+ * journal, and producers are blocked.
+ */
+@LoopOwned
+public final class CheckpointCoordinator {
+
+    private static final Logger LOG = LoggerFactory.getLogger(CheckpointCoordinator.class);
+
+    private static final int CHUNK_BYTES = 64 << 10;
+    private static final int MAX_PENDING_BYTES = 8 << 20;
+    private static final long BACKOFF_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
+    private static final long RETRY_BYTES = 16L << 20;
+    /** Minimum interval between checkpoints that reclaim space on a full disk. */
+    private static final long DISK_FULL_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+    /** Several per segment, because deleting a segment needs two checkpoints after its end. */
+    private static final int CHECKPOINTS_PER_SEGMENT = 8;
+
+    private static final int MIN_INTERVAL_BYTES = 1 << 20;
+    /** The journal is idle if it grows by less than {@code IDLE_BYTES} in this time. */
+    private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+    private static final int IDLE_BYTES = 1 << 20;
+    /** The next checkpoint is due when the journal has grown by this multiple of the last one's size. */
+    private static final int GROWTH_FACTOR = 4;
+    /** Unless the disk is full, reclaiming space waits this long for a regular checkpoint. */
+    private static final long RECLAIM_DELAY_NANOS = TimeUnit.SECONDS.toNanos(5);
+    private static final long RETRY_DELAY_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+    private final LogRateLimiter failures = new LogRateLimiter(RETRY_DELAY_NANOS);
+    private final LoopContext[] contexts;
+    private final Collection<VirtualHost> hosts;
+    private final Journal journal;
+    private final CompactionHandler compaction;
+    private final Loop home;
+
+    /** Barriers received by each loop; an element is accessed only by its own loop. */
+    private final int[] barriers;
+
+    private final long minInterval;
+    private long interval;
+    private long last;
+    private long nextReclaimNanos;
+    private boolean reclaimScheduled;
+    private boolean idleCheckScheduled;
+    private Checkpoint current;
+    private long written;
+    private int loopsAtBarrier;
+    private List<Runnable> whenDone = new ArrayList<>();
+    private boolean again;
+    /** Delays the next attempt, which on a full disk would probably fail too. */
+    private boolean lastFailed;
+    private long lastBytes;
+
+    public CheckpointCoordinator(LoopContext[] contexts, Collection<VirtualHost> hosts, Journal journal,
+            CompactionHandler compaction) {
+        this.contexts = contexts;
+        this.hosts = hosts;
+        this.barriers = new int[contexts.length];
+        this.journal = journal;
+        this.compaction = compaction;
+        this.home = contexts[0].loop;
+        this.minInterval = Math.max(MIN_INTERVAL_BYTES, journal.options().segmentBytes() / CHECKPOINTS_PER_SEGMENT);
+        this.interval = minInterval;
+    }
+
+    public void start() {
+        home.assertCurrent();
+        last = journal.recovery().checkpoint();
+        nextReclaimNanos = home.nanoTime();
+        scheduleNext();
+    }
+
+    private void scheduleNext() {
+        scheduleAt(last + minInterval);
+    }
+
+    /** Triggers {@link #due} when any loop appends at or after the position. */
+    private void scheduleAt(long at) {
+        for (LoopContext context : contexts) {
+            // Use a separate task: the callback fires during a publish, before its queues have the message.
+            home.send(context.loop, () -> context.journal().watchEnd(at, () -> home.execute(this::due)));
+        }
+    }
+
+    private void due() {
+        if (current != null || journal.state().isFinal()) {
+            return;
+        }
+        if (journal.end() - last >= interval) {
+            begin();
+        } else {
+            scheduleAt(last + interval);
+            if (!idleCheckScheduled) {
+                idleCheckScheduled = true;
+                scheduleIdleCheck(journal.end());
+            }
+        }
+    }
+
+    /** A large checkpoint is deferred while the journal grows, but written once the journal is idle. */
+    private void scheduleIdleCheck(long seen) {
+        home.schedule(IDLE_NANOS, () -> {
+            if (current != null || journal.state().isFinal() || journal.end() - last < minInterval) {
+                idleCheckScheduled = false;
+            } else if (journal.end() - seen < IDLE_BYTES) {
+                idleCheckScheduled = false;
+                begin();
+            } else {
+                scheduleIdleCheck(journal.end());
+            }
+        });
+    }
+
+    /** Schedules an attempt to reclaim space: promptly on a full disk, otherwise after a delay. */
+    public void segmentEmptied() {
+        home.assertCurrent();
+        if (reclaimScheduled) {
+            return;
+        }
+        reclaimScheduled = true;
+        long wait = isFull() && !lastFailed ? DISK_FULL_DELAY_NANOS : nextReclaimNanos - home.nanoTime();
+        home.schedule(Math.max(DISK_FULL_DELAY_NANOS, wait), this::reclaimSpace);
+    }
+
+    private boolean isFull() {
+        return journal.state().kind() == JournalState.Kind.FULL;
+    }
+
+    private void reclaimSpace() {
+        reclaimScheduled = false;
+        if (current != null || journal.state().isFinal()) {
+            return; // rechecked when the current checkpoint commits
+        }
+        long freed = journal.bytesAwaitingCheckpoint();
+        long threshold = isFull() ? 1 : Math.max(1, lastBytes * GROWTH_FACTOR);
+        // Deleting a segment needs two checkpoints at different positions.
+        if (freed >= threshold && (journal.end() != last || contexts[0].journal().appendPadding())) {
+            begin();
+        }
+    }
+
+    /** Writes a checkpoint covering all work so far, then runs {@code task}. Call on the first loop. */
+    public void checkpointNow(Runnable task) {
+        home.assertCurrent();
+        whenDone.add(task);
+        if (journal.state().isFinal()) {
+            finished();
+        } else if (current == null) {
+            begin();
+        } else {
+            again = true;
+        }
+    }
+
+    private void begin() {
+        written = 0;
+        current = journal.beginCheckpoint(journal.end());
+        loopsAtBarrier = 0;
+        for (LoopContext from : contexts) {
+            home.send(from.loop, () -> {
+                for (LoopContext to : contexts) {
+                    from.loop.send(to.loop, () -> onBarrier(to));
+                }
+            });
+        }
+    }
+
+    private void onBarrier(LoopContext at) {
+        if (++barriers[at.loop.index()] == contexts.length) {
+            barriers[at.loop.index()] = 0;
+            at.loop.send(home, () -> {
+                if (++loopsAtBarrier == contexts.length) {
+                    collect();
+                }
+            });
+        }
+    }
+
+    private void collect() {
+        compaction.encode(home, this::append);
+        collectHosts(List.copyOf(hosts), 0);
+    }
+
+    private void append(ByteBuffer chunk) {
+        written += chunk.remaining();
+        current.append(chunk);
+    }
+
+    private void collectHosts(List<VirtualHost> all, int next) {
+        if (next == all.size()) {
+            collectQueues(0);
+            return;
+        }
+        VirtualHost host = all.get(next);
+        home.send(host.home().loop, () -> {
+            List<ByteBuffer> chunks = topology(host);
+            host.home().loop.send(home, () -> {
+                chunks.forEach(this::append);
+                collectHosts(all, next + 1);
+            });
+        });
+    }
+
+    private static List<ByteBuffer> topology(VirtualHost host) {
+        List<ByteBuffer> chunks = new ArrayList<>();
+        chunks.add(chunk(1 + Long.BYTES).put(CheckpointChunkType.HIGHEST_QUEUE).putLong(host.highestQueueId()).flip());
+        ByteBuffer chunk = null;
+        for (TopologyRecord record : host.topology().durableRecords()) {
+            byte[] bytes = record.encode();
+            if (chunk != null && chunk.remaining() < Integer.BYTES + bytes.length) {
+                chunks.add(chunk.flip());
+                chunk = null;
+            }
+            if (chunk == null) {
+                chunk = chunk(Math.max(CHUNK_BYTES, 1 + Integer.BYTES + bytes.length))
+                        .put(CheckpointChunkType.TOPOLOGY);
+            }
+            chunk.putInt(bytes.length).put(bytes);
+        }
+        if (chunk != null) {
+            chunks.add(chunk.flip());
+        }
+        return chunks;
+    }
+
+    private static ByteBuffer chunk(int bytes) {
+        return ByteBuffer.allocate(bytes).order(ByteOrder.LITTLE_ENDIAN);
+    }
+
+    private void collectQueues(int index) {
+        if (index == contexts.length) {
+            commit();
+            return;
+        }
+        LoopContext context = contexts[index];
+        home.send(context.loop, () -> new QueueCollector(context, index).run());
+    }
+
+    /** Snapshots one loop's queues over several iterations. Owned by that loop. */
+    private final class QueueCollector implements Runnable {
+
+        private final LoopContext context;
+        private final int index;
+        private final Deque<Queue> remaining;
+        private final ByteBuffer buffer = chunk(CHUNK_BYTES);
+        private QueueSnapshot snapshot;
+
+        QueueCollector(LoopContext context, int index) {
+            this.context = context;
+            this.index = index;
+            this.remaining = new ArrayDeque<>(context.queuesById.values());
+        }
+
+        @Override
+        public void run() {
+            if (current.pendingBytes() > MAX_PENDING_BYTES) {
+                context.loop.schedule(BACKOFF_NANOS, this);
+                return;
+            }
+            List<ByteBuffer> chunks = new ArrayList<>();
+            int bytes = 0;
+            while (bytes < CHUNK_BYTES) {
+                if (snapshot == null) {
+                    Queue queue = remaining.poll();
+                    if (queue == null) {
+                        break;
+                    }
+                    snapshot = queue.snapshot();
+                    continue;
+                }
+                buffer.clear();
+                if (!snapshot.encodeNext(buffer)) {
+                    snapshot = null;
+                }
+                buffer.flip();
+                bytes += Math.max(buffer.remaining(), CHUNK_BYTES / 64);
+                // Copy to an exact-size buffer: there may be many queues, and most need only a few bytes.
+                chunks.add(chunk(buffer.remaining()).put(buffer).flip());
+            }
+            boolean done = snapshot == null && remaining.isEmpty();
+            context.loop.send(home, () -> {
+                chunks.forEach(CheckpointCoordinator.this::append);
+                if (done) {
+                    collectQueues(index + 1);
+                } else {
+                    home.send(context.loop, () -> context.loop.execute(this));
+                }
+            });
+        }
+    }
+
+    private void commit() {
+        current.commit(home, this::onCommitted);
+    }
+
+    private void onCommitted(IOException failure) {
+        long position = current.position();
+        current = null;
+        lastFailed = failure != null;
+        if (failure == null) {
+            last = position;
+            lastBytes = written;
+            interval = Math.max(minInterval, written * GROWTH_FACTOR);
+            nextReclaimNanos = home.nanoTime() + RECLAIM_DELAY_NANOS;
+            compaction.checkpointed();
+            scheduleNext();
+        } else {
+            long count = failures.tryAcquire(home.nanoTime());
+            if (count > 0) {
+                LogEvent.CHECKPOINT_FAILED.log(LOG,
+                        "Checkpoint write failed; recovery will start from the previous checkpoint. Cause: {}{}",
+                        failure.toString(),
+                        count == 1 ? "" : " (" + (count - 1) + " similar messages suppressed)");
+            }
+            nextReclaimNanos = home.nanoTime() + RETRY_DELAY_NANOS;
+            scheduleAt(journal.end() + RETRY_BYTES);
+        }
+        if (journal.bytesAwaitingCheckpoint() > 0) {
+            segmentEmptied();
+        }
+        if (again && failure == null) {
+            again = false;
+            begin();
+        } else {
+            again = false;
+            finished();
+        }
+    }
+
+    private void finished() {
+        List<Runnable> tasks = whenDone;
+        whenDone = new ArrayList<>();
+        tasks.forEach(Runnable::run);
+    }
+}

@@ -1,0 +1,150 @@
+package io.sluicemq.broker.checkpoint;
+
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.journal.JournalRecordType;
+import io.sluicemq.broker.journal.MessageRecord;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.recovery.CheckpointChunkType;
+import io.sluicemq.store.CompactionCandidates;
+import io.sluicemq.store.CompactionListener;
+import io.sluicemq.store.RecordRelocations;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
+import org.agrona.collections.Long2LongHashMap;
+import org.agrona.collections.LongHashSet;
+
+/**
+ * Tells journal compaction which records are live and points queues at the copies. Called on a journal thread; the work
+ * runs on the queues' loops, and the state is owned by the first loop.
+ *
+ * <p>An in-flight commit may refer to a message's old position, so each checkpoint includes the moves of the last two
+ * checkpoint intervals.
+ */
+@LoopOwned
+public final class CompactionHandler implements CompactionListener {
+
+    private static final long MISSING = -1;
+    private static final int MOVE_BYTES = 2 * Long.BYTES;
+
+    private final LoopContext[] contexts;
+    private final Loop home;
+    private Long2LongHashMap recent = new Long2LongHashMap(MISSING);
+    private Long2LongHashMap previous = new Long2LongHashMap(MISSING);
+    /** The queues named by the records being compacted. */
+    private Set<Long> queueIds = Set.of();
+    private int pendingLoops;
+
+    public CompactionHandler(LoopContext[] contexts) {
+        this.contexts = contexts;
+        this.home = contexts[0].loop;
+    }
+
+    @Override
+    public void selectLive(CompactionCandidates candidates) {
+        home.execute(() -> findLive(candidates));
+    }
+
+    private void findLive(CompactionCandidates candidates) {
+        // Candidate positions by queue id.
+        Map<Long, LongHashSet> byQueue = new HashMap<>();
+        Long2LongHashMap indexes = new Long2LongHashMap(MISSING);
+        long lowest = Long.MAX_VALUE;
+        long highest = Long.MIN_VALUE;
+        for (int i = 0; i < candidates.size(); i++) {
+            CompactionCandidates.Candidate candidate = candidates.get(i);
+            if (candidate.type() != JournalRecordType.MESSAGE
+                    && candidate.type() != JournalRecordType.BODY
+                    && candidate.type() != JournalRecordType.PAGED) {
+                continue;
+            }
+            indexes.put(candidate.position(), i);
+            lowest = Math.min(lowest, candidate.position());
+            highest = Math.max(highest, candidate.position());
+            ByteBuffer payload = candidate.payload();
+            for (int q = 0; q < MessageRecord.queueCount(payload); q++) {
+                byQueue.computeIfAbsent(MessageRecord.queueId(payload, q), id -> new LongHashSet())
+                        .add(candidate.position());
+            }
+        }
+        queueIds = new HashSet<>(byQueue.keySet());
+        pendingLoops = contexts.length;
+        long from = lowest;
+        long to = highest;
+        for (LoopContext context : contexts) {
+            home.send(context.loop, () -> {
+                byQueue.forEach((id, positions) -> {
+                    Queue queue = context.queuesById.get(id);
+                    if (queue != null) {
+                        queue.findPositions(from, to, positions::contains,
+                                position -> candidates.keep((int) indexes.get(position)));
+                    }
+                });
+                context.loop.send(home, () -> onLoopDone(candidates::complete));
+            });
+        }
+    }
+
+    private void onLoopDone(Runnable all) {
+        if (--pendingLoops == 0) {
+            all.run();
+        }
+    }
+
+    @Override
+    public void onMoved(RecordRelocations moves) {
+        home.execute(() -> apply(moves));
+    }
+
+    private void apply(RecordRelocations moves) {
+        Long2LongHashMap newPositions = new Long2LongHashMap(MISSING);
+        long lowest = Long.MAX_VALUE;
+        long highest = Long.MIN_VALUE;
+        for (int i = 0; i < moves.size(); i++) {
+            newPositions.put(moves.from(i), moves.to(i));
+            recent.put(moves.from(i), moves.to(i));
+            lowest = Math.min(lowest, moves.from(i));
+            highest = Math.max(highest, moves.from(i));
+        }
+        Set<Long> ids = queueIds;
+        pendingLoops = contexts.length;
+        long from = lowest;
+        long to = highest;
+        for (LoopContext context : contexts) {
+            home.send(context.loop, () -> {
+                for (Long id : ids) {
+                    Queue queue = context.queuesById.get(id);
+                    if (queue != null) {
+                        queue.move(from, to, newPositions::get, context.journal()::moved);
+                    }
+                }
+                context.loop.send(home, () -> onLoopDone(moves::markApplied));
+            });
+        }
+    }
+
+    /** Encodes the moves that recovery may need. Call on the first loop. */
+    void encode(Loop here, Consumer<ByteBuffer> chunks) {
+        here.assertCurrent();
+        for (Long2LongHashMap moves : new Long2LongHashMap[] {previous, recent}) {
+            if (!moves.isEmpty()) {
+                ByteBuffer chunk = ByteBuffer.allocate(1 + moves.size() * MOVE_BYTES).order(ByteOrder.LITTLE_ENDIAN);
+                chunk.put(CheckpointChunkType.MOVES);
+                moves.forEachLong((from, to) -> chunk.putLong(from).putLong(to));
+                chunks.accept(chunk.flip());
+            }
+        }
+    }
+
+    /** Discards moves older than the previous checkpoint. Call on the first loop. */
+    void checkpointed() {
+        previous = recent;
+        recent = new Long2LongHashMap(MISSING);
+    }
+}

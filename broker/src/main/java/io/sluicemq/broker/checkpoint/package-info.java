@@ -1,0 +1,5 @@
+/**
+ * Keeps the journal and recovery time bounded: writes checkpoints of the running broker and tells compaction which
+ * records are still live.
+ */
+package io.sluicemq.broker.checkpoint;

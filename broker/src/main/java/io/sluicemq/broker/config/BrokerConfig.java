@@ -1,0 +1,99 @@
+package io.sluicemq.broker.config;
+
+import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.MessageFormat;
+import io.sluicemq.broker.confirm.CompletionParticipant;
+import io.sluicemq.broker.flow.AddressLimits;
+import io.sluicemq.broker.flow.AddressSettings;
+import java.security.SecureRandom;
+import java.util.Base64;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Function;
+import java.util.function.Supplier;
+
+/**
+ * The engine's start-up configuration.
+ *
+ * @param virtualHosts the virtual host names
+ * @param memoryBudgetBytes message memory above which producers are blocked
+ * @param names generates unguessable queue and reply address names; called on any loop
+ * @param formats the message formats that the journal may contain
+ * @param participant delays responses in addition to the journal; may be null
+ * @param addressSettings the initial address settings
+ * @param virtualHostLimits size limits by virtual host name; absent hosts are unlimited
+ * @param filters parses selectors on any loop (see {@link io.sluicemq.broker.queue.QueueOptions#parse}); null if
+ *     selectors are unsupported
+ */
+public record BrokerConfig(
+        List<String> virtualHosts,
+        long memoryBudgetBytes,
+        Supplier<String> names,
+        List<MessageFormat> formats,
+        CompletionParticipant participant,
+        AddressSettings addressSettings,
+        Map<String, AddressLimits> virtualHostLimits,
+        Function<String, MessageFilter> filters) {
+
+    public BrokerConfig {
+        virtualHosts = List.copyOf(virtualHosts);
+        formats = List.copyOf(formats);
+        virtualHostLimits = Map.copyOf(virtualHostLimits);
+    }
+
+    /** Creates a configuration without formats, limits or selectors. */
+    public BrokerConfig(List<String> virtualHosts, long memoryBudgetBytes, Supplier<String> names) {
+        this(virtualHosts, memoryBudgetBytes, names, List.of(), null, AddressSettings.NONE, Map.of(), null);
+    }
+
+    public BrokerConfig withFormats(List<MessageFormat> all) {
+        return new BrokerConfig(virtualHosts, memoryBudgetBytes, names, all, participant, addressSettings,
+                virtualHostLimits, filters);
+    }
+
+    public BrokerConfig withParticipant(CompletionParticipant other) {
+        return new BrokerConfig(virtualHosts, memoryBudgetBytes, names, formats, other, addressSettings,
+                virtualHostLimits, filters);
+    }
+
+    public BrokerConfig withAddressSettings(AddressSettings settings) {
+        return new BrokerConfig(virtualHosts, memoryBudgetBytes, names, formats, participant, settings,
+                virtualHostLimits,
+                filters);
+    }
+
+    public BrokerConfig withVirtualHostLimits(Map<String, AddressLimits> limits) {
+        return new BrokerConfig(virtualHosts, memoryBudgetBytes, names, formats, participant, addressSettings, limits,
+                filters);
+    }
+
+    public BrokerConfig withFilters(Function<String, MessageFilter> parser) {
+        return new BrokerConfig(virtualHosts, memoryBudgetBytes, names, formats, participant, addressSettings,
+                virtualHostLimits, parser);
+    }
+
+    /** Returns the named format, or null. */
+    public MessageFormat format(String name) {
+        for (MessageFormat format : formats) {
+            if (format.name().equals(name)) {
+                return format;
+            }
+        }
+        return null;
+    }
+
+    /** Creates a configuration that generates names from 128 random bits. */
+    public BrokerConfig(List<String> virtualHosts, long memoryBudgetBytes) {
+        this(virtualHosts, memoryBudgetBytes, randomNames());
+    }
+
+    private static Supplier<String> randomNames() {
+        SecureRandom random = new SecureRandom();
+        Base64.Encoder encoder = Base64.getUrlEncoder().withoutPadding();
+        return () -> {
+            byte[] bytes = new byte[16];
+            random.nextBytes(bytes);
+            return encoder.encodeToString(bytes);
+        };
+    }
+}

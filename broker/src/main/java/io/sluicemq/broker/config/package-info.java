@@ -1,0 +1,2 @@
+/** The immutable settings that the server passes to the engine. */
+package io.sluicemq.broker.config;

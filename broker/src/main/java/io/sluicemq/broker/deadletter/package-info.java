@@ -1,0 +1,2 @@
+/** Republishes rejected, expired and overflowing messages through their dead-letter exchange, and breaks cycles. */
+package io.sluicemq.broker.deadletter;

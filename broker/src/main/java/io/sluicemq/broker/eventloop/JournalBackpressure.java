@@ -1,0 +1,121 @@
+package io.sluicemq.broker.eventloop;
+
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.alarm.ResourceAlarmMonitor;
+import io.sluicemq.broker.queue.Queue;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Tracks one loop's work that has not reached the journal yet: publishes parked, in order, until it has capacity, and
+ * bulk discards that span several iterations. Owned by that loop.
+ */
+@LoopOwned
+public final class JournalBackpressure {
+
+    private record ParkedWrite(Runnable write, List<Queue> targets) {}
+
+    private final ResourceAlarmMonitor alarms;
+    private final ArrayDeque<ParkedWrite> parked = new ArrayDeque<>();
+
+    /** The number of parked writes for each queue that is not journaled itself. */
+    private final Map<Queue, Integer> parkedFor = new HashMap<>();
+
+    private final List<Runnable> capacityListeners = new ArrayList<>();
+    private final List<Runnable> afterParked = new ArrayList<>();
+    private final List<Runnable> afterDiscards = new ArrayList<>();
+    private boolean stillFull;
+    private int discards;
+
+    JournalBackpressure(ResourceAlarmMonitor alarms) {
+        this.alarms = alarms;
+    }
+
+    /** The listener runs, ahead of parked writes, whenever the journal may have capacity again. */
+    public void addCapacityListener(Runnable listener) {
+        capacityListeners.add(listener);
+    }
+
+    public boolean isParking() {
+        return !parked.isEmpty();
+    }
+
+    boolean isParkingFor(Queue queue) {
+        return queue.isJournaled() ? isParking() : parkedFor.containsKey(queue);
+    }
+
+    /** Whether the disk is merely slow. If it is full or has failed, the alarm blocks producers instead. */
+    boolean isBehind() {
+        return isParking() && !alarms.hasDiskAlarm();
+    }
+
+    /** Runs {@code write} when the journal may have capacity; it must call {@link #stillFull} if there is none. */
+    public void park(Runnable write, List<Queue> targets) {
+        parked.addLast(new ParkedWrite(write, targets));
+        for (Queue target : targets) {
+            if (!target.isJournaled()) {
+                parkedFor.merge(target, 1, Integer::sum);
+            }
+        }
+    }
+
+    /** Keeps the write that is being retried at the head of the line. */
+    public void stillFull() {
+        stillFull = true;
+    }
+
+    void retry() {
+        capacityListeners.forEach(Runnable::run);
+        stillFull = false;
+        while (!parked.isEmpty() && !stillFull) {
+            ParkedWrite next = parked.pollFirst();
+            next.write.run();
+            if (stillFull) {
+                parked.addFirst(next);
+            } else {
+                next.targets.forEach(target -> parkedFor.computeIfPresent(
+                        target, (queue, count) -> count == 1 ? null : count - 1));
+            }
+        }
+        if (parked.isEmpty()) {
+            runAndClear(afterParked);
+        }
+    }
+
+    /** Runs {@code task} once no write is parked. */
+    public void afterParked(Runnable task) {
+        if (parked.isEmpty()) {
+            task.run();
+        } else {
+            afterParked.add(task);
+        }
+    }
+
+    public void onDiscardStarted() {
+        discards++;
+    }
+
+    public void onDiscardFinished() {
+        if (--discards == 0) {
+            runAndClear(afterDiscards);
+        }
+    }
+
+    /** Runs {@code task} once all bulk discards have passed their removals to the journal. */
+    void afterDiscards(Runnable task) {
+        if (discards == 0) {
+            task.run();
+        } else {
+            afterDiscards.add(task);
+        }
+    }
+
+    private static void runAndClear(List<Runnable> tasks) {
+        List<Runnable> copy = List.copyOf(tasks);
+        tasks.clear();
+        copy.forEach(Runnable::run);
+    }
+}

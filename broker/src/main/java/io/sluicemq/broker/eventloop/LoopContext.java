@@ -1,0 +1,88 @@
+package io.sluicemq.broker.eventloop;
+
+import io.sluicemq.api.Completion;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.alarm.ResourceAlarmMonitor;
+import io.sluicemq.broker.confirm.CompletionParticipant;
+import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.memory.LoopMemory;
+import io.sluicemq.broker.memory.MemoryBudget;
+import io.sluicemq.broker.metrics.LoopCounters;
+import io.sluicemq.broker.metrics.LoopMetrics;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.store.JournalState;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.Map;
+import java.util.Set;
+
+/** Assembles the services of one event loop. A class that needs only one or two of them takes those instead. */
+@LoopOwned
+public final class LoopContext {
+
+    public final Loop loop;
+    public final LoopCounters counters = new LoopCounters();
+    public final LoopMetrics metrics;
+    public final ResourceAlarmMonitor alarms;
+    public final LoopMemory memory;
+    public final JournalBackpressure journalBackpressure;
+    public final CrossLoopBackpressure crossLoop;
+    public final PeriodicTaskScheduler periodicTasks;
+
+    /** This loop's queues of all virtual hosts, oldest first. */
+    public final Set<Queue> queues = new LinkedHashSet<>();
+
+    /** The same queues by id; empty if there is no journal. */
+    public final Map<Long, Queue> queuesById = new HashMap<>();
+
+    private final CompletionParticipant participant;
+    private BrokerJournal journal;
+
+    /** @param participant may be null */
+    public LoopContext(Loop loop, int loops, MemoryBudget budget, CompletionParticipant participant) {
+        this.loop = loop;
+        this.metrics = new LoopMetrics(loop, counters);
+        this.alarms = new ResourceAlarmMonitor(loop, metrics.events);
+        this.memory = budget.addLoop(loop, queues, counters, alarms);
+        this.journalBackpressure = new JournalBackpressure(alarms);
+        this.crossLoop = new CrossLoopBackpressure(loop, loops, journalBackpressure);
+        this.periodicTasks = new PeriodicTaskScheduler(loop, counters);
+        this.participant = participant;
+    }
+
+    public boolean hasParticipant() {
+        return participant != null;
+    }
+
+    public void notifyParticipant(CompletionParticipant.Command command, Completion completion) {
+        if (participant != null) {
+            participant.onCommand(command, completion);
+        }
+    }
+
+    /** Call once, before the loop has work. */
+    public void journal(BrokerJournal journal) {
+        this.journal = journal;
+    }
+
+    /** Returns null for an in-memory broker. */
+    public BrokerJournal journal() {
+        return journal;
+    }
+
+    public void onJournalCapacity() {
+        journalBackpressure.retry();
+        memory.pageOuts().onJournalCapacity();
+        crossLoop.resumeIfCaughtUp();
+    }
+
+    public void onJournalState(JournalState state) {
+        alarms.diskAlarm(state.kind() == JournalState.Kind.OPEN ? "" : state.reason());
+        if (state.isFinal()) {
+            onJournalCapacity(); // capacity will never return, so let waiting operations fail
+        }
+        // The alarm now blocks paused producers instead; unlike a read pause, it lets acknowledgements through.
+        crossLoop.resumeIfCaughtUp();
+    }
+}

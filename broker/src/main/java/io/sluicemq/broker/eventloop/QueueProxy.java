@@ -1,0 +1,124 @@
+package io.sluicemq.broker.eventloop;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.Producer;
+import io.sluicemq.base.Loop;
+import io.sluicemq.broker.confirm.CompletionParticipant;
+import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.RecoveredMessages;
+
+/**
+ * An immutable handle through which any loop reaches a queue: by a task, or directly on the queue's own loop.
+ *
+ * @param declaredBy the user whose queue quota is charged, or null if unknown
+ */
+public record QueueProxy(Queue queue, LoopContext home, String declaredBy) {
+
+    /**
+     * Enqueues a message. The caller must already have added an obligation to {@code completion}, if there is one.
+     *
+     * @param position the journal position, or {@link BrokerJournal#NONE}
+     * @param share the record bytes attributed to each journaled queue
+     * @param reserved whether capacity is reserved in the queue's account
+     */
+    public void enqueue(
+            LoopContext here, Message message, long position, int share, boolean reserved, Completion completion,
+            Producer producer) {
+        if (here == home) {
+            enqueueLocally(message, position, share, reserved, completion, producer);
+        } else {
+            here.crossLoop.onSent(home.loop, message.sizeBytes());
+            here.loop.send(
+                    home.loop, new EnqueueTask(this, here, message, position, share, reserved, completion, producer));
+        }
+    }
+
+    private void enqueueLocally(
+            Message message, long position, int share, boolean reserved, Completion completion, Producer producer) {
+        BrokerError error =
+                queue.enqueue(message, queue.isJournaled() ? position : BrokerJournal.NONE, share, reserved, producer);
+        if (completion != null) {
+            if (error == null) {
+                completion.succeed(home.loop);
+            } else {
+                completion.fail(home.loop, error);
+            }
+        }
+    }
+
+    /** Registers and starts a new queue. Call on the queue's loop. */
+    public void open() {
+        register();
+        queue.start();
+    }
+
+    /** Registers a recovered queue and restores its messages. Call on the queue's loop. */
+    public void restore(RecoveredMessages recovered) {
+        register();
+        queue.restore(recovered);
+    }
+
+    /** Starts a recovered queue after all queues are restored. Call on the queue's loop. */
+    public void start() {
+        queue.start();
+    }
+
+    private void register() {
+        home.queues.add(queue);
+        if (queue.id() != 0) {
+            home.queuesById.put(queue.id(), queue);
+        }
+    }
+
+    /** Runs {@code task} once the queue's changes so far are durable. Call on the queue's loop. */
+    public void whenDurable(CompletionParticipant.Command command, Runnable task) {
+        if (!queue.isJournaled() && !home.hasParticipant()) {
+            task.run();
+            return;
+        }
+        Completion durable = new Completion(home.loop) {
+            @Override
+            protected void complete(BrokerError rejection) {
+                task.run();
+            }
+        };
+        home.notifyParticipant(command, durable);
+        if (queue.isJournaled()) {
+            durable.addPending();
+            home.journalBackpressure.afterDiscards(() -> home.journal().awaitAll(durable));
+        }
+        durable.seal();
+    }
+
+    /** Runs {@code task} on the queue's loop. */
+    public void run(Loop here, Runnable task) {
+        here.send(home.loop, task);
+    }
+
+    // Compare by identity: a queue redeclared under the same name is a different queue.
+
+    @Override
+    public boolean equals(Object other) {
+        return this == other;
+    }
+
+    @Override
+    public int hashCode() {
+        return System.identityHashCode(this);
+    }
+
+    private record EnqueueTask(
+            QueueProxy target, LoopContext source, Message message, long position, int share, boolean reserved,
+            Completion completion, Producer producer)
+            implements Runnable {
+
+        @Override
+        public void run() {
+            target.home.crossLoop.onReceived(source.crossLoop, message.sizeBytes());
+            target.enqueueLocally(message, position, share, reserved, completion, producer);
+        }
+    }
+}

@@ -1,0 +1,93 @@
+package io.sluicemq.broker.eventloop;
+
+import io.sluicemq.api.Message;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.routing.RouteSet;
+import java.util.Arrays;
+import java.util.List;
+
+/**
+ * The queues that a message is routed to. Immutable.
+ *
+ * @param journaledIds the ids of the journaled targets
+ * @param isSelective whether any target filters messages; see {@link #forMessage}
+ */
+public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean isSelective) {
+
+    public static final RoutingResult EMPTY = new RoutingResult(new QueueProxy[0], new long[0], false);
+
+    public static RoutingResult of(RouteSet<QueueProxy> found) {
+        int size = found.size();
+        if (size == 0) {
+            return EMPTY;
+        }
+        QueueProxy[] targets = new QueueProxy[size];
+        for (int i = 0; i < size; i++) {
+            targets[i] = found.get(i);
+        }
+        return of(targets);
+    }
+
+    public static RoutingResult of(QueueProxy... targets) {
+        int journaled = 0;
+        boolean selective = false;
+        for (QueueProxy target : targets) {
+            selective |= target.queue().options().isSelective();
+            journaled += target.queue().isJournaled() ? 1 : 0;
+        }
+        long[] ids = new long[journaled];
+        int next = 0;
+        for (QueueProxy target : targets) {
+            if (target.queue().isJournaled()) {
+                ids[next++] = target.queue().id();
+            }
+        }
+        return new RoutingResult(targets, ids, selective);
+    }
+
+    /** Applies the targets' selectors and no-local filters; {@code publisher} is the producer's client ID. */
+    public RoutingResult forMessage(Message message, String publisher) {
+        int count = 0;
+        QueueProxy[] matching = new QueueProxy[targets.length];
+        for (QueueProxy target : targets) {
+            if (target.queue().options().accepts(message, publisher)) {
+                matching[count++] = target;
+            }
+        }
+        return count == targets.length ? this : count == 0 ? EMPTY : of(Arrays.copyOf(matching, count));
+    }
+
+    public int size() {
+        return targets.length;
+    }
+
+    /** Whether any target requires a capacity reservation. */
+    public boolean isLimited() {
+        for (QueueProxy target : targets) {
+            if (target.queue().account().isLimited()) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    public boolean isJournaled() {
+        return journaledIds.length > 0;
+    }
+
+    public List<Queue> queues() {
+        return Arrays.stream(targets).map(QueueProxy::queue).toList();
+    }
+
+    /** Whether a publish must wait behind parked ones to preserve the order of one of its queues. */
+    public boolean mustPark(JournalBackpressure backpressure) {
+        if (backpressure.isParking()) {
+            for (QueueProxy target : targets) {
+                if (backpressure.isParkingFor(target.queue())) {
+                    return true;
+                }
+            }
+        }
+        return false;
+    }
+}

@@ -1,0 +1,239 @@
+package io.sluicemq.broker.memory;
+
+import io.sluicemq.api.BrokerSession.Reservation;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.alarm.ResourceAlarmMonitor;
+import io.sluicemq.broker.metrics.LoopCounters;
+import io.sluicemq.broker.queue.Queue;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Tracks broker-wide message memory against the budget. Owned by the first loop; the others report their changes, so
+ * the total lags by at most 64 KiB per loop.
+ *
+ * <p>Loops are notified at half the budget and at the full budget, where queues page out. Producers are blocked only if
+ * usage exceeds the budget after excluding {@linkplain #LARGE_BYTES large} messages (up to half the budget): one
+ * message may exceed the whole budget, and must not block everyone until it is consumed. Consumers, acknowledgements
+ * and declarations are never blocked. Invariant: while producers are blocked, queues page out.
+ *
+ * <p>A large message reserves memory before its body is read, so that concurrent ones can all complete. Nothing is
+ * granted above the budget, which bounds the overshoot to half the budget or one message.
+ *
+ * <p>The alarm can toggle many times per second, so it is logged at most every {@value #LOG_SECONDS} seconds. A lasting
+ * alarm is always logged eventually.
+ */
+@LoopOwned
+public final class MemoryBudget {
+
+    private static final Logger LOG = LoggerFactory.getLogger(MemoryBudget.class);
+
+    /** The 1 MiB body size above which memory is reserved, plus a margin for long headers. */
+    static final long LARGE_BYTES = (1 << 20) + (128 << 10);
+
+    private static final int LOG_SECONDS = 10;
+
+    private final long budgetBytes;
+    private final long resumeBytes;
+    private final Loop home;
+    private final List<LoopMemory> loops = new ArrayList<>();
+    private final ArrayDeque<MemoryReservation> waiting = new ArrayDeque<>();
+    private long reservedBytes;
+    private long usedBytes;
+    private long largeBytes;
+    /** Whether queues must page out. */
+    private boolean low;
+    private boolean blocking;
+    private boolean tight;
+    private long blockingSinceNanos;
+    private boolean alarmLogged;
+    private long nextLogNanos;
+    private boolean hasLogged;
+    /** Alarms raised and cleared without being logged since the last log line. */
+    private int suppressed;
+    private Loop.Timer logTimer;
+    private int pendingReports;
+    private LargestQueueReport largest = LargestQueueReport.NONE;
+
+    public MemoryBudget(long budgetBytes, Loop home) {
+        this.budgetBytes = budgetBytes;
+        this.resumeBytes = budgetBytes - budgetBytes / 10;
+        this.home = home;
+    }
+
+    /** Registers a loop and a live view of its queues. Call before the broker starts. */
+    public LoopMemory addLoop(Loop loop, Collection<Queue> queues, LoopCounters counters, ResourceAlarmMonitor alarms) {
+        loops.add(new LoopMemory(this, loop, queues, counters, alarms));
+        return loops.getLast();
+    }
+
+    long bytesPerLoop() {
+        return budgetBytes / loops.size();
+    }
+
+    /** Returns {@code bytes} if that size counts as large, otherwise 0. */
+    public static long largePart(long bytes) {
+        return bytes > LARGE_BYTES ? bytes : 0;
+    }
+
+    /** Reports a change in usage from the caller's loop, {@code here}. */
+    void changed(Loop here, long delta, long largeDelta) {
+        here.send(home, () -> add(delta, largeDelta));
+    }
+
+    private void add(long delta, long largeDelta) {
+        usedBytes += delta;
+        largeBytes += largeDelta;
+        if (tight != usedBytes > budgetBytes / 2) {
+            tight = !tight;
+            boolean now = tight;
+            for (LoopMemory memory : loops) {
+                home.send(memory.loop, () -> memory.onTightChanged(now));
+            }
+        }
+        boolean wasLow = low;
+        boolean wasBlocking = blocking;
+        low = usedBytes > (wasLow ? resumeBytes : budgetBytes);
+        blocking = usedBytes - Math.min(largeBytes, budgetBytes / 2) > (wasBlocking ? resumeBytes : budgetBytes);
+        if (low == wasLow && blocking == wasBlocking) {
+            return;
+        }
+        notifyLoops();
+        if (!low) {
+            grantNext();
+        }
+        if (blocking && !wasBlocking) {
+            blockingSinceNanos = home.nanoTime();
+            logAlarm();
+        } else if (wasBlocking && !blocking) {
+            if (alarmLogged) {
+                logCleared();
+            } else if (pendingReports == 0) {
+                suppressed++;
+            }
+        }
+    }
+
+    /** Collects each loop's largest queues and logs the alarm, subject to the rate limit. */
+    private void logAlarm() {
+        if (pendingReports > 0) {
+            return;
+        }
+        long now = home.nanoTime();
+        if (hasLogged && now - nextLogNanos < 0) {
+            if (logTimer == null) {
+                logTimer = home.schedule(nextLogNanos - now, this::logIfStillActive);
+            }
+            return;
+        }
+        hasLogged = true;
+        nextLogNanos = now + TimeUnit.SECONDS.toNanos(LOG_SECONDS);
+        int others = suppressed;
+        suppressed = 0;
+        largest = LargestQueueReport.NONE;
+        pendingReports = loops.size();
+        for (LoopMemory memory : loops) {
+            home.send(memory.loop, () -> {
+                LargestQueueReport found = LargestQueueReport.of(memory.queues);
+                memory.loop.send(home, () -> onReport(found, others));
+            });
+        }
+    }
+
+    private void logIfStillActive() {
+        logTimer = null;
+        if (blocking && !alarmLogged) {
+            logAlarm();
+        }
+    }
+
+    private void onReport(LargestQueueReport found, int others) {
+        largest = largest.merge(found);
+        pendingReports--;
+        if (pendingReports > 0) {
+            return;
+        }
+        LogEvent.MEMORY_ALARM.log(LOG,
+                "Memory alarm raised; producers are blocked. Message memory exceeds the budget of {} MiB{}{}",
+                budgetBytes >> 20,
+                largest.describe(),
+                others == 0 ? "" : " (" + others + " similar messages suppressed)");
+        alarmLogged = true;
+        if (!blocking) {
+            logCleared();
+        }
+    }
+
+    private void logCleared() {
+        alarmLogged = false;
+        LogEvent.MEMORY_ALARM_CLEARED.log(LOG,
+                "Memory alarm cleared; producers resume. Usage: {} MiB, blocked for {} ms",
+                usedBytes >> 20,
+                TimeUnit.NANOSECONDS.toMillis(home.nanoTime() - blockingSinceNanos));
+    }
+
+    // ---- large message reservations; "here" is the caller's loop
+
+    /** Reservations are granted in request order. */
+    public Reservation reserve(Loop here, long bytes, Runnable granted) {
+        MemoryReservation reservation = new MemoryReservation(this, here, bytes, granted);
+        here.send(home, () -> {
+            waiting.add(reservation);
+            grantNext();
+        });
+        return reservation;
+    }
+
+    /** Cancels a reservation that has not been granted. */
+    void cancel(Loop here, MemoryReservation reservation) {
+        here.send(home, () -> {
+            waiting.remove(reservation);
+            grantNext();
+        });
+    }
+
+    /** Releases granted memory, which is now free or charged to the message. */
+    void release(Loop here, long bytes) {
+        here.send(home, () -> {
+            reservedBytes -= bytes;
+            grantNext();
+        });
+    }
+
+    /** Grants up to half the budget in total, or a single larger reservation. */
+    private void grantNext() {
+        while (!low && !waiting.isEmpty()) {
+            MemoryReservation next = waiting.peek();
+            if (reservedBytes > 0 && reservedBytes + next.bytes() > budgetBytes / 2) {
+                return;
+            }
+            waiting.poll();
+            reservedBytes += next.bytes();
+            home.send(next.loop(), next::grant);
+        }
+    }
+
+    private void notifyLoops() {
+        boolean nowLow = low;
+        boolean nowBlocking = blocking;
+        for (LoopMemory memory : loops) {
+            home.send(memory.loop, () -> memory.onPressureChanged(nowLow, nowBlocking));
+        }
+    }
+
+    public long budgetBytes() {
+        return budgetBytes;
+    }
+
+    /** The alarm reason sent to clients. */
+    String reason() {
+        return "message memory exceeds the budget of " + (budgetBytes >> 20) + " MiB";
+    }
+}

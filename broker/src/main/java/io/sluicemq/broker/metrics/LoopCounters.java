@@ -1,0 +1,125 @@
+package io.sluicemq.broker.metrics;
+
+/** One loop's share of the {@link BrokerCounters}, owned by that loop. A share may be negative; the sum is not. */
+public final class LoopCounters {
+
+    public long connections;
+    public long channels;
+    public long queues;
+    public long exchanges;
+    public long bindings;
+    public long consumers;
+    public long readyMessages;
+    public long unsettledMessages;
+    public long delayedMessages;
+    public long messageBytes;
+    public long replyAddresses;
+    public long published;
+    public long delivered;
+    // The counters from here to pagedInBytes are exported as metrics but are not in BrokerCounters.
+    public long acknowledged;
+    public long redelivered;
+    /** Also counted in {@code droppedByPolicy}. */
+    public long droppedByRing;
+    public long pagedOut;
+    public long pagedOutBytes;
+    public long pagedIn;
+    public long pagedInBytes;
+    public long droppedByLimit;
+    public long droppedByExpiry;
+    public long droppedByRejection;
+    public long deadLettered;
+    public long droppedInCycles;
+    public long droppedReplies;
+    public long parkedMessages;
+    public long parkedBytes;
+    public long droppedByPolicy;
+    public long refusedByPolicy;
+    public long droppedUnconfirmed;
+    public long slowConsumers;
+    public long slowConsumersFound;
+    public long consumersDisconnected;
+    public long failedChecks;
+    public long suspendedLinks;
+    public long suspendedDeliveries;
+    public long refusedAccesses;
+    public long refusedByUserLimit;
+
+    public void add(LoopCounters other) {
+        connections += other.connections;
+        channels += other.channels;
+        queues += other.queues;
+        exchanges += other.exchanges;
+        bindings += other.bindings;
+        consumers += other.consumers;
+        readyMessages += other.readyMessages;
+        unsettledMessages += other.unsettledMessages;
+        delayedMessages += other.delayedMessages;
+        messageBytes += other.messageBytes;
+        replyAddresses += other.replyAddresses;
+        published += other.published;
+        delivered += other.delivered;
+        acknowledged += other.acknowledged;
+        redelivered += other.redelivered;
+        droppedByRing += other.droppedByRing;
+        pagedOut += other.pagedOut;
+        pagedOutBytes += other.pagedOutBytes;
+        pagedIn += other.pagedIn;
+        pagedInBytes += other.pagedInBytes;
+        droppedByLimit += other.droppedByLimit;
+        droppedByExpiry += other.droppedByExpiry;
+        droppedByRejection += other.droppedByRejection;
+        deadLettered += other.deadLettered;
+        droppedInCycles += other.droppedInCycles;
+        droppedReplies += other.droppedReplies;
+        parkedMessages += other.parkedMessages;
+        parkedBytes += other.parkedBytes;
+        droppedByPolicy += other.droppedByPolicy;
+        refusedByPolicy += other.refusedByPolicy;
+        droppedUnconfirmed += other.droppedUnconfirmed;
+        slowConsumers += other.slowConsumers;
+        slowConsumersFound += other.slowConsumersFound;
+        consumersDisconnected += other.consumersDisconnected;
+        failedChecks += other.failedChecks;
+        suspendedLinks += other.suspendedLinks;
+        suspendedDeliveries += other.suspendedDeliveries;
+        refusedAccesses += other.refusedAccesses;
+        refusedByUserLimit += other.refusedByUserLimit;
+    }
+
+    public BrokerCounters toCounters() {
+        return new BrokerCounters(
+                connections,
+                channels,
+                queues,
+                exchanges,
+                bindings,
+                consumers,
+                readyMessages,
+                unsettledMessages,
+                delayedMessages,
+                messageBytes,
+                replyAddresses,
+                published,
+                delivered,
+                droppedByLimit,
+                droppedByExpiry,
+                droppedByRejection,
+                deadLettered,
+                droppedInCycles,
+                droppedReplies,
+                parkedMessages,
+                parkedBytes,
+                droppedByPolicy,
+                refusedByPolicy,
+                droppedUnconfirmed,
+                slowConsumers,
+                slowConsumersFound,
+                consumersDisconnected,
+                failedChecks,
+                suspendedLinks,
+                suspendedDeliveries,
+                refusedAccesses,
+                refusedByUserLimit);
+    }
+}

@@ -1,0 +1,58 @@
+package io.sluicemq.broker.metrics;
+
+import io.sluicemq.api.ConfirmMetrics;
+import io.sluicemq.api.admin.MessageRates;
+import io.sluicemq.base.AuditLogger;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.RateMeter;
+import java.util.HashMap;
+import java.util.Map;
+
+/** One loop's rates, histograms, recent events and audit logging. Owned by that loop. */
+@LoopOwned
+public final class LoopMetrics {
+
+    public final RecentEventBuffer events;
+    public final ConfirmMetrics confirmMetrics;
+    public final BlockedProducerMetrics blockedProducers = new BlockedProducerMetrics();
+    public final SlowConsumerReporter slowConsumers;
+    public final Map<String, ProtocolCounters> protocols = new HashMap<>();
+
+    private final Loop loop;
+    private final LoopCounters counters;
+    private final RateMeter traffic;
+    private final AuditLogger accessAudit = new AuditLogger(LogEvent.ACCESS_REFUSED, "access");
+    private final AuditLogger limitAudit = new AuditLogger(LogEvent.USER_LIMIT_REACHED, "by a limit");
+
+    public LoopMetrics(Loop loop, LoopCounters counters) {
+        this.loop = loop;
+        this.counters = counters;
+        this.traffic = new RateMeter(loop.nanoTime());
+        this.events = new RecentEventBuffer(loop);
+        this.confirmMetrics = new ConfirmMetrics(loop);
+        this.slowConsumers = new SlowConsumerReporter(loop, events);
+    }
+
+    public MessageRates rates() {
+        traffic.setTotals(counters.published, counters.delivered, counters.acknowledged);
+        return traffic.sample(loop.nanoTime());
+    }
+
+    public ProtocolCounters protocol(String name) {
+        return protocols.computeIfAbsent(name, key -> new ProtocolCounters());
+    }
+
+    /** Counts and logs a request that lacked permission. */
+    public void accessDenied(String details) {
+        counters.refusedAccesses++;
+        accessAudit.logDenied(details, loop.nanoTime());
+    }
+
+    /** Counts and logs a request rejected by a user or virtual host limit. */
+    public void limitExceeded(String details) {
+        counters.refusedByUserLimit++;
+        limitAudit.logDenied(details, loop.nanoTime());
+    }
+}

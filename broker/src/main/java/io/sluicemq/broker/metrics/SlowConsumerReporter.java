@@ -1,0 +1,127 @@
+package io.sluicemq.broker.metrics;
+
+import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LogRateLimiter;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.flow.SlowConsumerSettings;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.SlowConsumerEvent;
+import java.util.Locale;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Counts and logs one loop's slow consumers. Logging is rate-limited because clients can trigger it at will. */
+@LoopOwned
+public final class SlowConsumerReporter {
+
+    /** A session with a description for log lines: its name, user, protocol and client product. */
+    public interface DescribedSession {
+
+        String description();
+    }
+
+    private static final Logger LOG = LoggerFactory.getLogger(SlowConsumerReporter.class);
+
+    private final Loop loop;
+    private final RecentEventBuffer events;
+    private final long[] byAction = new long[SlowConsumerEvent.Action.values().length];
+    private final LogRateLimiter found = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 50);
+    private final LogRateLimiter ended = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 50);
+    private final LogRateLimiter cycled = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 10);
+
+    SlowConsumerReporter(Loop loop, RecentEventBuffer events) {
+        this.loop = loop;
+        this.events = events;
+    }
+
+    public void count(SlowConsumerEvent.Action action) {
+        byAction[action.ordinal()]++;
+    }
+
+    /** The number of detections that led to this action. */
+    public long found(SlowConsumerEvent.Action action) {
+        return byAction[action.ordinal()];
+    }
+
+    public void slow(SlowConsumerEvent consumer, SlowConsumerEvent.Action action) {
+        events.add(
+                BrokerEvent.Kind.SLOW_CONSUMER, consumer.virtualHost(), consumer.queue(),
+                subject(consumer) + " is too slow: " + String.join(", ", consumer.exceeded()) + "; "
+                        + describe(action));
+        long count = found.tryAcquire(loop.nanoTime());
+        if (count > 0) {
+            LogEvent.CONSUMER_SLOW.log(LOG,
+                    "Slow consumer detected: {} is too slow for {} ms: {}; backlog: {} messages, {} bytes{}{}{}; {}{}",
+                    subject(consumer), consumer.sinceMillis(), String.join(", ", consumer.exceeded()),
+                    consumer.lag().messages(), consumer.lag().bytes(), age(consumer), rate(consumer),
+                    consumer.others() == 0 ? "" : ", other consumers: " + consumer.others(),
+                    describe(action), suppressed(count));
+        }
+    }
+
+    public void ended(SlowConsumerEvent consumer, SlowConsumerEvent.EndReason end) {
+        long count = ended.tryAcquire(loop.nanoTime());
+        if (count > 0) {
+            LogEvent.CONSUMER_RECOVERED.log(LOG,
+                    "Slow consumer cleared: {} after {} ms: {}{}", subject(consumer), consumer.sinceMillis(),
+                    switch (end) {
+                        case RECOVERED -> "the consumer caught up or was paused by its client";
+                        case REMOVED -> "the consumer or queue was removed";
+                        case CONSUMER_ATTACHED -> "a consumer attached";
+                        case SETTINGS_CHANGED -> "the slow consumer settings changed";
+                    }, suppressed(count));
+        }
+    }
+
+    public void cycled(Queue queue, long messages, long bytes, long sinceMillis, long lackedMessages, long lackedBytes) {
+        long count = cycled.tryAcquire(loop.nanoTime());
+        if (count > 0) {
+            LogEvent.OLDEST_MESSAGES_DROPPED.log(LOG,
+                    "Dropped oldest messages from full {}: {} messages, {} bytes in {} ms; avoiding this needs"
+                            + " capacity for {} more messages and {} more bytes{}",
+                    queue, messages, bytes, sinceMillis, lackedMessages, lackedBytes, suppressed(count));
+        }
+    }
+
+    private static String suppressed(long count) {
+        return count == 1 ? "" : " (" + (count - 1) + " similar messages suppressed)";
+    }
+
+    private static String subject(SlowConsumerEvent consumer) {
+        String where = "queue '" + consumer.queue() + "' in vhost '" + consumer.virtualHost() + "'";
+        return consumer.client() == null
+                ? "offline subscription of " + where
+                : "consumer '" + consumer.tag() + "' of " + where + " on connection " + session(consumer.client());
+    }
+
+    private static String session(Object session) {
+        return session instanceof DescribedSession connected ? connected.description() : session.toString();
+    }
+
+    private static String age(SlowConsumerEvent consumer) {
+        return consumer.settings().maxAgeMillis() == SlowConsumerSettings.NONE
+                ? ""
+                : ", oldest " + consumer.lag().oldestMillis() + " ms";
+    }
+
+    private static String rate(SlowConsumerEvent consumer) {
+        return consumer.lag().perSecond() < 0
+                ? ""
+                : String.format(Locale.ROOT, ", rate %.1f per second", consumer.lag().perSecond());
+    }
+
+    private static String describe(SlowConsumerEvent.Action action) {
+        return switch (action) {
+            case NONE -> "no action taken";
+            case DISCONNECT -> "consumer disconnected";
+            case DISCONNECT_AND_KEEP -> "consumer disconnected, subscription kept because delete-persistent is not set";
+            case BLOCK -> "producers blocked until the consumer catches up";
+            case DELETE -> "queue deleted";
+            case KEEP -> "queue kept because delete-persistent is not set";
+            case KEEP_FOR_OWNER -> "queue kept because its owner is connected";
+        };
+    }
+}

@@ -1,0 +1,18 @@
+package io.sluicemq.broker.recovery;
+
+/**
+ * The first byte of checkpoint chunks other than queue sections. The values are part of the on-disk format.
+ * <pre>
+ *  topology       = 3 (u8) { length (i32) topology record }   one virtual host; may span several chunks
+ *  moves          = 4 (u8) { from (i64) to (i64) }            records recently copied by compaction
+ *  highest queue  = 5 (u8) id (i64)                           upper bound of all queue ids used
+ * </pre>
+ */
+public final class CheckpointChunkType {
+
+    public static final byte TOPOLOGY = 3;
+    public static final byte MOVES = 4;
+    public static final byte HIGHEST_QUEUE = 5;
+
+    private CheckpointChunkType() {}
+}

@@ -1,0 +1,338 @@
+package io.sluicemq.broker.recovery;
+
+import io.sluicemq.api.BrokerSession.QueueSpec;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.CommitRecord;
+import io.sluicemq.broker.journal.JournalRecordType;
+import io.sluicemq.broker.journal.MalformedRecordException;
+import io.sluicemq.broker.journal.MessageRecord;
+import io.sluicemq.broker.journal.QueueUpdateRecord;
+import io.sluicemq.broker.journal.TopologyRecord;
+import io.sluicemq.broker.queue.QueueOptions;
+import io.sluicemq.broker.queue.RecoveredMessages;
+import io.sluicemq.store.Journal;
+import io.sluicemq.store.JournalReplayVisitor;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.agrona.collections.Long2LongHashMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Rebuilds the topology and queue contents from the last checkpoint and the records after it. Used by the thread that
+ * opens the journal, which then calls {@link #finish} once. Records for unknown (deleted) queues are ignored.
+ */
+public final class JournalReplayer implements JournalReplayVisitor {
+
+    private static final Logger LOG = LoggerFactory.getLogger(JournalReplayer.class);
+
+    private static final long MISSING = -1;
+
+    private final Map<String, RecoveredVirtualHost> hosts = new LinkedHashMap<>();
+    private final Map<Long, RecoveredQueue> queues = new HashMap<>();
+    private final Long2LongHashMap moves = new Long2LongHashMap(MISSING);
+    private final QueueUpdateVisitor updates = new QueueUpdateVisitor();
+    /** Header sizes, by position, of message bodies that no commit has referenced yet. */
+    private final Long2LongHashMap bodyHeaders = new Long2LongHashMap(MISSING);
+    private long highestQueueId;
+    /** The checkpoint's position, or 0 if there is none. */
+    private long checkpoint;
+
+    @Override
+    public void checkpoint(long position, ByteBuffer chunk) {
+        checkpoint = position;
+        decode(position, () -> {
+            if (RecoveredMessages.isSection(chunk)) {
+                RecoveredQueue queue = queues.get(RecoveredMessages.queueId(chunk));
+                if (queue != null) {
+                    queue.messages().restore(chunk, position);
+                }
+                return;
+            }
+            switch (chunk.get()) {
+                case CheckpointChunkType.TOPOLOGY -> {
+                    while (chunk.hasRemaining()) {
+                        int length = chunk.getInt();
+                        if (length < 0 || length > chunk.remaining()) {
+                            throw new MalformedRecordException("invalid topology record length " + length);
+                        }
+                        ByteBuffer record = chunk.slice(chunk.position(), length).order(chunk.order());
+                        chunk.position(chunk.position() + length);
+                        topology(TopologyRecord.decode(record));
+                    }
+                }
+                case CheckpointChunkType.MOVES -> {
+                    while (chunk.hasRemaining()) {
+                        moves.put(chunk.getLong(), chunk.getLong());
+                    }
+                }
+                case CheckpointChunkType.HIGHEST_QUEUE -> highestQueueId = Math.max(highestQueueId, chunk.getLong());
+                default -> throw new MalformedRecordException("unknown checkpoint chunk type");
+            }
+        });
+    }
+
+    @Override
+    public void record(long position, int type, ByteBuffer payload) {
+        decode(position, () -> {
+            switch (type) {
+                case JournalRecordType.MESSAGE -> message(position, payload);
+                case JournalRecordType.BODY -> {
+                    MessageRecord.check(payload);
+                    bodyHeaders.put(position, MessageRecord.headerBytes(payload));
+                }
+                case JournalRecordType.PAGED -> paged(payload);
+                case JournalRecordType.COMMIT -> CommitRecord.read(payload, updates);
+                case JournalRecordType.QUEUE_UPDATE -> QueueUpdateRecord.read(payload, updates);
+                case JournalRecordType.TOPOLOGY -> topology(TopologyRecord.decode(payload));
+                default -> throw new MalformedRecordException("unknown record type " + type);
+            }
+        });
+    }
+
+    @Override
+    public void moved(long from, long to, int type, ByteBuffer payload) {
+        if (type != JournalRecordType.PAGED) {
+            moves.put(from, to);
+        }
+    }
+
+    private interface DecodeStep {
+        void run() throws MalformedRecordException;
+    }
+
+    private static void decode(long position, DecodeStep step) {
+        try {
+            step.run();
+        } catch (MalformedRecordException e) {
+            throw new UncheckedIOException(
+                    new IOException("cannot decode journal record at position " + position + ": " + e.getMessage(), e));
+        }
+    }
+
+    private void message(long position, ByteBuffer payload) throws MalformedRecordException {
+        MessageRecord.check(payload);
+        int count = MessageRecord.queueCount(payload);
+        int share = BrokerJournal.share(payload.remaining(), count);
+        int headerBytes = MessageRecord.headerBytes(payload);
+        for (int i = 0; i < count; i++) {
+            RecoveredQueue queue = queues.get(MessageRecord.queueId(payload, i));
+            if (queue != null) {
+                queue.messages().onPublished(
+                        position, share, headerBytes, MessageRecord.bodyBytes(payload),
+                        MessageRecord.priority(payload), MessageRecord.publishedMillis(payload),
+                        MessageRecord.ttlMillis(payload), MessageRecord.notBeforeMillis(payload));
+            }
+        }
+    }
+
+    /** A paged-out transient message is not recovered, but its queue id must not be reused. */
+    private void paged(ByteBuffer payload) throws MalformedRecordException {
+        MessageRecord.check(payload);
+        for (int i = 0; i < MessageRecord.queueCount(payload); i++) {
+            highestQueueId = Math.max(highestQueueId, MessageRecord.queueId(payload, i));
+        }
+    }
+
+    private final class QueueUpdateVisitor implements CommitRecord.Visitor {
+
+        @Override
+        public void published(CommitRecord.Publish publish) {
+            int share = BrokerJournal.share(publish.payloadBytes(), publish.queueIds().length);
+            // 0 if the body precedes the checkpoint and the commit follows it.
+            int headerBytes = (int) Math.max(0, bodyHeaders.remove(publish.position()));
+            for (long id : publish.queueIds()) {
+                RecoveredQueue queue = queues.get(id);
+                if (queue != null) {
+                    queue.messages().onPublished(
+                            publish.position(), share, headerBytes, publish.bodyBytes(), publish.priority(),
+                            publish.publishedMillis(), publish.ttlMillis(), publish.notBeforeMillis());
+                    if (publish.position() < checkpoint) {
+                        queue.messages().markPossibleDuplicate(publish.position());
+                    }
+                }
+            }
+        }
+
+        @Override
+        public void removed(long queueId, long position) {
+            RecoveredQueue queue = queues.get(queueId);
+            if (queue != null) {
+                // The record may use a position from which compaction had just moved the message.
+                for (long at = position; at != MISSING; at = moves.get(at)) {
+                    queue.messages().onRemoved(at);
+                }
+            }
+        }
+
+        @Override
+        public void delivered(long queueId, long position) {
+            RecoveredQueue queue = queues.get(queueId);
+            if (queue != null) {
+                queue.messages().onDelivered(position);
+            }
+        }
+
+        @Override
+        public void failed(long queueId, long position, int count) {
+            RecoveredQueue queue = queues.get(queueId);
+            if (queue != null) {
+                queue.messages().onDeliveryFailed(position, count);
+            }
+        }
+    }
+
+    private RecoveredVirtualHost host(String name) {
+        return hosts.computeIfAbsent(name, each -> new RecoveredVirtualHost());
+    }
+
+    private void topology(TopologyRecord record) throws MalformedRecordException {
+        switch (record) {
+            case TopologyRecord.QueueDeclared declared -> {
+                highestQueueId = Math.max(highestQueueId, declared.id());
+                if (!queues.containsKey(declared.id())) {
+                    // The deletion of an older queue with this name may not have reached the journal.
+                    RecoveredQueue older = host(declared.host()).named(declared.name());
+                    if (older != null && older.id() > declared.id()) {
+                        return;
+                    }
+                    if (older != null) {
+                        queues.remove(older.id());
+                        host(declared.host()).deleted(older);
+                    }
+                    RecoveredQueue queue = queue(declared);
+                    queues.put(declared.id(), queue);
+                    host(declared.host()).declared(queue);
+                }
+            }
+            case TopologyRecord.QueueDeleted deleted -> {
+                RecoveredQueue queue = queues.remove(deleted.id());
+                if (queue != null) {
+                    host(queue.host()).deleted(queue);
+                }
+            }
+            case TopologyRecord.ExchangeDeclared declared -> host(declared.host()).declared(declared);
+            case TopologyRecord.ExchangeDeleted deleted -> host(deleted.host()).deleted(deleted);
+            case TopologyRecord.Bound bound -> host(bound.host()).bound(bound);
+            case TopologyRecord.Unbound unbound -> host(unbound.host()).unbound(unbound);
+        }
+    }
+
+    private static RecoveredQueue queue(TopologyRecord.QueueDeclared declared) throws MalformedRecordException {
+        QueueSpec spec = new QueueSpec(
+                declared.name(), declared.durable(), declared.exclusive(), declared.autoDelete(),
+                declared.arguments());
+        try {
+            QueueOptions options = QueueOptions.parse(spec, declared.host(), RecoveredQueue.NO_FILTER_YET);
+            return new RecoveredQueue(
+                    declared.host(), declared.id(), spec, declared.declaredBy(), options,
+                    new RecoveredMessages(options));
+        } catch (QueueOptions.InvalidQueueArgumentException e) {
+            throw new MalformedRecordException("queue '" + declared.name() + "' has invalid arguments: " + e.error());
+        }
+    }
+
+    /** Applies removals and moves, and retains the remaining records in the journal. */
+    void finish(Journal journal) {
+        SegmentRetainer retention = new SegmentRetainer(journal);
+        for (RecoveredQueue queue : queues.values()) {
+            queue.messages().finish(moves::get, !moves.isEmpty(), retention);
+        }
+        retention.flush();
+        if (retention.lost > 0) {
+            // The removals allowed the segment's deletion but were then lost to a power failure or failed sync.
+            LogEvent.REMOVALS_ASSUMED.log(LOG,
+                    "Recovery treated {} messages as acknowledged because their journal segments were already deleted.",
+                    retention.lost);
+        }
+    }
+
+    /** Retains live records, with one journal call per run of records in the same segment. */
+    private static final class SegmentRetainer implements RecoveredMessages.RecordRetainer {
+
+        private final Journal journal;
+        private final List<Journal.SegmentUsage> segments;
+        private final long end;
+        private Journal.SegmentUsage segment = new Journal.SegmentUsage(0, 0, 0, 0);
+        private long bytes;
+        private long records;
+        private long lost;
+
+        SegmentRetainer(Journal journal) {
+            this.journal = journal;
+            this.segments = journal.segmentUsage();
+            this.end = journal.end();
+        }
+
+        @Override
+        public boolean retain(long position, int share) {
+            if (position < segment.start() || position >= segment.end() || position >= end) {
+                flush();
+                Journal.SegmentUsage found = find(position);
+                if (found == null || position >= end) {
+                    lost++;
+                    return false;
+                }
+                segment = found;
+            }
+            bytes += share;
+            records++;
+            return true;
+        }
+
+        private Journal.SegmentUsage find(long position) {
+            int low = 0;
+            int high = segments.size() - 1;
+            while (low <= high) {
+                int middle = (low + high) >>> 1;
+                Journal.SegmentUsage at = segments.get(middle);
+                if (position < at.start()) {
+                    high = middle - 1;
+                } else if (position >= at.end()) {
+                    low = middle + 1;
+                } else {
+                    return at;
+                }
+            }
+            return null;
+        }
+
+        void flush() {
+            if (records > 0) {
+                journal.retain(segment.start(), bytes, records);
+                bytes = 0;
+                records = 0;
+            }
+        }
+    }
+
+    Collection<String> hosts() {
+        return hosts.entrySet().stream()
+                .filter(each -> !each.getValue().queues().isEmpty() || !each.getValue().exchanges().isEmpty())
+                .map(Map.Entry::getKey).toList();
+    }
+
+    public RecoveredVirtualHost of(String virtualHost) {
+        return host(virtualHost);
+    }
+
+    /** An upper bound of all queue ids ever used. */
+    public long highestQueueId() {
+        return highestQueueId;
+    }
+
+    int queueCount() {
+        return queues.size();
+    }
+
+    long messageCount() {
+        return queues.values().stream().mapToLong(queue -> queue.messages().size()).sum();
+    }
+}

@@ -1,0 +1,25 @@
+package io.sluicemq.broker.recovery;
+
+import io.sluicemq.api.BrokerSession.QueueSpec;
+import io.sluicemq.api.MessageFilter;
+import io.sluicemq.broker.queue.QueueOptions;
+import io.sluicemq.broker.queue.RecoveredMessages;
+import java.util.function.Function;
+
+/** A queue as replayed from the journal; {@code declaredBy} is null if the user was not recorded. */
+public record RecoveredQueue(
+        String host, long id, QueueSpec spec, String declaredBy, QueueOptions options, RecoveredMessages messages) {
+
+    /** Selectors are parsed later, when the queue is created and the parser is available. */
+    static final Function<String, MessageFilter> NO_FILTER_YET = text -> null;
+
+    /** @throws IllegalArgumentException if the queue's selector cannot be parsed */
+    public QueueOptions optionsWith(Function<String, MessageFilter> filters) {
+        try {
+            return QueueOptions.parse(spec, host, filters);
+        } catch (QueueOptions.InvalidQueueArgumentException e) {
+            throw new IllegalArgumentException(
+                    "recovered queue '" + spec.name() + "' has unsupported arguments: " + e.error(), e);
+        }
+    }
+}

@@ -1,0 +1,67 @@
+package io.sluicemq.broker.recovery;
+
+import io.sluicemq.broker.journal.TopologyRecord;
+import io.sluicemq.broker.journal.TopologyRecord.Bound;
+import io.sluicemq.broker.journal.TopologyRecord.ExchangeDeclared;
+import io.sluicemq.broker.routing.RoutingArguments;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.Map;
+
+/** A virtual host's topology as replayed from the journal. Confined to the recovery thread. */
+public final class RecoveredVirtualHost {
+
+    private record BindingKey(
+            String source, String destination, boolean toExchange, String routingKey, RoutingArguments arguments) {}
+
+    private final Map<String, ExchangeDeclared> exchanges = new LinkedHashMap<>();
+    private final Map<String, RecoveredQueue> queues = new LinkedHashMap<>();
+    private final Map<BindingKey, Bound> bindings = new LinkedHashMap<>();
+
+    void declared(ExchangeDeclared exchange) {
+        exchanges.putIfAbsent(exchange.name(), exchange);
+    }
+
+    void deleted(TopologyRecord.ExchangeDeleted exchange) {
+        exchanges.remove(exchange.name());
+    }
+
+    void declared(RecoveredQueue queue) {
+        queues.put(queue.spec().name(), queue);
+    }
+
+    void deleted(RecoveredQueue queue) {
+        queues.remove(queue.spec().name(), queue);
+    }
+
+    /** Returns the named queue, or null. */
+    RecoveredQueue named(String name) {
+        return queues.get(name);
+    }
+
+    void bound(Bound binding) {
+        bindings.putIfAbsent(
+                new BindingKey(
+                        binding.source(), binding.destination(), binding.toExchange(), binding.routingKey(),
+                        RoutingArguments.of(binding.arguments())),
+                binding);
+    }
+
+    void unbound(TopologyRecord.Unbound binding) {
+        bindings.remove(new BindingKey(
+                binding.source(), binding.destination(), binding.toExchange(), binding.routingKey(),
+                RoutingArguments.of(binding.arguments())));
+    }
+
+    public Collection<ExchangeDeclared> exchanges() {
+        return exchanges.values();
+    }
+
+    public Collection<RecoveredQueue> queues() {
+        return queues.values();
+    }
+
+    public Collection<Bound> bindings() {
+        return bindings.values();
+    }
+}

@@ -1,0 +1,2 @@
+/** Rebuilds the topology and queue contents from the journal at start-up. Start at {@code BrokerStore}. */
+package io.sluicemq.broker.recovery;

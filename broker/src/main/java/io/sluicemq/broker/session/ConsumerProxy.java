@@ -1,0 +1,118 @@
+package io.sluicemq.broker.session;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.ConsumerHandle;
+import io.sluicemq.api.ConsumerSpec;
+import io.sluicemq.api.ConsumerTarget;
+import io.sluicemq.api.Delivery;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.CrossLoopCallback;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.QueueConsumer;
+import io.sluicemq.broker.queue.QueueEntry;
+
+/** A consumer's handle on the session's loop; forwards each call to the queue's loop. */
+@LoopOwned
+final class ConsumerProxy implements ConsumerHandle {
+
+    private final ServerSession session;
+    private final QueueProxy proxy;
+    private final QueueConsumer consumer;
+    private final ConsumerTarget target;
+
+    ConsumerProxy(ServerSession session, QueueProxy proxy, QueueConsumer consumer, ConsumerTarget target) {
+        this.session = session;
+        this.proxy = proxy;
+        this.consumer = consumer;
+        this.target = target;
+    }
+
+    String queue() {
+        return consumer.spec().queue();
+    }
+
+    /** Cancels the consumer if its user lost read permission. Always returns null. */
+    Void accessChanged() {
+        BrokerError.AccessRefused rejection = session.hasConsumer(this) ? session.checkRead(queue()) : null;
+        if (rejection != null) {
+            revoke(rejection.reason());
+        }
+        return null;
+    }
+
+    private void revoke(String reason) {
+        session.removeConsumer(this);
+        proxy.run(session.loop(), () -> {
+            if (proxy.queue().revoke(consumer)) {
+                proxy.queue().loop().send(session.loop(), () -> target.onAccessRevoked(reason));
+            }
+        });
+    }
+
+    @Override
+    public void cancel(Callback<Void> callback) {
+        session.removeConsumer(this);
+        CrossLoopCallback<Void> response = new CrossLoopCallback<>(session.loop(), callback);
+        proxy.run(session.loop(), () -> {
+            Queue queue = proxy.queue();
+            queue.cancel(consumer);
+            if (queue.isRemoved()) {
+                // The queue was auto-deleted; respond only after the routing table reflects that.
+                session.host().respondAfterRemoval(queue.loop(), response, null);
+            } else {
+                response.done(queue.loop(), null);
+            }
+        });
+    }
+
+    @Override
+    public void grant(int messages) {
+        proxy.run(session.loop(), () -> proxy.queue().grant(consumer, messages));
+    }
+
+    @Override
+    public void limit(long deliveries) {
+        requireLimit();
+        proxy.run(session.loop(), () -> proxy.queue().limit(consumer, deliveries));
+    }
+
+    @Override
+    public void drain(Callback<Void> callback) {
+        requireLimit();
+        CrossLoopCallback<Void> response = new CrossLoopCallback<>(session.loop(), callback);
+        proxy.run(session.loop(), () -> {
+            Queue queue = proxy.queue();
+            queue.drain(consumer, () -> response.done(queue.loop(), null));
+        });
+    }
+
+    private void requireLimit() {
+        if (consumer.spec().credit() != ConsumerSpec.CreditMode.LIMIT) {
+            throw new IllegalStateException("consumer " + consumer.spec().tag() + " does not use a delivery limit");
+        }
+    }
+
+    @Override
+    public void exclude(Delivery delivery, Callback<Void> callback) {
+        CrossLoopCallback<Void> response = new CrossLoopCallback<>(session.loop(), callback);
+        proxy.run(session.loop(), () -> {
+            Queue queue = proxy.queue();
+            if (delivery.origin() instanceof QueueEntry entry) {
+                queue.refuse(consumer, entry);
+            }
+            response.done(queue.loop(), null);
+        });
+    }
+
+    @Override
+    public void written(long bytes) {
+        proxy.run(session.loop(), () -> proxy.queue().onWritten(consumer, bytes));
+    }
+
+    @Override
+    public void pause(PauseReason pause) {
+        proxy.run(session.loop(), () -> proxy.queue().pause(consumer, pause));
+    }
+}

@@ -1,0 +1,133 @@
+package io.sluicemq.broker.session;
+
+import io.sluicemq.api.BrokerSession.ReplyAddress;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.ConsumerTarget;
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.Message;
+import io.sluicemq.base.LoopOwned;
+
+/** A direct reply-to address, which delivers to its consumer without a queue. Owned by the session's loop. */
+@LoopOwned
+final class DirectReplyAddress implements ReplyAddress {
+
+    /** The most unwritten reply bytes per session; further replies are dropped and counted. */
+    static final long WINDOW_BYTES = 16L << 20;
+
+    private final SessionRegistry registry;
+    private final String name;
+    private final ConsumerTarget consumer;
+    private final ServerSession session;
+    private long unwrittenBytes;
+
+    private DirectReplyAddress(ServerSession session, SessionRegistry registry, String name, ConsumerTarget consumer) {
+        this.session = session;
+        this.registry = registry;
+        this.name = name;
+        this.consumer = consumer;
+    }
+
+    static DirectReplyAddress open(ServerSession session, SessionRegistry registry, String secret, ConsumerTarget consumer) {
+        DirectReplyAddress target =
+                new DirectReplyAddress(session, registry, PREFIX + session.loop().index() + "." + secret, consumer);
+        registry.replyAddresses.put(target.name, target);
+        registry.context.counters.replyAddresses++;
+        return target;
+    }
+
+    /** Returns the loop index encoded in the name, or -1 if it is invalid. */
+    static int loopOf(String name, int loops) {
+        int dot = name.indexOf('.', PREFIX.length());
+        if (dot < 0 || dot - PREFIX.length() > 4) {
+            return -1;
+        }
+        int index = 0;
+        for (int i = PREFIX.length(); i < dot; i++) {
+            int digit = name.charAt(i) - '0';
+            if (digit < 0 || digit > 9) {
+                return -1;
+            }
+            index = index * 10 + digit;
+        }
+        return dot > PREFIX.length() && index < loops ? index : -1;
+    }
+
+    /** Call on the loop that owns the address. */
+    static void deliver(SessionRegistry registry, Message message) {
+        DirectReplyAddress target = registry.replyAddresses.get(message.routingKey());
+        if (target == null || target.session.unwrittenReplyBytes() >= WINDOW_BYTES) {
+            registry.context.counters.droppedReplies++;
+            return;
+        }
+        target.unwritten(message.sizeBytes());
+        registry.context.counters.delivered++;
+        target.consumer.deliver(new ReplyDelivery(message));
+    }
+
+    @Override
+    public String name() {
+        return name;
+    }
+
+    @Override
+    public void written(long bytes) {
+        unwritten(-bytes);
+    }
+
+    private void unwritten(long deltaBytes) {
+        unwrittenBytes += deltaBytes;
+        session.unwrittenReplies(deltaBytes);
+    }
+
+    @Override
+    public void close() {
+        session.loop().assertCurrent();
+        if (registry.replyAddresses.remove(name) != null) {
+            registry.context.counters.replyAddresses--;
+            unwritten(-unwrittenBytes);
+        }
+    }
+
+    private record ReplyDelivery(Message message) implements Delivery {
+
+        @Override
+        public String queue() {
+            return "";
+        }
+
+        @Override
+        public long remaining() {
+            return 0;
+        }
+
+        @Override
+        public boolean redelivered() {
+            return false;
+        }
+
+        @Override
+        public int deliveryCount() {
+            return 0;
+        }
+
+        @Override
+        public boolean hasDeliveryLimit() {
+            return false;
+        }
+
+        @Override
+        public boolean settled() {
+            return true;
+        }
+
+        @Override
+        public int windowBytes() {
+            return message.sizeBytes();
+        }
+
+        @Override
+        public void settle(Outcome outcome, Completion completion) {
+            throw new IllegalStateException("a direct reply is pre-settled and cannot be acknowledged");
+        }
+    }
+}

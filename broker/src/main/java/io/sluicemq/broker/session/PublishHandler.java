@@ -1,0 +1,229 @@
+package io.sluicemq.broker.session;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.Producer;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.admission.AdmissionController;
+import io.sluicemq.broker.admission.MessageAdmissionRequest;
+import io.sluicemq.broker.admission.credit.CreditReservation;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.flow.CapacityAccount;
+import io.sluicemq.broker.flow.ExchangeUsageCharge;
+import io.sluicemq.broker.journal.BrokerJournal;
+import java.util.Set;
+
+/**
+ * A session's publish path: reserve capacity, append to the journal, enqueue. In the common case of no limits and free
+ * journal capacity, all steps run immediately. Owned by the session's loop.
+ */
+@LoopOwned
+final class PublishHandler {
+
+    private static final boolean[] NOTHING_RESERVED = null;
+    private static final boolean[] ONE_RESERVED = {true};
+
+    private final LoopContext context;
+    private final AdmissionController admission;
+
+    PublishHandler(LoopContext context, AdmissionController admission) {
+        this.context = context;
+        this.admission = admission;
+    }
+
+    /** @param exchange the exchange's account, or null */
+    void publish(Message message, RoutingResult route, CapacityAccount exchange, Completion completion,
+            Producer producer) {
+        if (producer != null && producer.credit() != null) {
+            publishOnCredit(message, route, exchange, completion, producer);
+        } else {
+            publish(message, route, exchange, completion, producer, null);
+        }
+    }
+
+    private void publishOnCredit(
+            Message message, RoutingResult route, CapacityAccount exchange, Completion completion, Producer producer) {
+        CreditReservation credit = (CreditReservation) producer.credit();
+        if (!admission.isIdle() && admission.mustFollow(producer, route.targets())) {
+            credit.spendBlocked();
+        } else {
+            boolean[] reserved = credit.spend(message.sizeBytes(), route, exchange);
+            if (reserved != null) {
+                if (exchange != null && route.size() > 0) {
+                    message.charge(new ExchangeUsageCharge(exchange, message.sizeBytes(), route.size()));
+                }
+                proceed(message, route, reserved, completion, producer);
+                return;
+            }
+        }
+        publish(message, route, exchange, completion, producer, credit);
+    }
+
+    /** @param credit the producer's credit, which does not cover this message, or null */
+    private void publish(
+            Message message, RoutingResult route, CapacityAccount exchange, Completion completion, Producer producer,
+            CreditReservation credit) {
+        Object key = producer == null ? this : producer;
+        boolean limited = exchange != null || route.isLimited();
+        if (!limited && (admission.isIdle() || !admission.mustFollow(key, route.targets()))) {
+            proceed(message, route, NOTHING_RESERVED, completion, producer);
+            return;
+        }
+        if (exchange == null && route.size() == 1 && admission.isIdle()) {
+            int bytes = message.sizeBytes();
+            CapacityAccount account = route.targets()[0].queue().account();
+            if (account.isLimited() && account.reserve(context.loop, bytes, 1, null, Set.of()) == null) {
+                proceed(message, route, ONE_RESERVED, completion, producer);
+                return;
+            }
+        }
+        PublishRequest publish = new PublishRequest(message, route, exchange, completion, producer);
+        if (credit != null && credit.isTimedOut()) {
+            admission.submit(publish, key, credit.takeBlockedSinceNanos());
+        } else {
+            admission.submit(publish, key);
+        }
+    }
+
+    /** Journals an admitted message if it is durable, then enqueues it. */
+    private void proceed(
+            Message message, RoutingResult route, boolean[] reserved, Completion completion, Producer producer) {
+        if (route.size() > 1) {
+            message.share(route.size());
+            context.memory.charge(message.sizeBytes());
+        }
+        if (route.mustPark(context.journalBackpressure)) {
+            park(message, route, reserved, completion, producer);
+            return;
+        }
+        boolean journaled = message.durable() && route.isJournaled() && context.journal() != null;
+        long position = journaled ? append(message, route, completion) : BrokerJournal.NONE;
+        if (journaled && position == BrokerJournal.NONE) {
+            park(message, route, reserved, completion, producer);
+            return;
+        }
+        enqueue(message, route, reserved, position, journaled ? context.journal().lastShare() : 0, completion,
+                producer);
+    }
+
+    /** Returns the position, or {@link BrokerJournal#NONE} if the journal is full. The confirm waits for the sync. */
+    private long append(Message message, RoutingResult route, Completion completion) {
+        long position = context.journal().append(message, route.journaledIds());
+        if (position != BrokerJournal.NONE && completion != null) {
+            completion.addPending();
+            context.journal().await(position, completion);
+        }
+        return position;
+    }
+
+    /** Parks the publish until the journal has capacity. */
+    private void park(Message message, RoutingResult route, boolean[] reserved, Completion completion,
+            Producer producer) {
+        if (completion != null) {
+            completion.addPending();
+        }
+        context.memory.charge(message.sizeBytes());
+        context.journalBackpressure.park(() -> {
+            boolean journaled = message.durable() && route.isJournaled();
+            long position = journaled ? append(message, route, completion) : BrokerJournal.NONE;
+            if (journaled && position == BrokerJournal.NONE) {
+                context.journalBackpressure.stillFull();
+                return;
+            }
+            context.memory.release(message.sizeBytes());
+            enqueue(message, route, reserved, position, journaled ? context.journal().lastShare() : 0, completion,
+                    producer);
+            if (completion != null) {
+                completion.succeed(context.loop);
+            }
+        }, route.queues());
+    }
+
+    private void enqueue(
+            Message message, RoutingResult route, boolean[] reserved, long position, int share, Completion completion,
+            Producer producer) {
+        // Set the timestamp only now, so that time spent blocked does not count against consumers.
+        message.published(context.loop.currentTimeMillis());
+        QueueProxy[] targets = route.targets();
+        for (int i = 0; i < targets.length; i++) {
+            if (completion != null) {
+                completion.addPending();
+            }
+            targets[i].enqueue(
+                    context, message, position, share, reserved != NOTHING_RESERVED && reserved[i], completion,
+                    producer);
+        }
+    }
+
+    @Override
+    public String toString() {
+        return "publisher";
+    }
+
+    private final class PublishRequest extends MessageAdmissionRequest {
+
+        private final RoutingResult route;
+        private final Completion completion;
+        private final Producer producer;
+        private boolean blocked;
+
+        PublishRequest(Message message, RoutingResult route, CapacityAccount exchange, Completion completion,
+                Producer producer) {
+            super(context.counters, message, route.targets(), exchange);
+            this.route = route;
+            this.completion = completion;
+            this.producer = producer;
+        }
+
+        @Override
+        protected Producer producer() {
+            return producer;
+        }
+
+        @Override
+        protected void onBlocked(CapacityAccount account) {
+            blocked = true;
+            if (completion != null) {
+                completion.addPending();
+            }
+        }
+
+        @Override
+        protected void onAdmitted() {
+            boolean[] reserved = takeReserved();
+            RoutingResult open = targets() == route.targets() ? route : RoutingResult.of(targets());
+            proceed(message(), open, reserved, completion, producer);
+            if (blocked && completion != null) {
+                completion.succeed(context.loop);
+            }
+        }
+
+        @Override
+        protected void onRejected(BrokerError error) {
+            if (completion == null) {
+                if (producer != null) {
+                    producer.onRejected(error);
+                }
+                return;
+            }
+            if (!blocked) {
+                completion.addPending();
+            }
+            completion.fail(context.loop, error);
+        }
+
+        @Override
+        protected void onCancelled() {
+            context.counters.droppedUnconfirmed++;
+            if (completion != null) {
+                // Use a separate task to avoid calling the protocol re-entrantly.
+                context.loop.execute(() -> completion.fail(
+                        context.loop,
+                        new BrokerError.Unavailable("connection closed while the publish was blocked")));
+            }
+        }
+    }
+}

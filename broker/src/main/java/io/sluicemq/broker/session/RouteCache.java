@@ -1,0 +1,149 @@
+package io.sluicemq.broker.session;
+
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.VirtualHostPermissions;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.routing.HeaderSource;
+import io.sluicemq.broker.routing.RouteSet;
+import io.sluicemq.broker.routing.RoutingTable;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * A direct-mapped cache of a session's recent routes; most producers use few keys. A route stays valid while its
+ * exchange's routes are unchanged, and its authorization while the permissions are. Owned by the session's loop.
+ */
+@LoopOwned
+final class RouteCache {
+
+    private static final int SLOTS = 64;
+    private static final int MAX_TARGETS = 64;
+
+    private static final class Entry {
+        String exchange;
+        String routingKey;
+        RoutingTable<QueueProxy> table;
+        Object stamp;
+        RoutingResult route;
+        /** The permissions that allowed this route, or null if unchecked. */
+        VirtualHostPermissions allowedBy;
+    }
+
+    /** Routing buffers shared by a loop's sessions. Decodes a message's headers only if an exchange needs them. */
+    static final class Scratch implements HeaderSource {
+
+        private final RouteSet<QueueProxy> routes = new RouteSet<>();
+        private Message message;
+        private Map<String, Object> decoded;
+
+        private Scratch of(Message message) {
+            this.message = message;
+            this.decoded = null;
+            return this;
+        }
+
+        @Override
+        public Map<String, Object> headers() {
+            if (decoded == null) {
+                decoded = message.headers();
+            }
+            return decoded;
+        }
+    }
+
+    private final Scratch scratch;
+    private Entry[] slots;
+    private RoutingResult route = RoutingResult.EMPTY;
+
+    RouteCache(Scratch scratch) {
+        this.scratch = scratch;
+    }
+
+    /** The result of the last {@link #find}. */
+    RoutingResult route() {
+        return route;
+    }
+
+    /** Returns the number of queues reached or a negative error code. A null authorizer skips the permission check. */
+    int find(RoutingTable<QueueProxy> table, Message message, Authorizer authorizer) {
+        boolean plain = message.extraKeys().isEmpty() && message.hiddenKeys().isEmpty();
+        Entry entry = plain ? entry(message.exchange(), message.routingKey()) : null;
+        boolean cached = entry != null
+                && entry.table != null
+                && entry.routingKey.equals(message.routingKey())
+                && entry.exchange.equals(message.exchange());
+        if (authorizer != null) {
+            VirtualHostPermissions permissions = authorizer.permissions();
+            if (!cached || entry.allowedBy != permissions) {
+                if (!authorizer.mayPublish(message)) {
+                    return BrokerSession.NO_ACCESS;
+                }
+                if (cached) {
+                    entry.allowedBy = permissions;
+                }
+            }
+        }
+        if (cached && entry.table == table) {
+            route = entry.route;
+            return route.size();
+        }
+        Exchange<QueueProxy> exchange = table.exchange(message.exchange());
+        if (exchange == null) {
+            return BrokerSession.NO_EXCHANGE;
+        }
+        if (exchange.isInternal()) {
+            return BrokerSession.INTERNAL_EXCHANGE;
+        }
+        Object stamp = plain ? table.routeStamp(exchange) : null;
+        if (cached && stamp != null && entry.stamp == stamp) {
+            entry.table = table;
+            route = entry.route;
+            return route.size();
+        }
+        RouteSet<QueueProxy> routes = scratch.routes;
+        table.route(exchange, message.routingKey(), otherKeys(message), scratch.of(message), routes);
+        // Do not retain the message.
+        scratch.of(null);
+        int size = routes.size();
+        route = RoutingResult.of(routes);
+        routes.clear();
+        if (stamp != null && size <= MAX_TARGETS) {
+            entry.exchange = message.exchange();
+            entry.routingKey = message.routingKey();
+            entry.table = table;
+            entry.stamp = stamp;
+            entry.route = route;
+            entry.allowedBy = authorizer == null ? null : authorizer.permissions();
+        }
+        return size;
+    }
+
+    /** All keys are routed together, because the alternate exchange applies only if none matches. */
+    private static List<String> otherKeys(Message message) {
+        if (message.hiddenKeys().isEmpty()) {
+            return message.extraKeys();
+        }
+        List<String> keys = new ArrayList<>(message.extraKeys());
+        keys.addAll(message.hiddenKeys());
+        return keys;
+    }
+
+    private Entry entry(String exchange, String routingKey) {
+        if (slots == null) {
+            slots = new Entry[SLOTS];
+        }
+        int hash = exchange.hashCode() * 31 + routingKey.hashCode();
+        int index = (hash ^ hash >>> 16) & SLOTS - 1;
+        Entry entry = slots[index];
+        if (entry == null) {
+            entry = new Entry();
+            slots[index] = entry;
+        }
+        return entry;
+    }
+}

@@ -1,0 +1,821 @@
+package io.sluicemq.broker.session;
+
+import io.sluicemq.api.Broker.SessionSpec;
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.ConsumerHandle;
+import io.sluicemq.api.ConsumerSpec;
+import io.sluicemq.api.ConsumerTarget;
+import io.sluicemq.api.DeadLetterSettings;
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.Producer;
+import io.sluicemq.api.ProducerCredits;
+import io.sluicemq.api.SessionListener;
+import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.api.admin.ConnectionView;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.Quota;
+import io.sluicemq.broker.admission.AdmissionController;
+import io.sluicemq.broker.admission.credit.CreditReservation;
+import io.sluicemq.broker.confirm.CompletionParticipant;
+import io.sluicemq.broker.eventloop.CrossLoopCallback;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.memory.MemoryBudget;
+import io.sluicemq.broker.metrics.ProtocolCounters;
+import io.sluicemq.broker.metrics.SlowConsumerReporter;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.QueueConsumer;
+import io.sluicemq.broker.queue.QueueOptions;
+import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.transaction.LocalTransaction;
+import io.sluicemq.broker.vhost.QueueEquivalence;
+import io.sluicemq.broker.vhost.QueueOwner;
+import io.sluicemq.broker.vhost.TopologyWriter;
+import io.sluicemq.broker.vhost.VirtualHost;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/** The broker's side of one client connection to a virtual host. Owned by the connection's loop. */
+@LoopOwned
+public final class ServerSession
+        implements BrokerSession, QueueOwner, CreditReservation.Owner, LocalTransaction.Owner,
+        SlowConsumerReporter.DescribedSession {
+
+    /** Marks the listener of an admin session. */
+    public interface AdminListener extends SessionListener {}
+
+    private final SessionSpec spec;
+    private final VirtualHost host;
+    private final LoopContext context;
+    private final SessionRegistry registry;
+    private final RouteCache routeCache;
+    private RoutingResult lastRoute = RoutingResult.EMPTY;
+    private final Set<ConsumerProxy> consumers = new HashSet<>();
+    /** Queues that are deleted when this session closes. */
+    private final Set<QueueProxy> ownedQueues = new LinkedHashSet<>();
+
+    private final Set<CreditReservation> credits = new LinkedHashSet<>(0);
+    private final Set<DirectReplyAddress> replyAddresses = new HashSet<>();
+    private final AdmissionController admission;
+    private final PublishHandler publisher;
+    private final ProtocolCounters protocol;
+    private final long connectedMillis;
+    /** Admin sessions perform a single action and do not count as connections. */
+    private final boolean admin;
+    private final Authorizer authorizer;
+    private boolean closed;
+    private int openChannels;
+    private boolean resourcesLow;
+    private long bufferedBytes;
+    private long unwrittenReplyBytes;
+
+    ServerSession(SessionSpec spec, VirtualHost host, SessionRegistry registry) {
+        this.spec = spec;
+        this.host = host;
+        this.context = registry.context;
+        this.registry = registry;
+        this.routeCache = new RouteCache(registry.routingScratch);
+        this.admin = spec.listener() instanceof AdminListener;
+        this.protocol = context.metrics.protocol(spec.protocol());
+        this.connectedMillis = context.loop.currentTimeMillis();
+        this.admission = new AdmissionController(
+                context.loop, context.counters, context.memory, context.metrics.blockedProducers,
+                spec.name(), false);
+        this.publisher = new PublishHandler(context, admission);
+        this.authorizer = new Authorizer(spec.user(), host, context.metrics, this);
+    }
+
+    @Override
+    public Loop loop() {
+        return context.loop;
+    }
+
+    @Override
+    public String virtualHost() {
+        return host.name();
+    }
+
+    @Override
+    public LoopContext context() {
+        return context;
+    }
+
+    @Override
+    public AdmissionController admission() {
+        return admission;
+    }
+
+    @Override
+    public VirtualHost host() {
+        return host;
+    }
+
+    @Override
+    public BrokerError openChannel() {
+        Quota quota = spec.user().usage().channels();
+        if (!quota.tryAcquire()) {
+            return registry.limitReached("channels", spec.user().name(), host.name(), quota.limit(), this);
+        }
+        openChannels++;
+        context.counters.channels++;
+        protocol.channels++;
+        return null;
+    }
+
+    @Override
+    public void onChannelsChanged(int delta) {
+        context.counters.channels += delta;
+        protocol.channels += delta;
+        openChannels += delta;
+        spec.user().usage().channels().release(-delta);
+    }
+
+    @Override
+    public long maxMessageBytes() {
+        return Math.min(spec.user().usage().messageBytes().get(), host.usage().messageBytes().get());
+    }
+
+    @Override
+    public void onMessageTooLarge() {
+        long userLimit = spec.user().usage().messageBytes().get();
+        long hostLimit = host.usage().messageBytes().get();
+        context.metrics.limitExceeded(
+                "message over the limit of " + Math.min(userLimit, hostLimit) + " bytes for '"
+                        + (userLimit <= hostLimit ? user() : host.name()) + "', sent by " + this);
+    }
+
+    /** @param alarm the reason for the resource alarm, or null if there is none */
+    void onAlarmChanged(String alarm) {
+        boolean low = alarm != null;
+        if (closed || low == resourcesLow) {
+            return;
+        }
+        resourcesLow = low;
+        if (low) {
+            spec.listener().onResourceAlarm(alarm);
+        } else {
+            spec.listener().onResourceAlarmCleared();
+        }
+    }
+
+    private <T> CrossLoopCallback<T> crossLoop(Callback<T> callback) {
+        context.loop.assertCurrent();
+        return new CrossLoopCallback<>(context.loop, callback);
+    }
+
+    private static boolean rejectIf(BrokerError rejection, Callback<?> callback) {
+        if (rejection != null) {
+            callback.onFailure(rejection);
+        }
+        return rejection != null;
+    }
+
+    /** Requests a close if the user lost access. Returns the consumers to recheck, or null if there are none. */
+    List<ConsumerProxy> accessChanged() {
+        if (closed) {
+            return null;
+        }
+        if (!authorizer.mayUseVirtualHost()) {
+            spec.listener().onCloseRequested(
+                    "access to vhost '" + host.name() + "' refused for user '" + spec.user().name() + "'");
+            return null;
+        }
+        return consumers.isEmpty() ? null : List.copyOf(consumers);
+    }
+
+    /** Returns null if the user may read the queue or the session is closed. */
+    BrokerError.AccessRefused checkRead(String queue) {
+        return closed ? null : authorizer.read(queue);
+    }
+
+    // ---- topology
+
+    @Override
+    public void declareExchange(ExchangeSpec exchange, Callback<Void> callback) {
+        if (rejectIf(authorizer.declareExchange(exchange), callback)) {
+            return;
+        }
+        CrossLoopCallback<Void> response = crossLoop(callback);
+        host.change(context.loop, topology -> topology.declareExchange(exchange, response));
+    }
+
+    @Override
+    public void findExchange(String name, Callback<Void> callback) {
+        context.loop.assertCurrent();
+        if (host.table().exchange(name) == null) {
+            callback.onFailure(host.noExchange(name));
+        } else {
+            callback.onSuccess(null);
+        }
+    }
+
+    @Override
+    public void describeExchange(String name, Callback<ExchangeSpec> callback) {
+        context.loop.assertCurrent();
+        Exchange<QueueProxy> exchange = host.table().exchange(name);
+        if (exchange == null) {
+            callback.onFailure(host.noExchange(name));
+        } else {
+            var spec = exchange.spec();
+            callback.onSuccess(new ExchangeSpec(
+                    name, spec.type().label(), spec.durable(), spec.autoDelete(), spec.internal(),
+                    spec.arguments().asMap()));
+        }
+    }
+
+    @Override
+    public void deleteExchange(String name, boolean ifUnused, Callback<Void> callback) {
+        if (rejectIf(authorizer.deleteExchange(name), callback)) {
+            return;
+        }
+        CrossLoopCallback<Void> response = crossLoop(callback);
+        host.change(context.loop, topology -> topology.deleteExchange(name, ifUnused, response));
+    }
+
+    @Override
+    public void bind(BindingSpec binding, Callback<Void> callback) {
+        if (rejectIf(authorizer.bind(binding), callback)) {
+            return;
+        }
+        CrossLoopCallback<Void> response = crossLoop(callback);
+        host.change(context.loop, topology -> topology.bind(this, binding, response));
+    }
+
+    @Override
+    public void unbind(BindingSpec binding, Callback<Void> callback) {
+        if (rejectIf(authorizer.bind(binding), callback)) {
+            return;
+        }
+        CrossLoopCallback<Void> response = crossLoop(callback);
+        host.change(context.loop, topology -> topology.unbind(this, binding, response));
+    }
+
+    @Override
+    public void isBound(String exchange, String queue, String routingKey, Callback<BindingStatus> callback) {
+        context.loop.assertCurrent();
+        callback.onSuccess(bound(host.table(), exchange, queue, routingKey));
+    }
+
+    private static BindingStatus bound(
+            RoutingTable<QueueProxy> table, String exchange, String queue, String routingKey) {
+        if (table.exchange(exchange) == null) {
+            return BindingStatus.NO_EXCHANGE;
+        }
+        if (queue != null && table.queue(queue) == null) {
+            return BindingStatus.NO_QUEUE;
+        }
+        if (table.hasBinding(exchange, queue, routingKey)) {
+            return BindingStatus.YES;
+        }
+        if (queue == null) {
+            return routingKey == null ? BindingStatus.NO_BINDINGS : BindingStatus.KEY_NOT_BOUND;
+        }
+        return routingKey == null ? BindingStatus.QUEUE_NOT_BOUND : BindingStatus.QUEUE_NOT_BOUND_WITH_KEY;
+    }
+
+    @Override
+    public void declareQueue(QueueSpec queue, Callback<QueueStatus> callback) {
+        declareQueue(queue, null, callback);
+    }
+
+    @Override
+    public void declareBoundQueue(QueueSpec queue, String exchange, String routingKey, Callback<QueueStatus> callback) {
+        declareQueue(queue, new TopologyWriter.InitialBinding(exchange, routingKey), callback);
+    }
+
+    private void declareQueue(QueueSpec queue, TopologyWriter.InitialBinding bound, Callback<QueueStatus> callback) {
+        if (rejectIf(authorizer.declareQueue(queue, bound), callback)) {
+            return;
+        }
+        CrossLoopCallback<QueueStatus> response = crossLoop(callback);
+        QueueOptions options;
+        try {
+            options = QueueOptions.parse(queue, host.name(), host.filters());
+        } catch (QueueOptions.InvalidQueueArgumentException e) {
+            // For an existing queue, the mismatch is a more useful error than the invalid argument.
+            QueueProxy existing = host.table().queue(queue.name());
+            BrokerError mismatch = existing == null
+                    ? null
+                    : QueueEquivalence.mismatch(existing.queue().spec(), queue, host.name());
+            callback.onFailure(mismatch == null ? e.error() : mismatch);
+            return;
+        }
+        host.change(context.loop, topology -> topology.declareQueue(this, queue, options, bound, response));
+    }
+
+    @Override
+    public void addOwnedQueue(QueueProxy queue) {
+        if (closed) {
+            queue.run(context.loop, queue.queue()::remove);
+        } else {
+            ownedQueues.add(queue);
+        }
+    }
+
+    @Override
+    public void removeOwnedQueue(QueueProxy queue) {
+        ownedQueues.remove(queue);
+    }
+
+    /** Returns the queue, or fails the callback and returns null if it is missing or locked. */
+    private QueueProxy accessibleQueue(String name, Callback<?> callback) {
+        context.loop.assertCurrent();
+        QueueProxy proxy = host.table().queue(name);
+        if (proxy == null) {
+            callback.onFailure(host.noQueue(name));
+            return null;
+        }
+        if (proxy.queue().isLockedFor(this)) {
+            callback.onFailure(new BrokerError.Locked(name, host.name()));
+            return null;
+        }
+        return proxy;
+    }
+
+    @Override
+    public void findQueue(String name, Callback<QueueStatus> callback) {
+        QueueProxy proxy = accessibleQueue(name, callback);
+        if (proxy != null) {
+            CrossLoopCallback<QueueStatus> response = crossLoop(callback);
+            Runnable inspect = () -> {
+                Queue queue = proxy.queue();
+                queue.markUsed();
+                response.complete(queue.loop(), queue.isRemoved() ? host.noQueue(name) : null, queue.status());
+            };
+            if (proxy.home() == context) {
+                // Run after work already sent to the queue, which the caller may have seen confirmed.
+                context.loop.execute(inspect);
+            } else {
+                proxy.run(context.loop, inspect);
+            }
+        }
+    }
+
+    @Override
+    public void describeQueue(String name, Callback<QueueSpec> callback) {
+        context.loop.assertCurrent();
+        QueueProxy proxy = host.table().queue(name);
+        if (proxy == null) {
+            callback.onFailure(host.noQueue(name));
+        } else {
+            callback.onSuccess(proxy.queue().spec());
+        }
+    }
+
+    @Override
+    public DeadLetterSettings deadLetterSettings(String address) {
+        return host.deadLetterSettings(address);
+    }
+
+    @Override
+    public void deleteQueue(String name, boolean ifUnused, boolean ifEmpty, Callback<Long> callback) {
+        if (rejectIf(authorizer.deleteQueue(name), callback)) {
+            return;
+        }
+        QueueProxy proxy = accessibleQueue(name, callback);
+        if (proxy != null) {
+            CrossLoopCallback<Long> response = crossLoop(callback);
+            proxy.run(context.loop, () -> {
+                Queue queue = proxy.queue();
+                long messages = queue.ready();
+                BrokerError error = queue.removeIf(ifUnused, ifEmpty);
+                if (error != null) {
+                    response.failed(queue.loop(), error);
+                } else {
+                    proxy.whenDurable(CompletionParticipant.Command.DELETE,
+                            () -> host.respondAfterRemoval(queue.loop(), response, messages));
+                }
+            });
+        }
+    }
+
+    @Override
+    public void purgeQueue(String name, Callback<Long> callback) {
+        if (rejectIf(authorizer.read(name), callback)) {
+            return;
+        }
+        QueueProxy proxy = accessibleQueue(name, callback);
+        if (proxy != null) {
+            CrossLoopCallback<Long> response = crossLoop(callback);
+            proxy.run(context.loop, () -> {
+                Queue queue = proxy.queue();
+                if (queue.isRemoved()) {
+                    response.failed(queue.loop(), host.noQueue(name));
+                } else {
+                    long messages = queue.purge();
+                    proxy.whenDurable(CompletionParticipant.Command.PURGE, () -> response.done(queue.loop(), messages));
+                }
+            });
+        }
+    }
+
+    public void pauseQueue(String name, boolean paused, Callback<Void> callback) {
+        QueueProxy proxy = accessibleQueue(name, callback);
+        if (proxy != null) {
+            CrossLoopCallback<Void> response = crossLoop(callback);
+            proxy.run(context.loop, () -> {
+                Queue queue = proxy.queue();
+                queue.pauseDeliveries(paused);
+                response.complete(queue.loop(), queue.isRemoved() ? host.noQueue(name) : null, null);
+            });
+        }
+    }
+
+    // ---- publishing
+
+    @Override
+    public BrokerError checkPublishAccess(String exchange, String routingKey) {
+        context.loop.assertCurrent();
+        return authorizer.publishTo(exchange, routingKey);
+    }
+
+    @Override
+    public int checkExchange(String name) {
+        Exchange<QueueProxy> exchange = host.table().exchange(name);
+        if (exchange == null) {
+            return NO_EXCHANGE;
+        }
+        return exchange.isInternal() ? INTERNAL_EXCHANGE : 0;
+    }
+
+    @Override
+    public int publish(Message message, Completion completion, Producer producer) {
+        assert context.loop.isCurrent();
+        if (message.exchange().isEmpty() && message.routingKey().startsWith(ReplyAddress.PREFIX)) {
+            spendUnreserved(producer);
+            return publishReply(message);
+        }
+        int reached = route(message);
+        if (reached < 0) {
+            spendUnreserved(producer);
+            return reached;
+        }
+        context.counters.published++;
+        RoutingResult route = lastRoute;
+        if (completion != null) {
+            completion.trackWith(context.metrics.confirmMetrics);
+            context.notifyParticipant(CompletionParticipant.Command.PUBLISH, completion);
+        }
+        if (producer != null) {
+            producer.onRouted(reached);
+        }
+        publisher.publish(message, route, host.exchangeAccount(message.exchange()), completion, producer);
+        return reached;
+    }
+
+    private static void spendUnreserved(Producer producer) {
+        if (producer != null && producer.credit() instanceof CreditReservation credit) {
+            credit.spendUnreserved();
+        }
+    }
+
+    @Override
+    public ProducerCredits openCredit(String exchange, String routingKey, Producer producer,
+            ProducerCredits.Listener target) {
+        context.loop.assertCurrent();
+        if (producer.credit() != null) {
+            throw new IllegalStateException(producer.description() + " already has a credit reservation");
+        }
+        host.creditReservations(1);
+        CreditReservation credit = new CreditReservation(
+                this, registry.credits(), context.alarms, exchange, routingKey, producer, target);
+        credits.add(credit);
+        producer.credit(credit);
+        return credit;
+    }
+
+    @Override
+    public void closed(CreditReservation credit) {
+        host.creditReservations(-1);
+        credits.remove(credit);
+    }
+
+    @Override
+    public int route(Message message) {
+        int size = routeCache.find(host.table(), message, authorizer);
+        lastRoute = routeCache.route();
+        if (size > 0 && lastRoute.isSelective()) {
+            lastRoute = lastRoute.forMessage(message, spec.identity());
+            return lastRoute.size();
+        }
+        return size;
+    }
+
+    @Override
+    public RoutingResult routeFor(Message example) {
+        return routeCache.find(host.table(), example, null) < 0 ? RoutingResult.EMPTY : routeCache.route();
+    }
+
+    @Override
+    public RoutingResult lastRoute() {
+        return lastRoute;
+    }
+
+    private int publishReply(Message message) {
+        int index = DirectReplyAddress.loopOf(message.routingKey(), registry.peers.length);
+        if (index < 0) {
+            return 0;
+        }
+        context.counters.published++;
+        SessionRegistry target = registry.peers[index];
+        if (target == registry) {
+            DirectReplyAddress.deliver(registry, message);
+        } else {
+            context.crossLoop.onSent(target.context.loop, message.sizeBytes());
+            context.loop.send(target.context.loop, () -> {
+                target.context.crossLoop.onReceived(context.crossLoop, message.sizeBytes());
+                DirectReplyAddress.deliver(target, message);
+            });
+        }
+        return 1;
+    }
+
+    @Override
+    public boolean congested(Runnable resume) {
+        return context.crossLoop.congested(resume);
+    }
+
+    @Override
+    public void addBufferedBytes(long deltaBytes) {
+        bufferedBytes += deltaBytes;
+        context.memory.adjust(deltaBytes);
+    }
+
+    @Override
+    public long fairShareBytes() {
+        return context.memory.fairShareBytes(registry.sessions.size());
+    }
+
+    @Override
+    public Reservation reserve(long bytes, Runnable granted) {
+        return context.memory.budget().reserve(context.loop, bytes, granted);
+    }
+
+    @Override
+    public Transaction beginTransaction() {
+        return new LocalTransaction(this, context);
+    }
+
+    // ---- consuming
+
+    @Override
+    public void subscribe(ConsumerSpec consumerSpec, ConsumerTarget target, Callback<ConsumerHandle> callback) {
+        if (rejectIf(authorizer.read(consumerSpec.queue()), callback)) {
+            return;
+        }
+        QueueProxy proxy = accessibleQueue(consumerSpec.queue(), callback);
+        if (proxy == null) {
+            return;
+        }
+        CrossLoopCallback<ConsumerHandle> response = crossLoop(callback);
+        QueueConsumer consumer = new QueueConsumer(consumerSpec, target, context.loop, this);
+        ConsumerProxy handle = new ConsumerProxy(this, proxy, consumer, target);
+        consumers.add(handle);
+        protocol.consumers++;
+        proxy.run(context.loop, () -> {
+            Queue queue = proxy.queue();
+            BrokerError error = queue.subscribe(consumer);
+            if (error != null) {
+                queue.loop().send(context.loop, () -> {
+                    removeConsumer(handle);
+                    response.failed(context.loop, error);
+                });
+            } else {
+                response.done(queue.loop(), handle);
+                queue.startDeliveries(consumer);
+            }
+        });
+    }
+
+    boolean hasConsumer(ConsumerProxy handle) {
+        return consumers.contains(handle);
+    }
+
+    void removeConsumer(ConsumerProxy handle) {
+        if (consumers.remove(handle)) {
+            protocol.consumers--;
+        }
+    }
+
+    @Override
+    public void get(String name, boolean settled, Callback<Delivery> callback) {
+        if (rejectIf(authorizer.read(name), callback)) {
+            return;
+        }
+        QueueProxy proxy = accessibleQueue(name, callback);
+        if (proxy == null) {
+            return;
+        }
+        CrossLoopCallback<Delivery> response = crossLoop(callback);
+        ConsumerSpec once = new ConsumerSpec(
+                name, "", settled, false, false, 0, false, 0,
+                admin ? Map.of(QueueConsumer.ADMIN_ARGUMENT, true) : Map.of());
+        QueueConsumer consumer = new QueueConsumer(once, new GetTarget(callback), context.loop, this);
+        proxy.run(context.loop, () -> {
+            Queue queue = proxy.queue();
+            if (queue.isRemoved()) {
+                response.failed(queue.loop(), host.noQueue(name));
+            } else {
+                queue.get(consumer, () -> response.done(queue.loop(), null));
+            }
+        });
+    }
+
+    /** Receives the single message of a get. */
+    private record GetTarget(Callback<Delivery> callback) implements ConsumerTarget {
+
+        @Override
+        public void deliver(Delivery delivery) {
+            callback.onSuccess(delivery);
+        }
+
+        @Override
+        public void onCancelled(String reason) {
+            throw new IllegalStateException("a get request cannot be cancelled");
+        }
+
+        @Override
+        public void disconnectSlowConsumer(DisconnectScope cut) {
+            throw new IllegalStateException("a get request cannot be a slow consumer");
+        }
+
+        @Override
+        public long sentBytes() {
+            return 0;
+        }
+
+        @Override
+        public void onCreditNeeded() {
+            throw new IllegalStateException("a get request does not use credit");
+        }
+
+        @Override
+        public void onCreditReturned(int messages) {
+            throw new IllegalStateException("a get request does not use credit");
+        }
+    }
+
+    @Override
+    public ReplyAddress openReplyAddress(ConsumerTarget target) {
+        context.loop.assertCurrent();
+        DirectReplyAddress address = DirectReplyAddress.open(this, registry, host.newName(), target);
+        replyAddresses.add(address);
+        return address;
+    }
+
+    long unwrittenReplyBytes() {
+        return unwrittenReplyBytes;
+    }
+
+    /** Adjusts the bytes of direct replies not yet written to the socket. */
+    void unwrittenReplies(long deltaBytes) {
+        long before = unwrittenReplyBytes;
+        unwrittenReplyBytes += deltaBytes;
+        context.memory.adjust(
+                deltaBytes, MemoryBudget.largePart(unwrittenReplyBytes) - MemoryBudget.largePart(before));
+    }
+
+    @Override
+    public void findReplyAddress(String name, Callback<Boolean> callback) {
+        CrossLoopCallback<Boolean> response = crossLoop(callback);
+        int index = name.startsWith(ReplyAddress.PREFIX) ? DirectReplyAddress.loopOf(name, registry.peers.length) : -1;
+        if (index < 0) {
+            callback.onSuccess(false);
+            return;
+        }
+        SessionRegistry target = registry.peers[index];
+        context.loop.send(target.context.loop, () -> response.done(target.context.loop, target.replyAddresses.containsKey(name)));
+    }
+
+    // ---- closing
+
+    @Override
+    public void abortBlockedPublishes() {
+        context.loop.assertCurrent();
+        List.copyOf(credits).forEach(CreditReservation::close);
+        int dropped = admission.close();
+        if (dropped > 0) {
+            registry.logDropped(this, dropped);
+        }
+    }
+
+    @Override
+    public void close(Callback<Void> callback) {
+        context.loop.assertCurrent();
+        if (closed) {
+            throw new IllegalStateException("session " + spec.name() + " is already closed");
+        }
+        closed = true;
+        registry.sessions.remove(this);
+        recordConnection(-1, BrokerEvent.Kind.CONNECTION_CLOSED, " disconnected");
+        addBufferedBytes(-bufferedBytes);
+        abortBlockedPublishes();
+        replyAddresses.forEach(DirectReplyAddress::close);
+        Completion ended = new Completion(context.loop) {
+            @Override
+            protected void complete(BrokerError rejection) {
+                finishClose(callback);
+            }
+        };
+        Callback<Void> met = new Callback<>() {
+            @Override
+            public void onSuccess(Void result) {
+                ended.succeed(context.loop);
+            }
+
+            @Override
+            public void onFailure(BrokerError error) {
+                ended.succeed(context.loop);
+            }
+        };
+        for (ConsumerProxy handle : List.copyOf(consumers)) {
+            ended.addPending();
+            handle.cancel(met);
+        }
+        for (QueueProxy owned : List.copyOf(ownedQueues)) {
+            ended.addPending();
+            CrossLoopCallback<Void> response = new CrossLoopCallback<>(context.loop, met);
+            owned.run(context.loop, () -> {
+                owned.queue().remove();
+                host.respondAfterRemoval(owned.queue().loop(), response, null);
+            });
+        }
+        ended.seal();
+    }
+
+    /** Releases the quotas and the client ID last, once consumers and owned queues are gone. */
+    private void finishClose(Callback<Void> callback) {
+        spec.user().usage().channels().release(openChannels);
+        spec.user().usage().connections().release(1);
+        host.usage().connections().release(1);
+        if (spec.identity().isEmpty()) {
+            callback.onSuccess(null);
+        } else {
+            host.releaseClientId(context.loop, spec.identity(), crossLoop(callback));
+        }
+    }
+
+    // ---- admin
+
+    void onOpened() {
+        recordConnection(1, BrokerEvent.Kind.CONNECTION_OPENED, " connected");
+    }
+
+    private void recordConnection(int delta, BrokerEvent.Kind kind, String event) {
+        if (!admin) {
+            context.counters.connections += delta;
+            protocol.connections += delta;
+            context.metrics.events.add(kind, host.name(), spec.name(), description() + event);
+        }
+    }
+
+    boolean isConnection(String name) {
+        return !admin && spec.name().equals(name);
+    }
+
+    void requestClose(String reason) {
+        spec.listener().onCloseRequested(reason);
+    }
+
+    @Override
+    public UserPrincipal principal() {
+        return spec.user();
+    }
+
+    public String user() {
+        return spec.user().name();
+    }
+
+    /** Returns null for an admin session. */
+    public ConnectionView view() {
+        context.loop.assertCurrent();
+        return admin
+                ? null
+                : new ConnectionView(
+                        spec.name(), host.name(), user(), spec.protocol(), spec.product(), spec.identity(),
+                        connectedMillis, context.loop.index(), consumers.size(), spec.listener().details());
+    }
+
+    @Override
+    public String description() {
+        return spec.name() + " (user " + spec.user().name() + ", " + spec.protocol()
+                + (spec.product().isEmpty() ? "" : ", " + spec.product())
+                + (spec.identity().isEmpty() ? "" : ", container " + spec.identity()) + ")";
+    }
+
+    @Override
+    public String toString() {
+        return spec.name();
+    }
+}

@@ -1,0 +1,166 @@
+package io.sluicemq.broker.session;
+
+import io.sluicemq.api.Broker.SessionSpec;
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.admin.AdminCaller;
+import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LogRateLimiter;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.Quota;
+import io.sluicemq.broker.admission.credit.CreditRegistry;
+import io.sluicemq.broker.eventloop.BatchedLoopQuery;
+import io.sluicemq.broker.eventloop.CrossLoopCallback;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.vhost.VirtualHost;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Opens and tracks the sessions of one loop, and holds the state that they share. Owned by that loop. */
+@LoopOwned
+public final class SessionRegistry {
+
+    private static final Logger LOG = LoggerFactory.getLogger(SessionRegistry.class);
+
+    final LoopContext context;
+    final Set<ServerSession> sessions = new LinkedHashSet<>();
+    final Map<String, DirectReplyAddress> replyAddresses = new HashMap<>();
+    final RouteCache.Scratch routingScratch = new RouteCache.Scratch();
+
+    /** The registries of all loops, by loop index. */
+    final SessionRegistry[] peers;
+
+    private final CreditRegistry credits;
+    private final LogRateLimiter droppedLines = new LogRateLimiter(TimeUnit.SECONDS.toNanos(30));
+
+    public SessionRegistry(LoopContext context, CreditRegistry credits, SessionRegistry[] peers) {
+        this.context = context;
+        this.credits = credits;
+        this.peers = peers;
+        context.alarms.listener(this::onAlarmChanged);
+    }
+
+    public CreditRegistry credits() {
+        return credits;
+    }
+
+    /** A live view of the open sessions, which the caller must not modify. */
+    public Set<ServerSession> all() {
+        return sessions;
+    }
+
+    /** Opens a session after checking virtual host access, connection quotas and the client ID. */
+    public void open(SessionSpec spec, VirtualHost host, Callback<BrokerSession> callback) {
+        if (!spec.user().canAccess(spec.virtualHost())) {
+            context.metrics.accessDenied("access of user '" + spec.user().name() + "' to vhost '" + spec.virtualHost()
+                    + "' by " + spec.name());
+            callback.onFailure(new BrokerError.AccessRefused(
+                    spec.user().name(),
+                    BrokerError.Kind.VIRTUAL_HOST,
+                    spec.virtualHost(),
+                    spec.virtualHost(),
+                    "access to vhost '" + spec.virtualHost() + "' refused for user '" + spec.user().name() + "'"));
+            return;
+        }
+        Quota userQuota = spec.user().usage().connections();
+        Quota hostQuota = host.usage().connections();
+        if (!hostQuota.tryAcquire()) {
+            callback.onFailure(
+                    limitReached("connections", host.name(), host.name(), hostQuota.limit(), spec.name()));
+            return;
+        }
+        if (!userQuota.tryAcquire()) {
+            hostQuota.release(1);
+            callback.onFailure(limitReached("connections", spec.user().name(), host.name(),
+                    userQuota.limit(), spec.name()));
+            return;
+        }
+        if (spec.identity().isEmpty()) {
+            openSession(spec, host, callback);
+            return;
+        }
+        Callback<Void> acquired = new Callback<>() {
+            @Override
+            public void onSuccess(Void result) {
+                openSession(spec, host, callback);
+            }
+
+            @Override
+            public void onFailure(BrokerError error) {
+                userQuota.release(1);
+                hostQuota.release(1);
+                callback.onFailure(error);
+            }
+        };
+        host.acquireClientId(context.loop, spec.identity(), spec.sole(), new CrossLoopCallback<>(context.loop, acquired));
+    }
+
+    BrokerError limitReached(String resource, String owner, String virtualHost, long limit, Object session) {
+        context.metrics.limitExceeded(
+                "request by " + session + " over the limit of " + limit + " " + resource + " for '" + owner + "'");
+        return new BrokerError.LimitReached(resource, owner, virtualHost, limit);
+    }
+
+    private void openSession(SessionSpec spec, VirtualHost host, Callback<BrokerSession> callback) {
+        ServerSession session = new ServerSession(spec, host, this);
+        sessions.add(session);
+        session.onOpened();
+        callback.onSuccess(session);
+        session.onAlarmChanged(context.alarms.reason());
+        session.accessChanged(); // permissions may have changed while the client ID was acquired
+    }
+
+    private void onAlarmChanged(String reason) {
+        for (ServerSession session : sessions.toArray(ServerSession[]::new)) {
+            session.onAlarmChanged(reason);
+        }
+        if (reason == null) {
+            credits.resourcesRecovered();
+        }
+    }
+
+    /** Rechecks the permissions of all sessions and then their consumers. May be called from any thread. */
+    public CompletableFuture<?> accessChanged() {
+        Loop loop = context.loop;
+        return BatchedLoopQuery.query(loop, () -> List.copyOf(sessions))
+                .thenCompose(all -> BatchedLoopQuery.query(
+                        loop, all, BatchedLoopQuery.CONNECTIONS,
+                        session -> BatchedLoopQuery.guarded(loop, session::accessChanged)))
+                .thenCompose(consumers -> BatchedLoopQuery.query(
+                        loop, consumers.stream().flatMap(List::stream).toList(), BatchedLoopQuery.CONSUMERS,
+                        consumer -> BatchedLoopQuery.guarded(loop, consumer::accessChanged)));
+    }
+
+    /** Asks the named connection to close; returns false if it is not on this loop. */
+    public boolean forceClose(String name, AdminCaller actor, String reason) {
+        for (ServerSession session : sessions) {
+            if (session.isConnection(name)) {
+                context.metrics.events.add(
+                        BrokerEvent.Kind.CONNECTION_FORCED, session.virtualHost(), name,
+                        actor.user().name() + " (" + actor.peer() + ") closed the connection: " + reason);
+                session.requestClose(reason);
+                return true;
+            }
+        }
+        return false;
+    }
+
+    void logDropped(ServerSession session, int messages) {
+        long count = droppedLines.tryAcquire(context.loop.nanoTime());
+        if (count > 0) {
+            LogEvent.PARKED_MESSAGES_DROPPED.log(LOG,
+                    "Dropped {} blocked, unconfirmed messages because connection {} closed{}", messages, session,
+                    count == 1 ? "" : " (" + (count - 1) + " similar messages suppressed)");
+        }
+    }
+}

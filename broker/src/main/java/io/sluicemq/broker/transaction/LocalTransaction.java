@@ -1,0 +1,528 @@
+package io.sluicemq.broker.transaction;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.BrokerSession.Transaction;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.Producer;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.admission.AdmissionController;
+import io.sluicemq.broker.admission.AdmissionRequest;
+import io.sluicemq.broker.admission.RoutingView;
+import io.sluicemq.broker.admission.credit.CreditReservation;
+import io.sluicemq.broker.confirm.CompletionParticipant;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.flow.CapacityAccount;
+import io.sluicemq.broker.flow.ExchangeUsageCharge;
+import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.CommitRecord;
+import io.sluicemq.broker.journal.QueueUpdateRecord;
+import io.sluicemq.broker.memory.MemoryBudget;
+import io.sluicemq.broker.queue.QueueEntry;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Publishes and acknowledgements that commit atomically. A commit first reserves capacity in every account and every
+ * queue that may reject, so a rejected commit has no effect. Owned by the session's loop.
+ */
+@LoopOwned
+public final class LocalTransaction implements Transaction {
+
+    private record PendingSettlement(List<Delivery> deliveries, Delivery.Outcome outcome) {}
+
+    private static final class PendingPublish {
+        private final Message message;
+        private RoutingResult route;
+        /** The exchange's account, or null. */
+        private final CapacityAccount exchange;
+        private long position = BrokerJournal.NONE;
+        private int recordBytes;
+        private int share;
+
+        PendingPublish(Message message, RoutingResult route, CapacityAccount exchange) {
+            this.message = message;
+            this.route = route;
+            this.exchange = exchange;
+        }
+
+        void removeTarget(QueueProxy target) {
+            route = RoutingResult
+                    .of(Arrays.stream(route.targets()).filter(each -> each != target).toArray(QueueProxy[]::new));
+        }
+
+        boolean isJournaled() {
+            return message.durable() && route.isJournaled();
+        }
+    }
+
+    /** The publishes routed to one queue. */
+    private static final class QueueBatch {
+        private final List<PendingPublish> publishes = new ArrayList<>();
+
+        List<Message> messages() {
+            return publishes.stream().map(each -> each.message).toList();
+        }
+    }
+
+    /** The session that a transaction belongs to. */
+    public interface Owner {
+
+        RoutingView host();
+
+        AdmissionController admission();
+
+        /** Routes a message into {@link #lastRoute}; returns the number of queues or a negative error code. */
+        int route(Message message);
+
+        RoutingResult lastRoute();
+
+        /** Publishes immediately, outside the transaction. */
+        int publish(Message message, Completion completion, Producer producer);
+    }
+
+    private final Owner session;
+    private final LoopContext here;
+    private List<PendingPublish> publishes = new ArrayList<>();
+    private List<PendingSettlement> settlements = new ArrayList<>();
+    private long bufferedBytes;
+    private long bufferedLargeBytes;
+
+    public LocalTransaction(Owner session, LoopContext here) {
+        this.here = here;
+        this.session = session;
+    }
+
+    @Override
+    public int publish(Message message) {
+        if (message.exchange().isEmpty()
+                && message.routingKey().startsWith(BrokerSession.ReplyAddress.PREFIX)) {
+            // Direct replies bypass queues and cannot be transactional.
+            return session.publish(message, null, null);
+        }
+        int found = session.route(message);
+        if (found > 0) {
+            bufferedBytes += message.sizeBytes();
+            bufferedLargeBytes += MemoryBudget.largePart(message.sizeBytes());
+            here.memory.charge(message.sizeBytes());
+            publishes.add(new PendingPublish(
+                    message, session.lastRoute(), session.host().exchangeAccount(message.exchange())));
+        }
+        return found;
+    }
+
+    @Override
+    public int publish(Message message, Producer producer) {
+        if (producer != null && producer.credit() instanceof CreditReservation credit) {
+            credit.spendUnreserved();
+        }
+        return publish(message);
+    }
+
+    @Override
+    public void settle(List<Delivery> deliveries, Delivery.Outcome outcome) {
+        settlements.add(new PendingSettlement(List.copyOf(deliveries), outcome));
+    }
+
+    private void releaseMemory() {
+        here.memory.adjust(-bufferedBytes, -bufferedLargeBytes);
+        bufferedBytes = 0;
+        bufferedLargeBytes = 0;
+    }
+
+    @Override
+    public void rollback() {
+        releaseMemory();
+        publishes = new ArrayList<>();
+        settlements = new ArrayList<>();
+    }
+
+    @Override
+    public void commit(Callback<Void> callback) {
+        List<PendingPublish> all = publishes;
+        List<PendingSettlement> acks = settlements;
+        publishes = new ArrayList<>();
+        settlements = new ArrayList<>();
+        Map<QueueProxy, QueueBatch> batches = new LinkedHashMap<>();
+        for (PendingPublish publish : all) {
+            for (QueueProxy target : publish.route.targets()) {
+                batches.computeIfAbsent(target, queue -> new QueueBatch()).publishes.add(publish);
+            }
+        }
+        session.admission().submit(new CommitRequest(all, batches, acks, callback), this);
+    }
+
+    @Override
+    public String toString() {
+        return "transaction";
+    }
+
+    private final class CommitRequest extends AdmissionRequest {
+
+        private final List<PendingPublish> all;
+        private final Map<QueueProxy, QueueBatch> batches;
+        private final List<PendingSettlement> acks;
+        private final Callback<Void> callback;
+        private final Map<CapacityAccount, long[]> exchanges;
+
+        CommitRequest(
+                List<PendingPublish> all, Map<QueueProxy, QueueBatch> batches, List<PendingSettlement> acks,
+                Callback<Void> callback) {
+            this(all, batches, acks, callback, demandByExchange(all));
+        }
+
+        private CommitRequest(
+                List<PendingPublish> all, Map<QueueProxy, QueueBatch> batches, List<PendingSettlement> acks,
+                Callback<Void> callback,
+                Map<CapacityAccount, long[]> exchanges) {
+            super(batches.keySet().toArray(QueueProxy[]::new), exchanges.keySet().toArray(CapacityAccount[]::new));
+            this.all = all;
+            this.batches = batches;
+            this.acks = acks;
+            this.callback = callback;
+            this.exchanges = exchanges;
+        }
+
+        @Override
+        protected long bytes(int target) {
+            long bytes = 0;
+            for (PendingPublish publish : batches.get(targets()[target]).publishes) {
+                bytes += publish.message.sizeBytes();
+            }
+            return bytes;
+        }
+
+        @Override
+        protected long messages(int target) {
+            return batches.get(targets()[target]).publishes.size();
+        }
+
+        @Override
+        protected long exchangeBytes(CapacityAccount exchange) {
+            return exchanges.getOrDefault(exchange, NOTHING)[0];
+        }
+
+        @Override
+        public long exchangeMessages(CapacityAccount exchange) {
+            return exchanges.getOrDefault(exchange, NOTHING)[1];
+        }
+
+        @Override
+        public long memoryBytes() {
+            return 0; // already charged at publish time
+        }
+
+        @Override
+        protected Producer producer() {
+            return null;
+        }
+
+        @Override
+        protected void onBlocked(CapacityAccount account) {}
+
+        @Override
+        protected void onAdmitted() {
+            for (PendingPublish publish : all) {
+                if (publish.exchange != null) {
+                    publish.message.charge(new ExchangeUsageCharge(
+                            publish.exchange, publish.message.sizeBytes(), publish.route.size()));
+                }
+            }
+            reserveInQueues(this);
+        }
+
+        @Override
+        protected void onRejected(BrokerError error) {
+            releaseMemory();
+            callback.onFailure(error);
+        }
+
+        @Override
+        protected void onBlockTimeout(CapacityAccount account) {
+            here.counters.refusedByPolicy++;
+            account.recordRejected();
+            onRejected(account.blockTimeoutError());
+        }
+
+        @Override
+        protected void onCancelled() {
+            releaseMemory();
+            here.counters.droppedUnconfirmed += all.size();
+            // The failure returns the deliveries to the caller; use a separate task to avoid re-entrancy.
+            here.loop.execute(() -> callback.onFailure(
+                    new BrokerError.Unavailable("connection closed while the commit was blocked")));
+        }
+
+        /** A full queue with the drop policy receives none of the transaction's messages. */
+        @Override
+        protected void onDropped(int target, CapacityAccount full) {
+            QueueProxy queue = targets()[target];
+            for (PendingPublish publish : batches.remove(queue).publishes) {
+                here.counters.droppedByPolicy++;
+                full.recordDropped();
+                publish.removeTarget(queue);
+            }
+            all.removeIf(publish -> publish.route.size() == 0);
+            recountExchanges();
+        }
+
+        @Override
+        protected QueueProxy[] onDropped(CapacityAccount exchange) {
+            for (PendingPublish publish : all) {
+                if (publish.exchange == exchange) {
+                    here.counters.droppedByPolicy++;
+                    exchange.recordDropped();
+                }
+            }
+            all.removeIf(publish -> publish.exchange == exchange);
+            batches.values().forEach(share -> share.publishes.removeIf(publish -> publish.exchange == exchange));
+            batches.values().removeIf(share -> share.publishes.isEmpty());
+            recountExchanges();
+            return batches.keySet().toArray(QueueProxy[]::new);
+        }
+
+        private void recountExchanges() {
+            exchanges.clear();
+            exchanges.putAll(demandByExchange(all));
+        }
+    }
+
+    private static final long[] NOTHING = {0, 0};
+
+    /** The bytes and messages charged to each exchange account. */
+    private static Map<CapacityAccount, long[]> demandByExchange(List<PendingPublish> all) {
+        Map<CapacityAccount, long[]> sums = new LinkedHashMap<>();
+        for (PendingPublish publish : all) {
+            if (publish.exchange != null) {
+                long[] sum = sums.computeIfAbsent(publish.exchange, account -> new long[2]);
+                sum[0] += ExchangeUsageCharge.bytes(publish.message.sizeBytes(), publish.route.size());
+                sum[1]++;
+            }
+        }
+        return sums;
+    }
+
+    /** Reserves space in each queue whose length limit rejects overflow. */
+    private void reserveInQueues(CommitRequest request) {
+        List<QueueProxy> reserved = new ArrayList<>();
+        Completion reservations = new Completion(here.loop) {
+            @Override
+            protected void complete(BrokerError rejection) {
+                if (rejection != null) {
+                    for (QueueProxy proxy : reserved) {
+                        proxy.run(here.loop, () -> proxy.queue().withdraw(request.batches.get(proxy).messages()));
+                    }
+                    request.release(here.loop, null);
+                    releaseMemory();
+                    request.callback.onFailure(rejection);
+                } else {
+                    new CommitTask(request).start();
+                }
+            }
+        };
+        for (Map.Entry<QueueProxy, QueueBatch> each : request.batches.entrySet()) {
+            QueueProxy proxy = each.getKey();
+            if (!proxy.queue().options().rejectsOverflow()) {
+                continue;
+            }
+            List<Message> messages = each.getValue().messages();
+            reservations.addPending();
+            proxy.run(here.loop, () -> {
+                BrokerError error = proxy.queue().promise(messages);
+                if (error != null) {
+                    reservations.fail(proxy.home().loop, error);
+                } else {
+                    proxy.home().loop.send(here.loop, () -> reserved.add(proxy));
+                    reservations.succeed(proxy.home().loop);
+                }
+            });
+        }
+        reservations.seal();
+    }
+
+    /**
+     * An admitted commit. Message bodies are journaled first, over several iterations if necessary. One commit record
+     * then covers all publishes and acknowledgements, which are applied in the same iteration. The response is sent
+     * when that record is durable.
+     */
+    private final class CommitTask implements Runnable {
+
+        private final CommitRequest request;
+        private final List<PendingPublish> all;
+        private final Map<QueueProxy, QueueBatch> batches;
+        private final List<PendingSettlement> acks;
+        private final Callback<Void> callback;
+        private final Completion done;
+        private int next;
+        private boolean rejected;
+
+        CommitTask(CommitRequest request) {
+            this.request = request;
+            this.all = request.all;
+            this.batches = request.batches;
+            this.acks = request.acks;
+            this.callback = request.callback;
+            this.done = new Completion(here.loop) {
+                @Override
+                protected void complete(BrokerError rejection) {
+                    callback.onSuccess(null);
+                }
+            };
+        }
+
+        void start() {
+            here.notifyParticipant(CompletionParticipant.Command.COMMIT, done);
+            if (all.stream().anyMatch(each -> each.route.mustPark(here.journalBackpressure))) {
+                park();
+            } else if (append()) {
+                finish();
+            } else if (!rejected) {
+                park();
+            }
+        }
+
+        @Override
+        public void run() {
+            if (append()) {
+                finish();
+            } else if (!rejected) {
+                here.journalBackpressure.stillFull();
+            }
+        }
+
+        private void park() {
+            here.journalBackpressure.park(this, batches.keySet().stream().map(QueueProxy::queue).toList());
+        }
+
+        private void finish() {
+            releaseMemory();
+            apply();
+        }
+
+        /** Rolls back a commit whose record exceeds the maximum record size. */
+        private void reject() {
+            rejected = true;
+            for (PendingPublish publish : all) {
+                if (publish.position != BrokerJournal.NONE) {
+                    here.journal().abandon(publish.position, publish.share, publish.route.journaledIds().length);
+                }
+            }
+            for (Map.Entry<QueueProxy, QueueBatch> each : batches.entrySet()) {
+                if (each.getKey().queue().options().rejectsOverflow()) {
+                    List<Message> messages = each.getValue().messages();
+                    each.getKey().run(here.loop, () -> each.getKey().queue().withdraw(messages));
+                }
+            }
+            request.release(here.loop, null);
+            releaseMemory();
+            callback.onFailure(new BrokerError.LimitReached(
+                    "bytes in the record of a transaction", "commit", session.host().name(),
+                    here.journal().maxRecordBytes()));
+        }
+
+        /** Journals the commit; returns false if the journal is full or the commit was rejected. */
+        private boolean append() {
+            BrokerJournal journal = here.journal();
+            if (journal == null) {
+                return true;
+            }
+            for (; next < all.size(); next++) {
+                PendingPublish publish = all.get(next);
+                if (publish.isJournaled()) {
+                    publish.position = journal.appendBody(publish.message, publish.route.journaledIds());
+                    if (publish.position == BrokerJournal.NONE) {
+                        return false;
+                    }
+                    publish.share = journal.lastShare();
+                    publish.recordBytes = journal.lastLength();
+                }
+            }
+            List<CommitRecord.Publish> published = new ArrayList<>();
+            for (PendingPublish publish : all) {
+                if (publish.isJournaled()) {
+                    Message message = publish.message;
+                    published.add(new CommitRecord.Publish(
+                            publish.position, publish.recordBytes, message.priority(), message.body().length,
+                            here.loop.currentTimeMillis(), message.ttlMillis(), message.notBeforeMillis(),
+                            publish.route.journaledIds()));
+                }
+            }
+            QueueUpdateRecord accepted = new QueueUpdateRecord();
+            for (PendingSettlement settlement : acks) {
+                for (Delivery delivery : settlement.deliveries()) {
+                    if (isJournaledAccept(delivery, settlement.outcome())) {
+                        QueueEntry entry = (QueueEntry) delivery.origin();
+                        accepted.removed(entry.queueId(), entry.position());
+                    }
+                }
+            }
+            if (published.isEmpty() && accepted.isEmpty()) {
+                return true;
+            }
+            if (!journal.fits(published, accepted)) {
+                reject();
+                return false;
+            }
+            long position = journal.commit(published, accepted);
+            if (position == BrokerJournal.NONE) {
+                return false;
+            }
+            done.addPending();
+            journal.await(position, done);
+            return true;
+        }
+
+        private static boolean isJournaledAccept(Delivery delivery, Delivery.Outcome outcome) {
+            return outcome == Delivery.Outcome.ACCEPTED && delivery.origin() instanceof QueueEntry entry
+                    && entry.isJournaled();
+        }
+
+        private void apply() {
+            for (QueueBatch share : batches.values()) {
+                here.counters.published += share.publishes.size();
+            }
+            long now = here.loop.currentTimeMillis();
+            for (PendingPublish publish : all) {
+                publish.message.published(now);
+                if (publish.route.size() > 1) {
+                    publish.message.share(publish.route.size());
+                    here.memory.charge(publish.message.sizeBytes());
+                }
+            }
+            for (int i = 0; i < request.targets().length; i++) {
+                QueueProxy proxy = request.targets()[i];
+                QueueBatch part = batches.get(proxy);
+                boolean reserved = request.isReserved(i);
+                List<Message> messages = part.messages();
+                boolean journaled = proxy.queue().isJournaled();
+                long[] positions = part.publishes.stream()
+                        .mapToLong(publish -> journaled ? publish.position : BrokerJournal.NONE).toArray();
+                int[] shares = part.publishes.stream().mapToInt(publish -> publish.share).toArray();
+                done.addPending();
+                proxy.run(here.loop, () -> {
+                    proxy.queue().enqueuePromised(messages, positions, shares, reserved);
+                    done.succeed(proxy.home().loop);
+                });
+            }
+            for (PendingSettlement settlement : acks) {
+                for (Delivery delivery : settlement.deliveries()) {
+                    if (here.journal() != null && isJournaledAccept(delivery, settlement.outcome())) {
+                        ((QueueEntry) delivery.origin()).settleCommitted(here.loop);
+                    } else {
+                        done.addPending();
+                        delivery.settle(settlement.outcome(), done);
+                    }
+                }
+            }
+            done.seal();
+        }
+    }
+}

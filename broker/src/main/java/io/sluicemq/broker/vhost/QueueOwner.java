@@ -1,0 +1,18 @@
+package io.sluicemq.broker.vhost;
+
+import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+
+/** A session that declares queues. It owns those that are exclusive or are deleted with its connection. */
+public interface QueueOwner {
+
+    UserPrincipal principal();
+
+    /** The session's loop, which hosts its owned queues and on which the methods below are called. */
+    LoopContext context();
+
+    void addOwnedQueue(QueueProxy queue);
+
+    void removeOwnedQueue(QueueProxy queue);
+}

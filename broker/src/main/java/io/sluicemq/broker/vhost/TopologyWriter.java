@@ -1,0 +1,569 @@
+package io.sluicemq.broker.vhost;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerError.Kind;
+import io.sluicemq.api.BrokerSession.BindingSpec;
+import io.sluicemq.api.BrokerSession.ExchangeSpec;
+import io.sluicemq.api.BrokerSession.QueueSpec;
+import io.sluicemq.api.BrokerSession.QueueStatus;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.broker.confirm.CompletionParticipant;
+import io.sluicemq.broker.eventloop.CrossLoopCallback;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.journal.TopologyRecord;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.QueueOptions;
+import io.sluicemq.broker.recovery.RecoveredQueue;
+import io.sluicemq.broker.recovery.RecoveredVirtualHost;
+import io.sluicemq.broker.routing.Binding;
+import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.routing.ExchangeType;
+import io.sluicemq.broker.routing.RoutingArguments;
+import io.sluicemq.broker.routing.RoutingChangeError;
+import io.sluicemq.broker.routing.RoutingChangeResult;
+import io.sluicemq.broker.routing.RoutingTable;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
+
+/**
+ * The single writer of a virtual host's exchanges, queues and bindings, owned by the host's home loop. Each change
+ * publishes a new routing table before responding, so a client that has the response sees the change.
+ */
+@LoopOwned
+public final class TopologyWriter {
+
+    public static final String ALTERNATE = "alternate-exchange";
+
+    private final VirtualHost host;
+    private final LoopContext home;
+    private final LoopContext[] contexts;
+    private final SnapshotRef<RoutingTable<QueueProxy>> published;
+    private final Supplier<String> names;
+    private int nextLoop;
+
+    TopologyWriter(
+            VirtualHost host,
+            LoopContext home,
+            LoopContext[] contexts,
+            SnapshotRef<RoutingTable<QueueProxy>> published,
+            Supplier<String> names) {
+        this.host = host;
+        this.home = home;
+        this.contexts = contexts;
+        this.published = published;
+        this.names = names;
+        this.nextLoop = home.loop.index();
+    }
+
+    // ---- exchanges and bindings
+
+    public void declareExchange(ExchangeSpec spec, CrossLoopCallback<Void> response) {
+        ExchangeType type = ExchangeType.fromLabel(spec.type());
+        if (type == null) {
+            response.failed(home.loop, new BrokerError.UnknownExchangeType(spec.name(), spec.type()));
+            return;
+        }
+        Object alternate = spec.arguments().get(ALTERNATE);
+        if (alternate != null && !(alternate instanceof CharSequence)) {
+            response.failed(
+                    home.loop,
+                    new BrokerError.InvalidArgument(
+                            Kind.EXCHANGE,
+                            spec.name(),
+                            host.name(),
+                            ALTERNATE,
+                            "expected a string, got '" + alternate + "'"));
+            return;
+        }
+        RoutingTable<QueueProxy> before = published.get();
+        RoutingChangeResult<QueueProxy> outcome = before
+                .declareExchange(new io.sluicemq.broker.routing.ExchangeSpec(
+                        spec.name(),
+                        type,
+                        spec.durable(),
+                        spec.autoDelete(),
+                        spec.internal(),
+                        alternate == null ? null : alternate.toString(),
+                        RoutingArguments.of(spec.arguments())));
+        if (outcome instanceof RoutingChangeResult.Applied<QueueProxy>) {
+            home.counters.exchanges++;
+            host.updateExchangeAccount(spec.name());
+        }
+        TopologyRecord record = spec.durable()
+                ? new TopologyRecord.ExchangeDeclared(
+                        host.name(), spec.name(), spec.type(), true, spec.autoDelete(), spec.internal(),
+                        spec.arguments())
+                : null;
+        apply(outcome, record, CompletionParticipant.Command.DECLARE, Kind.EXCHANGE, spec.name(), response);
+    }
+
+    public void deleteExchange(String name, boolean ifUnused, CrossLoopCallback<Void> response) {
+        // publish() journals the deletion and everything it cascades to.
+        apply(published.get().deleteExchange(name, ifUnused), null, CompletionParticipant.Command.DELETE, Kind.EXCHANGE,
+                name,
+                response);
+    }
+
+    public void bind(QueueOwner session, BindingSpec spec, CrossLoopCallback<Void> response) {
+        QueueProxy queue = spec.toExchange() ? null : published.get().queue(spec.destination());
+        if (queue != null && queue.queue().isLockedFor(session)) {
+            response.failed(home.loop, new BrokerError.Locked(spec.destination(), host.name()));
+            return;
+        }
+        Binding binding = toBinding(spec);
+        RoutingChangeResult<QueueProxy> outcome = published.get().bind(binding);
+        boolean applied = outcome instanceof RoutingChangeResult.Applied<QueueProxy>;
+        if (applied) {
+            home.counters.bindings++;
+        }
+        TopologyRecord record = isDurable(published.get(), binding) ? bound(spec) : null;
+        apply(outcome, record, CompletionParticipant.Command.BIND, spec.toExchange() ? Kind.EXCHANGE : Kind.QUEUE,
+                spec.destination(), response);
+        if (applied) {
+            host.slowConsumerSettings().bound(binding, published.get());
+        }
+    }
+
+    private TopologyRecord bound(BindingSpec spec) {
+        return new TopologyRecord.Bound(
+                host.name(), spec.source(), spec.destination(), spec.toExchange(), spec.routingKey(), spec.arguments());
+    }
+
+    /** A binding is durable if both of its ends are. */
+    private static boolean isDurable(RoutingTable<QueueProxy> table, Binding binding) {
+        Exchange<QueueProxy> source = table.exchange(binding.source());
+        if (source == null || !source.spec().durable()) {
+            return false;
+        }
+        if (binding.kind() == Binding.Kind.EXCHANGE) {
+            Exchange<QueueProxy> destination = table.exchange(binding.destination());
+            return destination != null && destination.spec().durable();
+        }
+        QueueProxy queue = table.queue(binding.destination());
+        return queue != null && queue.queue().isJournaled();
+    }
+
+    public void unbind(QueueOwner session, BindingSpec spec, CrossLoopCallback<Void> response) {
+        QueueProxy queue = spec.toExchange() ? null : published.get().queue(spec.destination());
+        if (queue != null && queue.queue().isLockedFor(session)) {
+            response.failed(home.loop, new BrokerError.Locked(spec.destination(), host.name()));
+            return;
+        }
+        // publish() journals the removal.
+        apply(
+                published.get().unbind(toBinding(spec)),
+                null,
+                CompletionParticipant.Command.UNBIND,
+                spec.toExchange() ? Kind.EXCHANGE : Kind.QUEUE,
+                spec.destination(),
+                response);
+    }
+
+    private static Binding toBinding(BindingSpec spec) {
+        return new Binding(
+                spec.source(),
+                spec.toExchange() ? Binding.Kind.EXCHANGE : Binding.Kind.QUEUE,
+                spec.destination(),
+                spec.routingKey(),
+                RoutingArguments.of(spec.arguments()));
+    }
+
+    /** @param added the journal record for a durable addition, or null */
+    private void apply(
+            RoutingChangeResult<QueueProxy> outcome, TopologyRecord added, CompletionParticipant.Command command,
+            Kind kind, String name,
+            CrossLoopCallback<Void> response) {
+        switch (outcome) {
+            case RoutingChangeResult.Applied<QueueProxy> applied ->
+                respond(command, publish(applied, added), response, null);
+            case RoutingChangeResult.Unchanged<QueueProxy> unchanged -> {
+                // An identical earlier change may not be durable yet, and this caller relies on it too.
+                boolean removal = command == CompletionParticipant.Command.UNBIND
+                        || command == CompletionParticipant.Command.DELETE;
+                respond(command, removal || added != null, response, null);
+            }
+            case RoutingChangeResult.Rejected<QueueProxy> refused ->
+                response.failed(home.loop, error(refused.reason(), kind, name));
+        }
+    }
+
+    /** Responds once all changes so far are durable; a transient change does not wait for the journal. */
+    private <T> void respond(CompletionParticipant.Command command, boolean durable, CrossLoopCallback<T> response,
+            T result) {
+        boolean waits = durable && home.journal() != null;
+        if (!waits && !home.hasParticipant()) {
+            response.done(home.loop, result);
+            return;
+        }
+        Completion completion = new Completion(home.loop) {
+            @Override
+            protected void complete(BrokerError rejection) {
+                response.done(home.loop, result);
+            }
+        };
+        home.notifyParticipant(command, completion);
+        if (waits) {
+            completion.addPending();
+            home.journal().awaitAll(completion);
+        }
+        completion.seal();
+    }
+
+    /** Journals the change and publishes the new table; returns whether the change is durable. */
+    private boolean publish(RoutingChangeResult.Applied<QueueProxy> applied, TopologyRecord added) {
+        boolean durable = added != null;
+        home.counters.exchanges -= applied.deletedExchanges().size();
+        home.counters.bindings -= applied.removedBindings().size();
+        RoutingTable<QueueProxy> before = published.get();
+        if (home.journal() != null) {
+            for (Binding binding : applied.removedBindings()) {
+                if (isDurable(before, binding)) {
+                    durable = true;
+                    append(new TopologyRecord.Unbound(
+                            host.name(), binding.source(), binding.destination(),
+                            binding.kind() == Binding.Kind.EXCHANGE, binding.routingKey(),
+                            binding.arguments().asMap()));
+                }
+            }
+            for (Exchange<QueueProxy> exchange : applied.deletedExchanges()) {
+                if (exchange.spec().durable()) {
+                    durable = true;
+                    append(new TopologyRecord.ExchangeDeleted(host.name(), exchange.name()));
+                }
+            }
+            if (added != null) {
+                append(added);
+            }
+        }
+        published.publish(applied.table());
+        host.routesChanged();
+        host.slowConsumerSettings().unbound(applied.removedBindings(), before, applied.table());
+        if (!applied.deletedExchanges().isEmpty()) {
+            host.pruneExchangeAccounts();
+        }
+        return durable;
+    }
+
+    private void append(TopologyRecord record) {
+        home.journal().append(record);
+    }
+
+    private BrokerError error(RoutingChangeError reason, Kind kind, String name) {
+        return switch (reason) {
+            case RoutingChangeError.NoSuchExchange missing -> host.noExchange(missing.name());
+            case RoutingChangeError.NoSuchQueue missing -> host.noQueue(missing.name());
+            case RoutingChangeError.DefaultExchange refused ->
+                new BrokerError.NotAllowed(
+                        Kind.EXCHANGE, "", host.name(), "operation not permitted on the default exchange");
+            case RoutingChangeError.Predeclared predeclared ->
+                new BrokerError.NotAllowed(
+                        Kind.EXCHANGE,
+                        predeclared.name(),
+                        host.name(),
+                        "exchange '" + predeclared.name() + "' in vhost '" + host.name()
+                                + "' is predeclared and cannot be deleted");
+            case RoutingChangeError.InUse used -> new BrokerError.InUse(Kind.EXCHANGE, used.name(), host.name());
+            case RoutingChangeError.Inequivalent mismatch ->
+                new BrokerError.Inequivalent(
+                        Kind.EXCHANGE,
+                        mismatch.name(),
+                        host.name(),
+                        mismatch.property(),
+                        describe(mismatch, mismatch.requested(), mismatch.current()),
+                        describe(mismatch, mismatch.current(), mismatch.requested()));
+            case RoutingChangeError.InvalidArgument invalid ->
+                new BrokerError.InvalidArgument(
+                        kind,
+                        name,
+                        host.name(),
+                        invalid.argument(),
+                        "expected " + invalid.expected() + ", got '" + invalid.value() + "'");
+            case RoutingChangeError.QueueNameTaken taken ->
+                throw new IllegalStateException("queue '" + taken.name() + "' was declared twice");
+        };
+    }
+
+    private static String describe(RoutingChangeError.Inequivalent mismatch, Object value, Object other) {
+        return mismatch.property().equals(ALTERNATE) ? QueueEquivalence.describe(value, other) : "'" + value + "'";
+    }
+
+    // ---- queues
+
+    /** A binding created atomically with its queue. */
+    public record InitialBinding(String exchange, String routingKey) {
+
+        BindingSpec binding(String queue) {
+            return new BindingSpec(exchange, queue, false, routingKey, Map.of());
+        }
+    }
+
+    /** @param bound a binding to create in the same change, or null */
+    public void declareQueue(
+            QueueOwner session, QueueSpec spec, QueueOptions options, InitialBinding bound,
+            CrossLoopCallback<QueueStatus> response) {
+        if (bound != null && published.get().exchange(bound.exchange) == null) {
+            response.failed(home.loop, host.noExchange(bound.exchange));
+            return;
+        }
+        String name = spec.name();
+        if (name.isEmpty()) {
+            do {
+                name = QueueSpec.GENERATED_NAME_PREFIX + names.get();
+            } while (published.get().queue(name) != null);
+        }
+        QueueProxy existing = published.get().queue(name);
+        if (existing == null) {
+            QueueSpec named = new QueueSpec(
+                    name, spec.durable(), spec.exclusive(), spec.autoDelete(), spec.arguments());
+            create(session, named, options, bound, response);
+            return;
+        }
+        Queue queue = existing.queue();
+        if (queue.isLockedFor(session) || queue.options().exclusive() != options.exclusive()) {
+            response.failed(home.loop, new BrokerError.Locked(name, host.name()));
+            return;
+        }
+        BrokerError mismatch = QueueEquivalence.mismatch(queue.spec(), spec, host.name());
+        if (mismatch != null) {
+            response.failed(home.loop, mismatch);
+            return;
+        }
+        if (bound != null) {
+            bind(session, bound.binding(name), new CrossLoopCallback<>(home.loop, new Callback<>() {
+                @Override
+                public void onSuccess(Void result) {
+                    respondWithExisting(session, spec, options, bound, existing, response);
+                }
+
+                @Override
+                public void onFailure(BrokerError error) {
+                    response.failed(home.loop, error);
+                }
+            }));
+        } else {
+            respondWithExisting(session, spec, options, null, existing, response);
+        }
+    }
+
+    private void respondWithExisting(
+            QueueOwner session, QueueSpec spec, QueueOptions options, InitialBinding bound, QueueProxy existing,
+            CrossLoopCallback<QueueStatus> response) {
+        Queue queue = existing.queue();
+        existing.run(home.loop, () -> {
+            if (queue.isRemoved()) {
+                // The removal reaches the topology's loop before this retry, so the name will be free.
+                queue.loop().send(home.loop, () -> declareQueue(session, spec, options, bound, response));
+            } else {
+                queue.markUsed();
+                QueueStatus status = queue.status();
+                existing.whenDurable(CompletionParticipant.Command.DECLARE, () -> response.done(queue.loop(), status));
+            }
+        });
+    }
+
+    private void create(
+            QueueOwner session, QueueSpec spec, QueueOptions options, InitialBinding bound,
+            CrossLoopCallback<QueueStatus> response) {
+        if (!host.usage().queues().tryAcquire()) {
+            long limit = host.usage().queues().limit();
+            home.metrics.limitExceeded(
+                    "queue '" + spec.name() + "' in vhost '" + host.name() + "' over the limit of " + limit
+                            + " queues, declared by " + session);
+            response.failed(home.loop, new BrokerError.LimitReached("queues", host.name(), host.name(), limit));
+            return;
+        }
+        UserPrincipal user = session.principal();
+        long userLimit = user.usage().queues().limit();
+        if (!host.queuesByUser().tryAcquire(user.name(), userLimit)) {
+            host.usage().queues().release(1);
+            home.metrics.limitExceeded("queue '" + spec.name() + "' in vhost '" + host.name() + "' over the limit of "
+                    + userLimit + " queues for '" + user.name() + "', declared by " + session);
+            response.failed(home.loop, new BrokerError.LimitReached("queues", user.name(), host.name(), userLimit));
+            return;
+        }
+        boolean owned = options.exclusive() || options.deletedWithConnection();
+        LoopContext context = owned ? session.context() : contexts[nextLoop];
+        if (!owned) {
+            nextLoop = (nextLoop + 1) % contexts.length;
+        }
+        Queue queue = new Queue(
+                spec, options, host.name(), owned ? session : null, context.loop, host.effects(context.loop.index()),
+                host.newAccount(spec.name(), context.loop));
+        TopologyRecord record = null;
+        if (home.journal() != null && options.durable() && !owned) {
+            queue.enableJournaling(host.newQueueId());
+            record = declared(queue, user.name());
+            // Journal the queue before it becomes routable: recovery discards messages for unknown queues.
+            if (!home.journal().tryAppend(record)) {
+                host.usage().queues().release(1);
+                host.queuesByUser().release(user.name());
+                if (home.journal().state().isFinal()) {
+                    response.failed(home.loop, new BrokerError.Unavailable(home.journal().state().reason()));
+                    return;
+                }
+                host.postpone(() -> declareQueue(session, spec, options, bound, response));
+                return;
+            }
+        } else if (home.journal() != null) {
+            queue.enablePaging(host.newQueueId());
+        }
+        QueueProxy proxy = new QueueProxy(queue, context, user.name());
+        switch (published.get().addQueue(spec.name(), proxy)) {
+            case RoutingChangeResult.Applied<QueueProxy> applied -> publish(applied, null);
+            case RoutingChangeResult.Unchanged<QueueProxy> unchanged ->
+                throw new IllegalStateException("new " + queue + " is already in the routing table");
+            case RoutingChangeResult.Rejected<QueueProxy> refused ->
+                throw new IllegalStateException("routing table rejected " + queue + ": " + refused.reason());
+        }
+        home.counters.queues++;
+        proxy.run(home.loop, proxy::open);
+        host.slowConsumerSettings().added(proxy);
+        if (owned) {
+            home.loop.send(session.context().loop, () -> session.addOwnedQueue(proxy));
+        }
+        if (bound != null) {
+            bind(spec.name(), bound);
+        }
+        respond(CompletionParticipant.Command.DECLARE, record != null, response, new QueueStatus(spec.name(), 0, 0));
+    }
+
+    private void bind(String queue, InitialBinding bound) {
+        BindingSpec spec = bound.binding(queue);
+        Binding binding = toBinding(spec);
+        switch (published.get().bind(binding)) {
+            case RoutingChangeResult.Applied<QueueProxy> applied -> {
+                home.counters.bindings++;
+                publish(applied, isDurable(published.get(), binding) ? bound(spec) : null);
+                host.slowConsumerSettings().bound(binding, published.get());
+            }
+            case RoutingChangeResult.Unchanged<QueueProxy> unchanged ->
+                throw new IllegalStateException(binding + " existed before its queue was created");
+            case RoutingChangeResult.Rejected<QueueProxy> refused ->
+                throw new IllegalStateException("routing table rejected " + binding + ": " + refused.reason());
+        }
+    }
+
+    private TopologyRecord declared(Queue queue, String by) {
+        QueueSpec spec = queue.spec();
+        return new TopologyRecord.QueueDeclared(
+                host.name(), queue.id(), spec.name(), spec.durable(), spec.exclusive(), spec.autoDelete(),
+                by, spec.arguments());
+    }
+
+    // ---- checkpoints and recovery
+
+    public List<TopologyRecord> durableRecords() {
+        home.loop.assertCurrent();
+        RoutingTable<QueueProxy> table = published.get();
+        List<TopologyRecord> records = new ArrayList<>();
+        RoutingTable<QueueProxy> defaults = RoutingTable.withDefaults();
+        for (Exchange<QueueProxy> exchange : table.exchanges()) {
+            io.sluicemq.broker.routing.ExchangeSpec spec = exchange.spec();
+            if (spec.durable() && defaults.exchange(exchange.name()) == null) {
+                records.add(new TopologyRecord.ExchangeDeclared(
+                        host.name(), exchange.name(), spec.type().label(), true, spec.autoDelete(), spec.internal(),
+                        spec.arguments().asMap()));
+            }
+        }
+        for (QueueProxy proxy : table.queues()) {
+            if (proxy.queue().isJournaled()) {
+                records.add(declared(proxy.queue(), proxy.declaredBy()));
+            }
+        }
+        for (Exchange<QueueProxy> exchange : table.exchanges()) {
+            for (Binding binding : exchange.bindings()) {
+                if (isDurable(table, binding)) {
+                    records.add(new TopologyRecord.Bound(
+                            host.name(), binding.source(), binding.destination(),
+                            binding.kind() == Binding.Kind.EXCHANGE, binding.routingKey(),
+                            binding.arguments().asMap()));
+                }
+            }
+        }
+        return records;
+    }
+
+    /** Restores the topology on the start-up thread, before the loops have work. Returns the unstarted queues. */
+    public List<QueueProxy> restore(RecoveredVirtualHost recovered) {
+        RoutingTable<QueueProxy> table = published.get();
+        int exchanges = 0;
+        int bindings = 0;
+        for (TopologyRecord.ExchangeDeclared each : recovered.exchanges()) {
+            RoutingChangeResult<QueueProxy> outcome = table.declareExchange(new io.sluicemq.broker.routing.ExchangeSpec(
+                    each.name(), ExchangeType.fromLabel(each.type()), true, each.autoDelete(), each.internal(),
+                    each.arguments().get(ALTERNATE) == null ? null : each.arguments().get(ALTERNATE).toString(),
+                    RoutingArguments.of(each.arguments())));
+            if (outcome instanceof RoutingChangeResult.Applied<QueueProxy> applied) {
+                table = applied.table();
+                exchanges++;
+            }
+        }
+        List<QueueProxy> restored = new ArrayList<>();
+        for (RecoveredQueue each : recovered.queues()) {
+            LoopContext context = contexts[nextLoop];
+            nextLoop = (nextLoop + 1) % contexts.length;
+            Queue queue = new Queue(
+                    each.spec(), each.optionsWith(host.filters()), host.name(), null, context.loop,
+                    host.effects(context.loop.index()),
+                    host.newAccount(each.spec().name(), context.loop));
+            queue.enableJournaling(each.id());
+            QueueProxy proxy = new QueueProxy(queue, context, each.declaredBy());
+            if (table.addQueue(queue.name(), proxy) instanceof RoutingChangeResult.Applied<QueueProxy> applied) {
+                table = applied.table();
+                context.loop.execute(() -> proxy.restore(each.messages()));
+                restored.add(proxy);
+                host.usage().queues().acquire();
+                if (each.declaredBy() != null) {
+                    host.queuesByUser().acquire(each.declaredBy());
+                }
+            } else {
+                throw new IllegalStateException("journal contains duplicate queue '" + queue.name() + "'");
+            }
+        }
+        for (TopologyRecord.Bound each : recovered.bindings()) {
+            RoutingChangeResult<QueueProxy> outcome = table.bind(new Binding(
+                    each.source(), each.toExchange() ? Binding.Kind.EXCHANGE : Binding.Kind.QUEUE,
+                    each.destination(), each.routingKey(), RoutingArguments.of(each.arguments())));
+            if (outcome instanceof RoutingChangeResult.Applied<QueueProxy> applied) {
+                table = applied.table();
+                bindings++;
+            }
+        }
+        published.publish(table);
+        int exchangeCount = exchanges;
+        int bindingCount = bindings;
+        home.loop.execute(() -> {
+            home.counters.queues += recovered.queues().size();
+            home.counters.exchanges += exchangeCount;
+            home.counters.bindings += bindingCount;
+            published.get().exchanges().forEach(exchange -> host.updateExchangeAccount(exchange.name()));
+            host.slowConsumerSettings().restored(published.get());
+        });
+        return restored;
+    }
+
+    /** Removes a deleted queue from the table, unless a new queue already has its name. */
+    void queueRemoved(Queue queue) {
+        QueueProxy listed = published.get().queue(queue.name());
+        if (listed != null && listed.queue() == queue) {
+            host.slowConsumerSettings().removed(listed);
+            host.usage().queues().release(1);
+            if (listed.declaredBy() != null) {
+                host.queuesByUser().release(listed.declaredBy());
+            }
+            if (published.get().removeQueue(queue.name()) instanceof RoutingChangeResult.Applied<QueueProxy> applied) {
+                publish(applied, null);
+            }
+            if (queue.owner() instanceof QueueOwner owner) {
+                home.loop.send(owner.context().loop, () -> owner.removeOwnedQueue(listed));
+            }
+        }
+    }
+}

@@ -1,0 +1,344 @@
+package io.sluicemq.broker.vhost;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.DeadLetterSettings;
+import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.MessageFormat;
+import io.sluicemq.api.ResourceQuotas;
+import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.base.ConcurrentCounter;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.PerNameCounter;
+import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.broker.admission.RoutingView;
+import io.sluicemq.broker.admission.credit.CreditRegistry;
+import io.sluicemq.broker.config.BrokerConfig;
+import io.sluicemq.broker.eventloop.CrossLoopCallback;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.flow.AddressLimits;
+import io.sluicemq.broker.flow.AddressSettings;
+import io.sluicemq.broker.flow.CapacityAccount;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.routing.Binding;
+import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.routing.RoutingTable;
+import java.util.ArrayDeque;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.function.Function;
+
+/**
+ * A tenant with its own exchanges, queues and bindings. Any loop may read its published {@link RoutingTable};
+ * {@link TopologyWriter} is the only writer.
+ */
+public final class VirtualHost implements RoutingView {
+
+    private final String name;
+    private final SnapshotRef<RoutingTable<QueueProxy>> table = new SnapshotRef<>(RoutingTable.withDefaults());
+    private final TopologyWriter topology;
+    private final ResourceQuotas usage = new ResourceQuotas();
+    private final PerNameCounter queuesByUser;
+    private final ClientIdRegistry clientIds = new ClientIdRegistry();
+    private final LoopContext home;
+    private final VirtualHostQueueEffects[] effects;
+    private final LoopContext[] contexts;
+    private final CreditRegistry[] credits;
+    private final ConcurrentCounter creditReservations = new ConcurrentCounter();
+    private boolean routeUpdateScheduled;
+    private final BrokerConfig config;
+    /** Topology changes waiting for journal capacity, in order. */
+    private final ArrayDeque<Runnable> postponed = new ArrayDeque<>(0);
+    private boolean journalFull;
+    private final int queueIdStep;
+    private long nextQueueId;
+    private final CapacityAccount account;
+
+    private final SnapshotRef<AddressSettings> settings;
+    private final SlowConsumerSettingsResolver slowConsumerSettings;
+    private final SnapshotRef<Map<String, CapacityAccount>> exchangeAccounts = new SnapshotRef<>(Map.of());
+
+    /**
+     * @param queueIdStep the distance between this host's queue ids, which keeps them unique across hosts
+     * @param queuesByUser queue counts by user name, shared by all virtual hosts
+     */
+    public VirtualHost(
+            String name, LoopContext home, LoopContext[] contexts, CreditRegistry[] credits, BrokerConfig config,
+            long firstQueueId, int queueIdStep, PerNameCounter queuesByUser) {
+        this.queuesByUser = queuesByUser;
+        this.name = name;
+        this.home = home;
+        this.config = config;
+        this.nextQueueId = firstQueueId;
+        this.queueIdStep = queueIdStep;
+        this.contexts = contexts;
+        this.credits = credits;
+        this.effects = new VirtualHostQueueEffects[contexts.length];
+        for (int i = 0; i < contexts.length; i++) {
+            effects[i] = new VirtualHostQueueEffects(this, contexts[i]);
+        }
+        AddressLimits ownLimits = config.virtualHostLimits().get(name);
+        this.account = ownLimits == null
+                ? null
+                : newAccount(CapacityAccount.Kind.VIRTUAL_HOST, name, null, home.loop, ownLimits);
+        this.settings = new SnapshotRef<>(config.addressSettings());
+        this.slowConsumerSettings = new SlowConsumerSettingsResolver(home.loop, config.addressSettings(), table.get());
+        home.journalBackpressure.addCapacityListener(this::onJournalCapacity);
+        this.topology = new TopologyWriter(this, home, contexts, table, config.names());
+        table.get().exchanges().forEach(exchange -> updateExchangeAccount(exchange.name()));
+    }
+
+    @Override
+    public String name() {
+        return name;
+    }
+
+    public LoopContext home() {
+        return home;
+    }
+
+    public ResourceQuotas usage() {
+        return usage;
+    }
+
+    PerNameCounter queuesByUser() {
+        return queuesByUser;
+    }
+
+    // ---- client IDs
+
+    /** May fail with {@link BrokerError.IdentityInUse}. */
+    public void acquireClientId(Loop here, String clientId, boolean exclusive, CrossLoopCallback<Void> response) {
+        here.send(home.loop, () -> response.complete(
+                home.loop,
+                clientIds.acquire(clientId, exclusive) ? null : new BrokerError.IdentityInUse(clientId, name),
+                null));
+    }
+
+    public void releaseClientId(Loop here, String clientId, CrossLoopCallback<Void> response) {
+        here.send(home.loop, () -> {
+            clientIds.release(clientId);
+            response.done(home.loop, null);
+        });
+    }
+
+    // ---- accounts
+
+    /** The parent of all queue accounts, or null if the host is unlimited. */
+    public CapacityAccount account() {
+        return account;
+    }
+
+    CapacityAccount newAccount(String queue, Loop loop) {
+        return newAccount(CapacityAccount.Kind.QUEUE, queue, account, loop, settings.get().limitsOf(queue));
+    }
+
+    private CapacityAccount newAccount(CapacityAccount.Kind kind, String address, CapacityAccount parent, Loop loop,
+            AddressLimits limits) {
+        CapacityAccount created = new CapacityAccount(kind, address, name, parent, loop, limits);
+        created.gate().onRecall(() -> {
+            for (LoopContext context : contexts) {
+                loop.send(context.loop, credits[context.loop.index()].recallTask(created));
+            }
+        });
+        created.gate().onBlocked(ticket -> contexts[loop.index()].metrics.events.add(
+                BrokerEvent.Kind.LIMIT_REACHED, name, address,
+                ticket.requester().connection() + ", " + ticket.requester().producer() + " is blocked on "
+                        + kind.label() + " '" + address + "': " + created.blockedBy()));
+        return created;
+    }
+
+    SlowConsumerSettingsResolver slowConsumerSettings() {
+        return slowConsumerSettings;
+    }
+
+    // ---- credit
+
+    /** Counts an opened (1) or closed (-1) reservation. Call from any loop, before its first route lookup. */
+    public void creditReservations(int delta) {
+        creditReservations.add(delta);
+    }
+
+    /** Makes credit reservations follow the new routing table. Call on the topology's loop. */
+    void routesChanged() {
+        if (creditReservations.sum() > 0 && !routeUpdateScheduled) {
+            routeUpdateScheduled = true;
+            home.loop.atIterationEnd(() -> {
+                routeUpdateScheduled = false;
+                for (LoopContext context : contexts) {
+                    home.loop.send(context.loop, () -> credits[context.loop.index()].routesChanged(this));
+                }
+            });
+        }
+    }
+
+    @Override
+    public CapacityAccount exchangeAccount(String exchange) {
+        Map<String, CapacityAccount> accounts = exchangeAccounts.get();
+        CapacityAccount found = accounts.isEmpty() ? null : accounts.get(exchange);
+        return found == null || !found.isLimited() ? null : found;
+    }
+
+    public Map<String, CapacityAccount> exchangeAccounts() {
+        return exchangeAccounts.get();
+    }
+
+    /** The names of the queues bound directly to the exchange. */
+    public Set<String> boundQueues(String exchange) {
+        Exchange<QueueProxy> found = table.get().exchange(exchange);
+        Set<String> names = new HashSet<>();
+        if (found != null) {
+            for (Binding binding : found.bindings()) {
+                if (binding.kind() == Binding.Kind.QUEUE) {
+                    names.add(binding.destination());
+                }
+            }
+        }
+        return names;
+    }
+
+    /** Creates or updates the account from the address settings. Call on the topology's loop. */
+    void updateExchangeAccount(String exchange) {
+        if (exchange.isEmpty()) {
+            return; // the default exchange's addresses are the queues
+        }
+        AddressLimits limits = settings.get().limitsOf(exchange);
+        CapacityAccount existing = exchangeAccounts.get().get(exchange);
+        if (existing != null) {
+            existing.limits(limits.limitsExchanges() ? limits : AddressLimits.UNLIMITED);
+        } else if (limits.limitsExchanges()) {
+            Map<String, CapacityAccount> more = new HashMap<>(exchangeAccounts.get());
+            more.put(exchange, newAccount(CapacityAccount.Kind.EXCHANGE, exchange, null, home.loop, limits));
+            exchangeAccounts.publish(Map.copyOf(more));
+        }
+    }
+
+    /** Drops the unused accounts of deleted exchanges; the rest wait for a later call. Call on the topology's loop. */
+    void pruneExchangeAccounts() {
+        Map<String, CapacityAccount> remaining = new HashMap<>(exchangeAccounts.get());
+        boolean any = remaining.values().removeIf(account -> table.get().exchange(account.name()) == null
+                && account.usedMessages() == 0
+                && !account.hasWaiters());
+        if (any) {
+            exchangeAccounts.publish(Map.copyOf(remaining));
+        }
+    }
+
+    public DeadLetterSettings deadLetterSettings(String address) {
+        return settings.get().deadLetterSettingsOf(address);
+    }
+
+    /** Whether the address is configured as a dead-letter or expiry address. May be called on any loop. */
+    public boolean isDeadLetterAddress(String address) {
+        return settings.get().isDeadLetterOrExpiryAddress(address);
+    }
+
+    /**
+     * Applies new settings to existing addresses and their blocked producers. Call on the topology's loop.
+     *
+     * @param applied one future per loop, completed when that loop's queues are updated
+     */
+    public void addressSettings(AddressSettings next, List<CompletableFuture<Void>> applied) {
+        settings.publish(next);
+        table.get().exchanges().forEach(exchange -> updateExchangeAccount(exchange.name()));
+        exchangeAccounts.get().keySet().forEach(this::updateExchangeAccount); // includes deleted exchanges
+        slowConsumerSettings.settings(next, table.get());
+        for (int i = 0; i < contexts.length; i++) {
+            LoopContext context = contexts[i];
+            CompletableFuture<Void> done = applied.get(i);
+            home.loop.send(context.loop, () -> {
+                for (Queue queue : context.queues.toArray(Queue[]::new)) {
+                    if (queue.account().virtualHost().equals(name)) {
+                        queue.limits(next.limitsOf(queue.name()));
+                    }
+                }
+                done.complete(null);
+            });
+        }
+    }
+
+    /** Returns a queue id that has never been used. Call on the topology's loop. */
+    long newQueueId() {
+        long id = nextQueueId;
+        nextQueueId += queueIdStep;
+        return id;
+    }
+
+    /** An upper bound of the queue ids used. Call on the topology's loop. */
+    public long highestQueueId() {
+        return nextQueueId;
+    }
+
+    Function<String, MessageFormat> formats() {
+        return config::format;
+    }
+
+    /** The selector parser, or null if selectors are unsupported. */
+    public Function<String, MessageFilter> filters() {
+        return config.filters();
+    }
+
+    public TopologyWriter topology() {
+        return topology;
+    }
+
+    @Override
+    public RoutingTable<QueueProxy> table() {
+        return table.get();
+    }
+
+    public VirtualHostQueueEffects effects(int loopIndex) {
+        return effects[loopIndex];
+    }
+
+    /** Runs {@code task} on the topology's loop, after any postponed changes. */
+    public void change(Loop here, Consumer<TopologyWriter> task) {
+        here.send(home.loop, () -> {
+            if (postponed.isEmpty()) {
+                task.accept(topology);
+            } else {
+                postponed.addLast(() -> task.accept(topology));
+            }
+        });
+    }
+
+    /** Postpones this and all later changes until the journal has capacity. Call on the topology's loop. */
+    void postpone(Runnable task) {
+        postponed.addFirst(task);
+        journalFull = true;
+    }
+
+    private void onJournalCapacity() {
+        journalFull = false;
+        while (!postponed.isEmpty() && !journalFull) {
+            postponed.pollFirst().run();
+        }
+    }
+
+    void queueRemoved(Loop here, Queue queue) {
+        here.send(home.loop, () -> topology.queueRemoved(queue));
+    }
+
+    /** Responds through the topology's loop, so that the routing table reflects earlier removals by then. */
+    public <T> void respondAfterRemoval(Loop here, CrossLoopCallback<T> response, T result) {
+        here.send(home.loop, () -> response.done(home.loop, result));
+    }
+
+    public BrokerError noQueue(String queue) {
+        return new BrokerError.NotFound(BrokerError.Kind.QUEUE, queue, name);
+    }
+
+    public BrokerError noExchange(String exchange) {
+        return new BrokerError.NotFound(BrokerError.Kind.EXCHANGE, exchange, name);
+    }
+
+    /** Generates an unguessable name. */
+    public String newName() {
+        return config.names().get();
+    }
+}

@@ -1,0 +1,5 @@
+/**
+ * Virtual hosts. {@code TopologyWriter} declares and deletes exchanges, queues and bindings on the host's home loop and
+ * publishes an immutable routing table that every loop reads.
+ */
+package io.sluicemq.broker.vhost;
