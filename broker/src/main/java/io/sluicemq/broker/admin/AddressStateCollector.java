@@ -16,7 +16,7 @@ import io.sluicemq.broker.flow.CapacityAccount;
 import io.sluicemq.broker.flow.CapacityRequest;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.Queue.ConsumerSample;
-import io.sluicemq.broker.queue.SlowConsumerEvent;
+import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.session.SessionRegistry;
 import io.sluicemq.broker.vhost.VirtualHost;

@@ -8,7 +8,7 @@ import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.admin.MessageView;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.QueueConsumer;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

@@ -7,7 +7,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.broker.queue.QueueSnapshot;
+import io.sluicemq.broker.queue.checkpoint.QueueSnapshot;
 import io.sluicemq.broker.recovery.CheckpointChunkType;
 import io.sluicemq.broker.vhost.VirtualHost;
 import io.sluicemq.store.Checkpoint;

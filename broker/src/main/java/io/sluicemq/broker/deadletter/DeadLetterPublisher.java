@@ -16,7 +16,7 @@ import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.CapacityAccount;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.broker.queue.QueueOptions;
+import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.RouteSet;
 import io.sluicemq.broker.routing.RoutingTable;

@@ -8,7 +8,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.broker.confirm.CompletionParticipant;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.broker.queue.RecoveredMessages;
+import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 
 /**
  * An immutable handle through which any loop reaches a queue: by a task, or directly on the queue's own loop.

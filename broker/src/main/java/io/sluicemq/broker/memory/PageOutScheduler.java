@@ -2,8 +2,8 @@ package io.sluicemq.broker.memory;
 
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.PageOutBudget;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.paging.PageOutBudget;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.LinkedHashSet;

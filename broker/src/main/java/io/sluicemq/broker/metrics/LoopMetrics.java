@@ -6,7 +6,7 @@ import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.RateMeter;
+import io.sluicemq.broker.queue.pending.RateMeter;
 import java.util.HashMap;
 import java.util.Map;
 

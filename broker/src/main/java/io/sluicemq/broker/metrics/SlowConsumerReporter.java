@@ -6,8 +6,8 @@ import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.flow.SlowConsumerSettings;
-import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.broker.queue.SlowConsumerEvent;
+import io.sluicemq.broker.queue.context.QueueContext;
+import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
@@ -76,13 +76,13 @@ public final class SlowConsumerReporter {
         }
     }
 
-    public void cycled(Queue queue, long messages, long bytes, long sinceMillis, long lackedMessages, long lackedBytes) {
+    public void cycled(QueueContext queue, long messages, long bytes, long sinceMillis, long shortfallMessages, long shortfallBytes) {
         long count = cycled.tryAcquire(loop.nanoTime());
         if (count > 0) {
             LogEvent.OLDEST_MESSAGES_DROPPED.log(LOG,
                     "Dropped oldest messages from full {}: {} messages, {} bytes in {} ms; avoiding this needs"
                             + " capacity for {} more messages and {} more bytes{}",
-                    queue, messages, bytes, sinceMillis, lackedMessages, lackedBytes, suppressed(count));
+                    queue, messages, bytes, sinceMillis, shortfallMessages, shortfallBytes, suppressed(count));
         }
     }
 

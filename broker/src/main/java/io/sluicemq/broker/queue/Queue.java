@@ -7,7 +7,6 @@ import io.sluicemq.api.BrokerSession.QueueStatus;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.ConsumerHandle;
 import io.sluicemq.api.ConsumerTarget;
-import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.Producer;
@@ -17,6 +16,44 @@ import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.broker.flow.AddressLimits;
 import io.sluicemq.broker.flow.CapacityAccount;
 import io.sluicemq.broker.flow.SlowConsumerSettings;
+import io.sluicemq.broker.queue.checkpoint.JournaledMessages;
+import io.sluicemq.broker.queue.checkpoint.QueueSnapshot;
+import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
+import io.sluicemq.broker.queue.consumer.MessageGroups;
+import io.sluicemq.broker.queue.consumer.QueueConsumers;
+import io.sluicemq.broker.queue.consumer.UndeliverableHereIndex;
+import io.sluicemq.broker.queue.context.DeadLetterSink;
+import io.sluicemq.broker.queue.context.QueueContext;
+import io.sluicemq.broker.queue.context.QueueJournal;
+import io.sluicemq.broker.queue.context.QueueMemoryAccounting;
+import io.sluicemq.broker.queue.context.QueueMetricsRecorder;
+import io.sluicemq.broker.queue.dispatch.AckHandler;
+import io.sluicemq.broker.queue.dispatch.Dispatcher;
+import io.sluicemq.broker.queue.enqueue.EnqueueHandler;
+import io.sluicemq.broker.queue.enqueue.OverflowPolicyHandler;
+import io.sluicemq.broker.queue.enqueue.QueueLengthLimit;
+import io.sluicemq.broker.queue.enqueue.ScheduledDeliveryHandler;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.expiry.ExpiryScheduler;
+import io.sluicemq.broker.queue.expiry.QueueExpiryTimer;
+import io.sluicemq.broker.queue.index.ExpiryIndex;
+import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.index.ReadyMessages;
+import io.sluicemq.broker.queue.index.ScheduledMessage;
+import io.sluicemq.broker.queue.index.UnackedMessages;
+import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.queue.paging.PageOutBudget;
+import io.sluicemq.broker.queue.paging.PagedEntryMapper;
+import io.sluicemq.broker.queue.paging.QueuePager;
+import io.sluicemq.broker.queue.pending.DequeueHandler;
+import io.sluicemq.broker.queue.pending.PendingMessages;
+import io.sluicemq.broker.queue.pending.ProducerThrottle;
+import io.sluicemq.broker.queue.pending.RateMeter;
+import io.sluicemq.broker.queue.slowconsumer.OldestMessageAge;
+import io.sluicemq.broker.queue.slowconsumer.SlowConsumerDetector;
+import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent;
+import io.sluicemq.broker.queue.slowconsumer.SubscriptionKind;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongConsumer;
@@ -31,10 +68,7 @@ import java.util.function.LongUnaryOperator;
  * with one consumer, or removed. After {@link #remove} the queue is empty.
  */
 @LoopOwned
-public final class Queue {
-
-    /** Dispatch stops at this many blocked dead letters, so that rejections cannot exhaust memory. */
-    static final int MAX_BLOCKED_DEAD_LETTERS = 1024;
+public final class Queue implements QueueContext {
 
     private final String name;
     private final String virtualHost;
@@ -43,9 +77,12 @@ public final class Queue {
     private final Object owner;
     private final Loop loop;
     private final QueueEffects effects;
+    private final QueueJournal journal;
+    private final DeadLetterSink deadLetters;
     private final CapacityAccount account;
 
     private final ReadyMessages ready;
+    private final UnackedMessages unacked;
     private final ExpiryScheduler expiry;
     private final QueueConsumers consumers;
     private final ProducerThrottle throttle;
@@ -84,41 +121,39 @@ public final class Queue {
         this.owner = owner;
         this.loop = loop;
         this.effects = effects;
+        this.journal = effects.journalFor(this);
+        this.deadLetters = effects.deadLettersFor(this);
         this.account = account;
         this.ready = new ReadyMessages(options.maxPriority());
-        UnackedMessages unsettled = new UnackedMessages();
-        this.journaled = new JournaledMessages(ready, unsettled);
-        this.expiry = new ExpiryScheduler(this, ready, loop);
+        this.unacked = new UnackedMessages();
+        ExpiryIndex expiryIndex = new ExpiryIndex(ready);
+        this.journaled = new JournaledMessages(ready, unacked);
         this.consumers = new QueueConsumers(options.singleActiveConsumer());
         this.undeliverable = new UndeliverableHereIndex(consumers);
         this.groups = new MessageGroups(consumers);
-        this.scheduled = new ScheduledDeliveryHandler(this, effects, loop);
         this.throttle = new ProducerThrottle(loop);
         this.rates = new RateMeter(loop.nanoTime());
-        this.pending = new PendingMessages(ready, groups, throttle, effects, account);
-        this.dequeue = new DequeueHandler(this, ready, pending, expiry, journaled, effects, loop, account);
-        this.acks = new AckHandler(
-                this, ready, pending, dequeue, expiry, consumers, groups, undeliverable, journaled, rates, effects,
-                loop);
-        this.dispatcher = new Dispatcher(
-                this, ready, pending, dequeue, acks, expiry, consumers, groups, undeliverable,
-                rates, effects, loop);
-        this.overflow = new OverflowPolicyHandler(
-                options, new QueueLengthLimit(name, virtualHost, options), ready, pending, scheduled, dequeue, expiry,
-                dispatcher, effects, account, loop);
-        this.enqueue = new EnqueueHandler(
-                this, ready, pending, scheduled, overflow, dequeue, dispatcher, expiry, consumers, throttle, rates,
-                effects, loop);
+        this.pending = new PendingMessages(this, ready, groups, throttle);
+        this.dequeue = new DequeueHandler(this, ready, pending, expiryIndex, journaled, undeliverable);
+        this.expiry = new ExpiryScheduler(this, expiryIndex, pending, dequeue);
+        this.scheduled = new ScheduledDeliveryHandler(this, consumers, dequeue);
         this.mapper = new PagedEntryMapper(this, ready, pending, journaled, undeliverable, groups, expiry);
-        this.expiryTimer = new QueueExpiryTimer(this, consumers, loop);
-        this.slowConsumers = new SlowConsumerDetector(
-                this, ready, acks, dequeue, consumers, groups, unsettled, account, effects, loop);
-        overflow.tell(slowConsumers);
-        account.gate().setDeadlockBreaker(bytes -> effects.releaseDeadLetterCapacity(this, bytes));
+        this.dispatcher = new Dispatcher(
+                this, ready, pending, dequeue, expiry, consumers, groups, undeliverable, rates, unacked, journaled,
+                mapper);
+        this.acks = new AckHandler(
+                this, ready, pending, dequeue, expiry, consumers, groups, undeliverable, rates, unacked, dispatcher);
+        this.slowConsumers = new SlowConsumerDetector(this, ready, dequeue, consumers, groups, unacked, effects);
+        this.overflow = new OverflowPolicyHandler(
+                this, new QueueLengthLimit(name, virtualHost, options), ready, pending, scheduled, dequeue, expiry,
+                dispatcher, slowConsumers);
+        this.enqueue = new EnqueueHandler(
+                this, ready, pending, scheduled, overflow, dequeue, dispatcher, expiry, consumers, throttle, rates);
+        this.expiryTimer = new QueueExpiryTimer(this, consumers);
+        account.gate().setDeadlockBreaker(deadLetters::releaseDeadLetterCapacity);
     }
 
-    // ---- callable from any loop
-
+    @Override
     public String name() {
         return name;
     }
@@ -127,22 +162,44 @@ public final class Queue {
         return spec;
     }
 
+    @Override
     public QueueOptions options() {
         return options;
     }
 
-    /** Returns the identity of the owning connection, or null. */
+    @Override
     public Object owner() {
         return owner;
     }
 
+    @Override
     public Loop loop() {
         return loop;
     }
 
-    /** Returns the account in which publishers reserve capacity before they enqueue. */
+    @Override
     public CapacityAccount account() {
         return account;
+    }
+
+    @Override
+    public QueueJournal journal() {
+        return journal;
+    }
+
+    @Override
+    public DeadLetterSink deadLetters() {
+        return deadLetters;
+    }
+
+    @Override
+    public QueueMemoryAccounting memory() {
+        return effects;
+    }
+
+    @Override
+    public QueueMetricsRecorder metrics() {
+        return effects;
     }
 
     /** Returns whether the queue is exclusive to another connection. */
@@ -155,7 +212,7 @@ public final class Queue {
         return "queue '" + name + "' in vhost '" + virtualHost + "'";
     }
 
-    /** Returns an id that is unique in this process and in the journal's history; 0 without a journal. */
+    @Override
     public long id() {
         return id;
     }
@@ -174,7 +231,9 @@ public final class Queue {
     /** Assigns the id under which messages are paged to the journal. Call before {@link #start}. */
     public void enablePaging(long queueId) {
         id = queueId;
-        pager = new QueuePager(this, ready, effects, loop);
+        pager = new QueuePager(
+                this, ready, unacked, consumers, mapper, dequeue, journaled, dispatcher::hasDemand,
+                this::onReadCompleted);
         expiry.enablePaging(pager);
         acks.enablePaging(pager);
         dispatcher.enablePaging(pager);
@@ -250,6 +309,7 @@ public final class Queue {
         limitMemory(slowConsumers.limits().configured());
     }
 
+    @Override
     public boolean isRemoved() {
         return removed;
     }
@@ -283,7 +343,7 @@ public final class Queue {
     }
 
     public int unsettled() {
-        return acks.unsettled();
+        return unacked.size();
     }
 
     public int ready() {
@@ -298,10 +358,6 @@ public final class Queue {
     /** Returns the size of the scheduled messages, counted like {@link #readyBytes}. */
     public long delayedBytes() {
         return scheduled.sizeBytes();
-    }
-
-    long unsettledBytes() {
-        return acks.unsettledBytes();
     }
 
     /** Returns the number of ready messages in memory. */
@@ -342,7 +398,7 @@ public final class Queue {
         dequeue.releaseAccounts(message);
     }
 
-    void onReadCompleted() {
+    private void onReadCompleted() {
         if (removed) {
             return;
         }
@@ -391,11 +447,6 @@ public final class Queue {
         boolean all = pager.pageOut(budget);
         expiry.trackPaged();
         return all;
-    }
-
-    /** Paging loses the publisher's identity, which no-local consumers need. */
-    boolean pagesTransient() {
-        return !consumers.hasNoLocal();
     }
 
     /** Returns the position up to which messages may have been delivered; the caller must journal it. */
@@ -486,19 +537,11 @@ public final class Queue {
         consumer.returnUnusedCredit(loop);
     }
 
-    MessageGroups groups() {
-        return groups;
-    }
-
-    UndeliverableHereIndex undeliverable() {
-        return undeliverable;
-    }
-
     /** Sets the total number of deliveries that a consumer may receive, counted from its start. */
     public void limit(QueueConsumer consumer, long count) {
         loop.assertCurrent();
         consumer.limit(count);
-        this.dispatcher.reoffer(consumer);
+        dispatcher.reoffer(consumer);
     }
 
     /**
@@ -556,6 +599,7 @@ public final class Queue {
         }
     }
 
+    @Override
     public boolean isPaused() {
         return paused;
     }
@@ -564,7 +608,7 @@ public final class Queue {
         loop.assertCurrent();
         long oldest = OldestMessageAge.oldestKnownMillis(ready);
         return new QueueStatistics(
-                ready.size(), ready.sizeBytes(), unsettled(), unsettledBytes(), delayed(), delayedBytes(),
+                ready.size(), ready.sizeBytes(), unsettled(), unacked.sizeBytes(), delayed(), delayedBytes(),
                 residentMessages(), residentBytes(), consumers.size(),
                 oldest == Long.MAX_VALUE ? -1 : Math.max(0, loop.currentTimeMillis() - oldest), paused,
                 rates.sample(loop.nanoTime()));
@@ -626,7 +670,7 @@ public final class Queue {
         return null;
     }
 
-    /** Deletes the queue, dropping its messages and cancelling its consumers. */
+    @Override
     public void remove() {
         loop.assertCurrent();
         if (removed) {
@@ -649,11 +693,13 @@ public final class Queue {
         }
     }
 
-    void onSettling(Completion completion) {
+    @Override
+    public void onSettling(Completion completion) {
         effects.onSettling(completion);
     }
 
-    void onSettled(QueueEntry entry, Outcome outcome, Completion completion, boolean committed) {
+    @Override
+    public void onSettled(QueueEntry entry, Outcome outcome, Completion completion, boolean committed) {
         assert loop.isCurrent();
         QueueConsumer consumer = entry.consumer;
         boolean requeued = acks.settle(entry, outcome, completion, committed);
@@ -668,37 +714,9 @@ public final class Queue {
         }
     }
 
-    EnqueueHandler arrivals() {
-        return enqueue;
-    }
-
-    Dispatcher dispatcher() {
-        return dispatcher;
-    }
-
-    PagedEntryMapper mapper() {
-        return mapper;
-    }
-
-    DequeueHandler dequeue() {
-        return dequeue;
-    }
-
-    JournaledMessages journaled() {
-        return journaled;
-    }
-
     /** See {@link JournaledMessages#completeDeadLetter}. */
     public long completeDeadLetter(long position) {
         return journaled.completeDeadLetter(position);
-    }
-
-    void expired(QueueEntry entry) {
-        dequeue.evict(entry, DeadLetterEvent.Reason.EXPIRED);
-    }
-
-    boolean hasExpiring() {
-        return pending.hasExpiring();
     }
 
     // ---- checkpoints and compaction

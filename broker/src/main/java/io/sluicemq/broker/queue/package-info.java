@@ -1,2 +1,9 @@
-/** A message queue and its parts. */
+/**
+ * A message queue. {@link io.sluicemq.broker.queue.Queue} is the entry point and wires together the parts in the
+ * subpackages, none of which refers back to it.
+ *
+ * <p>A message arrives through {@code enqueue}, waits in {@code pending} (possibly moved to the journal by {@code
+ * paging}), and leaves through {@code dispatch} or {@code expiry}. Everything runs on the queue's event loop, except
+ * that a delivered entry belongs to its consumer's loop until it is settled. See docs/internals/queues.md.
+ */
 package io.sluicemq.broker.queue;

@@ -2,8 +2,8 @@ package io.sluicemq.broker.recovery;
 
 import io.sluicemq.api.BrokerSession.QueueSpec;
 import io.sluicemq.api.MessageFilter;
-import io.sluicemq.broker.queue.QueueOptions;
-import io.sluicemq.broker.queue.RecoveredMessages;
+import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
+import io.sluicemq.broker.queue.options.QueueOptions;
 import java.util.function.Function;
 
 /** A queue as replayed from the journal; {@code declaredBy} is null if the user was not recorded. */

@@ -10,8 +10,8 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.broker.queue.QueueConsumer;
-import io.sluicemq.broker.queue.QueueEntry;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.entry.QueueEntry;
 
 /** A consumer's handle on the session's loop; forwards each call to the queue's loop. */
 @LoopOwned

@@ -23,7 +23,7 @@ import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.journal.QueueUpdateRecord;
 import io.sluicemq.broker.memory.MemoryBudget;
-import io.sluicemq.broker.queue.QueueEntry;
+import io.sluicemq.broker.queue.entry.QueueEntry;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashMap;

@@ -17,7 +17,7 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.broker.queue.QueueOptions;
+import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.recovery.RecoveredQueue;
 import io.sluicemq.broker.recovery.RecoveredVirtualHost;
 import io.sluicemq.broker.routing.Binding;

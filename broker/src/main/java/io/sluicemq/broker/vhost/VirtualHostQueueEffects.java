@@ -13,10 +13,13 @@ import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.memory.MemoryBudget;
-import io.sluicemq.broker.queue.PagedIndex;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.QueueEffects;
-import io.sluicemq.broker.queue.SlowConsumerEvent;
+import io.sluicemq.broker.queue.context.DeadLetterSink;
+import io.sluicemq.broker.queue.context.QueueContext;
+import io.sluicemq.broker.queue.context.QueueJournal;
+import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent;
 import io.sluicemq.store.JournalReadCallback;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -41,13 +44,6 @@ public final class VirtualHostQueueEffects implements QueueEffects {
     }
 
     @Override
-    public void deadLetter(
-            Queue queue, Message message, DeadLetterEvent.Reason reason, long position, int share,
-            Completion completion) {
-        deadLetters.send(queue, message, reason, position, share, completion);
-    }
-
-    @Override
     public void onRemoved(Queue queue) {
         context.counters.queues--;
         context.queues.remove(queue);
@@ -64,150 +60,6 @@ public final class VirtualHostQueueEffects implements QueueEffects {
     @Override
     public void onSettling(Completion completion) {
         context.notifyParticipant(CompletionParticipant.Command.SETTLE, completion);
-    }
-
-    @Override
-    public boolean hasBlockedDeadLetters(Queue queue) {
-        return deadLetters.isBlocked(queue);
-    }
-
-    @Override
-    public int blockedDeadLetters(Queue queue) {
-        return deadLetters.blockedCount(queue);
-    }
-
-    @Override
-    public boolean releaseDeadLetterCapacity(Queue queue, long bytes) {
-        return deadLetters.uncharge(queue, queue.account(), bytes) > 0;
-    }
-
-    // ---- journal
-
-    @Override
-    public void recordRemoval(Queue queue, long position, int share, Completion completion) {
-        context.journal().removed(queue.id(), position, share, completion);
-    }
-
-    @Override
-    public void releaseRecord(long position, int share, Completion completion) {
-        context.journal().releaseWhenDurable(position, share, completion);
-    }
-
-    @Override
-    public void discard(Queue queue, PagedIndex messages, boolean queueDeleted) {
-        DiscardTask task = new DiscardTask(queue, messages, queueDeleted);
-        task.run();
-    }
-
-    /** Removes many messages from the journal, one batch per iteration. */
-    private final class DiscardTask implements Runnable {
-
-        private static final int BATCH_SIZE = 32 * 1024;
-
-        private final Queue queue;
-        private final PagedIndex messages;
-        private final boolean queueDeleted;
-        private boolean deferred;
-
-        DiscardTask(Queue queue, PagedIndex messages, boolean queueDeleted) {
-            this.queue = queue;
-            this.messages = messages;
-            this.queueDeleted = queueDeleted;
-        }
-
-        @Override
-        public void run() {
-            for (int left = BATCH_SIZE; left > 0 && !messages.isEmpty(); left--) {
-                long position = messages.firstPosition();
-                if (position < 0) {
-                    Message message = messages.firstMessage();
-                    if (message.charge() != null) {
-                        message.charge().onRemoved(context.loop);
-                    }
-                    release(message);
-                } else if (messages.firstIsTransient()) {
-                    releaseTransient(position, messages.firstShare());
-                } else if (queueDeleted) {
-                    releaseRecord(position, messages.firstShare(), null);
-                } else {
-                    recordRemoval(queue, position, messages.firstShare(), null);
-                }
-                messages.removeFirst();
-            }
-            if (!messages.isEmpty()) {
-                if (!deferred) {
-                    deferred = true;
-                    context.journalBackpressure.onDiscardStarted();
-                }
-                context.loop.execute(this);
-            } else if (deferred) {
-                context.journalBackpressure.onDiscardFinished();
-            }
-        }
-    }
-
-    @Override
-    public void recordDelivered(Queue queue) {
-        context.journal().beforeFlush(() -> {
-            long upTo = queue.takeDeliveredUpTo();
-            if (!queue.isRemoved()) {
-                context.journal().delivered(queue.id(), upTo);
-            }
-        });
-    }
-
-    @Override
-    public void recordFailedDelivery(Queue queue, long position, int count) {
-        context.journal().failed(queue.id(), position, count);
-    }
-
-    @Override
-    public long writeTransient(Queue queue, Message message) {
-        long position = context.journal().pageOut(message, queue.id());
-        return position >= 0 ? position : position == BrokerJournal.TOO_LARGE ? TOO_LARGE : JOURNAL_FULL;
-    }
-
-    @Override
-    public int lastRecordBytes() {
-        return context.journal().lastShare();
-    }
-
-    @Override
-    public void releaseTransient(long position, int share) {
-        context.journal().releasePaged(position, share);
-    }
-
-    @Override
-    public void requestPageOut(Queue queue) {
-        context.memory.pageOuts().add(queue);
-    }
-
-    @Override
-    public void read(long[] positions, int count, MessageReadCallback batch) {
-        context.journal().read(positions, count, new JournalReadCallback() {
-            private IOException decodeError;
-            private int decoded;
-
-            @Override
-            public void onRecord(long position, int type, ByteBuffer payload) {
-                if (decodeError != null) {
-                    return;
-                }
-                context.counters.pagedIn++;
-                context.counters.pagedInBytes += payload.remaining();
-                try {
-                    batch.onMessage(MessageRecord.decode(payload, host.formats()));
-                    decoded++;
-                } catch (MalformedRecordException e) {
-                    decodeError = e;
-                }
-            }
-
-            @Override
-            public void onComplete(int records, IOException failure) {
-                batch.onComplete(decoded, decodeError == null ? failure : decodeError);
-            }
-        });
     }
 
     @Override
@@ -234,8 +86,6 @@ public final class VirtualHostQueueEffects implements QueueEffects {
     public void addIndexBytes(long delta) {
         context.memory.adjust(delta);
     }
-
-    // ---- memory and counters
 
     @Override
     public void retain(Message message) {
@@ -331,13 +181,188 @@ public final class VirtualHostQueueEffects implements QueueEffects {
     }
 
     @Override
-    public void onRingDrops(Queue queue, long messages, long bytes, long sinceMillis, long lackedMessages,
-            long lackedBytes) {
-        context.metrics.slowConsumers.cycled(queue, messages, bytes, sinceMillis, lackedMessages, lackedBytes);
+    public void onRingDrops(QueueContext queue, long messages, long bytes, long sinceMillis, long shortfallMessages,
+            long shortfallBytes) {
+        context.metrics.slowConsumers.cycled(queue, messages, bytes, sinceMillis, shortfallMessages, shortfallBytes);
     }
 
     @Override
     public void addScheduled(int delta) {
         context.counters.delayedMessages += delta;
+    }
+
+    @Override
+    public DeadLetterSink deadLettersFor(Queue queue) {
+        return new QueueDeadLetterSink(queue);
+    }
+
+    @Override
+    public QueueJournal journalFor(Queue queue) {
+        return new QueueJournalAdapter(queue);
+    }
+
+    private final class QueueDeadLetterSink implements DeadLetterSink {
+
+        private final Queue queue;
+
+        QueueDeadLetterSink(Queue queue) {
+            this.queue = queue;
+        }
+
+        @Override
+        public void deadLetter(
+                Message message, DeadLetterEvent.Reason reason, long position, int share,
+                Completion completion) {
+            deadLetters.send(queue, message, reason, position, share, completion);
+        }
+
+        @Override
+        public boolean hasBlockedDeadLetters() {
+            return deadLetters.isBlocked(queue);
+        }
+
+        @Override
+        public int blockedDeadLetters() {
+            return deadLetters.blockedCount(queue);
+        }
+
+        @Override
+        public boolean releaseDeadLetterCapacity(long bytes) {
+            return deadLetters.uncharge(queue, queue.account(), bytes) > 0;
+        }
+    }
+
+    private final class QueueJournalAdapter implements QueueJournal {
+
+        private final Queue queue;
+
+        QueueJournalAdapter(Queue queue) {
+            this.queue = queue;
+        }
+
+        @Override
+        public void recordRemoval(long position, int share, Completion completion) {
+            context.journal().removed(queue.id(), position, share, completion);
+        }
+
+        @Override
+        public void releaseRecord(long position, int share, Completion completion) {
+            context.journal().releaseWhenDurable(position, share, completion);
+        }
+
+        @Override
+        public void discard(PagedIndex messages, boolean queueDeleted) {
+            DiscardTask task = new DiscardTask(messages, queueDeleted);
+            task.run();
+        }
+
+        @Override
+        public void recordDelivered() {
+            context.journal().beforeFlush(() -> {
+                long upTo = queue.takeDeliveredUpTo();
+                if (!queue.isRemoved()) {
+                    context.journal().delivered(queue.id(), upTo);
+                }
+            });
+        }
+
+        @Override
+        public void recordFailedDelivery(long position, int count) {
+            context.journal().failed(queue.id(), position, count);
+        }
+
+        @Override
+        public long writeTransient(Message message) {
+            long position = context.journal().pageOut(message, queue.id());
+            return position >= 0 ? position : position == BrokerJournal.TOO_LARGE ? TOO_LARGE : JOURNAL_FULL;
+        }
+
+        @Override
+        public int lastRecordBytes() {
+            return context.journal().lastShare();
+        }
+
+        @Override
+        public void releaseTransient(long position, int share) {
+            context.journal().releasePaged(position, share);
+        }
+
+        @Override
+        public void requestPageOut() {
+            context.memory.pageOuts().add(queue);
+        }
+
+        @Override
+        public void read(long[] positions, int count, MessageReadCallback batch) {
+            context.journal().read(positions, count, new JournalReadCallback() {
+                private IOException decodeError;
+                private int decoded;
+
+                @Override
+                public void onRecord(long position, int type, ByteBuffer payload) {
+                    if (decodeError != null) {
+                        return;
+                    }
+                    context.counters.pagedIn++;
+                    context.counters.pagedInBytes += payload.remaining();
+                    try {
+                        batch.onMessage(MessageRecord.decode(payload, host.formats()));
+                        decoded++;
+                    } catch (MalformedRecordException e) {
+                        decodeError = e;
+                    }
+                }
+
+                @Override
+                public void onComplete(int records, IOException failure) {
+                    batch.onComplete(decoded, decodeError == null ? failure : decodeError);
+                }
+            });
+        }
+
+        /** Removes many messages from the journal, one batch per iteration. */
+        private final class DiscardTask implements Runnable {
+
+            private static final int BATCH_SIZE = 32 * 1024;
+
+            private final PagedIndex messages;
+            private final boolean queueDeleted;
+            private boolean deferred;
+
+            DiscardTask(PagedIndex messages, boolean queueDeleted) {
+                this.messages = messages;
+                this.queueDeleted = queueDeleted;
+            }
+
+            @Override
+            public void run() {
+                for (int left = BATCH_SIZE; left > 0 && !messages.isEmpty(); left--) {
+                    long position = messages.firstPosition();
+                    if (position < 0) {
+                        Message message = messages.firstMessage();
+                        if (message.charge() != null) {
+                            message.charge().onRemoved(context.loop);
+                        }
+                        release(message);
+                    } else if (messages.firstIsTransient()) {
+                        releaseTransient(position, messages.firstShare());
+                    } else if (queueDeleted) {
+                        releaseRecord(position, messages.firstShare(), null);
+                    } else {
+                        recordRemoval(position, messages.firstShare(), null);
+                    }
+                    messages.removeFirst();
+                }
+                if (!messages.isEmpty()) {
+                    if (!deferred) {
+                        deferred = true;
+                        context.journalBackpressure.onDiscardStarted();
+                    }
+                    context.loop.execute(this);
+                } else if (deferred) {
+                    context.journalBackpressure.onDiscardFinished();
+                }
+            }
+        }
     }
 }

@@ -12,7 +12,7 @@ import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.flow.AddressFullPolicy;
 import io.sluicemq.broker.flow.AddressSettings;
-import io.sluicemq.broker.queue.QueueConsumer;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;

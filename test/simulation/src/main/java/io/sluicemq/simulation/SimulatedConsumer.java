@@ -6,7 +6,7 @@ import io.sluicemq.api.ConsumerHandle;
 import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
-import io.sluicemq.broker.queue.QueueConsumer;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;

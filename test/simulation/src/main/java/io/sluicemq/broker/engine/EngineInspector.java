@@ -81,7 +81,7 @@ public final class EngineInspector {
 
     /** Whether dead-lettering from the queue waits for address or journal capacity. */
     public boolean deadLettersBlocked(Queue queue) {
-        return host() != null && host().effects(queue.loop().index()).hasBlockedDeadLetters(queue);
+        return host() != null && host().effects(queue.loop().index()).deadLettersFor(queue).hasBlockedDeadLetters();
     }
 
     /**

@@ -1,0 +1,266 @@
+package io.sluicemq.broker.queue.checkpoint;
+
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.index.ReadyMessages;
+import io.sluicemq.broker.queue.index.UnackedMessages;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.function.Consumer;
+import java.util.function.LongConsumer;
+import java.util.function.LongPredicate;
+import java.util.function.LongUnaryOperator;
+
+/**
+ * Tracks a queue's messages in the journal and their delivery state, for checkpoints and compaction. Until its removal
+ * is submitted to the journal, each is exactly one of: ready, unsettled or a pending dead letter.
+ */
+@LoopOwned
+public final class JournaledMessages {
+
+    private static final long NONE_ACQUIRED = Long.MIN_VALUE;
+
+    private final ReadyMessages ready;
+    private final UnackedMessages unsettled;
+    /** Messages whose dead-lettered copies are not yet journaled, by their position at removal. */
+    private final Map<Long, PendingDeadLetter> deadLetters = new LinkedHashMap<>(0);
+    /** Messages up to this position may have been delivered. */
+    private long deliveredUpTo = QueueEntry.NOT_JOURNALED;
+
+    private long deliveredRecorded = QueueEntry.NOT_JOURNALED;
+    /** The value of {@link #deliveredUpTo} after recovery. */
+    private long recoveredUpTo = QueueEntry.NOT_JOURNALED;
+    /** Failed deliveries of paged messages by position; 0 marks a redelivery beyond {@link #recoveredUpTo}. */
+    private Map<Long, Integer> failed = new HashMap<>(0);
+    /** The same for transient and pinned messages; 0 marks any redelivery. */
+    private final Map<Long, Integer> failedTransient = new HashMap<>(0);
+    /** Highest sequence number of a paged message that a client returned; earlier ones count as acquired too. */
+    private long acquiredUpTo = NONE_ACQUIRED;
+
+    /** A removed message that stays in checkpoints until its dead-lettered copy is journaled. */
+    static final class PendingDeadLetter {
+        final int level;
+        final int share;
+        final int headerBytes;
+        final int bodyBytes;
+        final long expiresAtMillis;
+        /** Transient records are excluded from checkpoints. */
+        final boolean isTransient;
+        /** Changed by compaction. */
+        long position;
+
+        PendingDeadLetter(
+                int level, long position, boolean isTransient, int share, int headerBytes, int bodyBytes,
+                long expiresAtMillis) {
+            this.level = level;
+            this.position = position;
+            this.isTransient = isTransient;
+            this.share = share;
+            this.headerBytes = headerBytes;
+            this.bodyBytes = bodyBytes;
+            this.expiresAtMillis = expiresAtMillis;
+        }
+    }
+
+    public JournaledMessages(ReadyMessages ready, UnackedMessages unsettled) {
+        this.ready = ready;
+        this.unsettled = unsettled;
+    }
+
+    public void restore(RecoveredMessages recovered) {
+        deliveredUpTo = recovered.deliveredUpTo();
+        deliveredRecorded = deliveredUpTo;
+        recoveredUpTo = deliveredUpTo;
+        failed = recovered.failedDeliveries();
+    }
+
+    /** Advances the delivered position; returns whether a journal update must be scheduled. */
+    public boolean onDelivered(QueueEntry entry) {
+        if (entry.position <= deliveredUpTo) {
+            return false;
+        }
+        boolean first = deliveredUpTo == deliveredRecorded;
+        deliveredUpTo = entry.position;
+        return first;
+    }
+
+    /** Returns the delivered position, which the caller must write to the journal. */
+    public long takeDeliveredUpTo() {
+        deliveredRecorded = deliveredUpTo;
+        return deliveredUpTo;
+    }
+
+    /** Restores the delivery state of a paged-in entry. */
+    public void onPagedIn(QueueEntry entry, long location) {
+        entry.redelivered = entry.isJournaled() && entry.position <= recoveredUpTo;
+        entry.acquired = entry.sequence <= acquiredUpTo;
+        Map<Long, Integer> known = isLostOnRestart(location) ? failedTransient : failed;
+        if (!known.isEmpty()) {
+            Integer count = known.remove(PagedIndex.position(location));
+            if (count != null) {
+                entry.redelivered = true;
+                entry.deliveryCount = count;
+            }
+        }
+    }
+
+    public void onPagedOut(QueueEntry entry, long location) {
+        if (entry.acquired) {
+            acquiredUpTo = Math.max(acquiredUpTo, entry.sequence);
+        }
+        if (isLostOnRestart(location)) {
+            if (entry.deliveryCount > 0 || entry.redelivered) {
+                failedTransient.put(PagedIndex.position(location), entry.deliveryCount);
+            }
+        } else if (entry.deliveryCount > 0 || entry.redelivered && entry.position > recoveredUpTo) {
+            failed.put(entry.position, entry.deliveryCount);
+        }
+    }
+
+    private static boolean isLostOnRestart(long location) {
+        return location < 0 || PagedIndex.isTransient(location);
+    }
+
+    public void onPinnedPagedOut(long pinnedKey, long location) {
+        if (!failedTransient.isEmpty()) {
+            Integer count = failedTransient.remove(pinnedKey);
+            if (count != null) {
+                failedTransient.put(PagedIndex.position(location), count);
+            }
+        }
+    }
+
+    /** Like {@link #onPagedIn}, for a message that stays paged. */
+    public void copyDeliveryState(QueueEntry copy, long location) {
+        long position = PagedIndex.position(location);
+        Integer count = (isLostOnRestart(location) ? failedTransient : failed).get(position);
+        copy.redelivered = count != null || !isLostOnRestart(location) && position <= recoveredUpTo;
+        copy.acquired = copy.sequence <= acquiredUpTo;
+        copy.deliveryCount = count == null ? 0 : count;
+    }
+
+    public void onRemoved(long position) {
+        if (!failed.isEmpty()) {
+            failed.remove(position);
+        }
+        if (!failedTransient.isEmpty()) {
+            failedTransient.remove(position);
+        }
+    }
+
+    public void onPurged() {
+        failed.clear();
+        failedTransient.clear();
+        acquiredUpTo = NONE_ACQUIRED;
+    }
+
+    /** Keeps a message recoverable from this queue until {@link #completeDeadLetter} is called. */
+    public void addDeadLetter(
+            int level, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis) {
+        if (location != QueueEntry.NOT_JOURNALED) {
+            long position = PagedIndex.position(location);
+            deadLetters.putIfAbsent(position, new PendingDeadLetter(
+                    level, position, PagedIndex.isTransient(location), share, headerBytes, bodyBytes, expiresAtMillis));
+        }
+    }
+
+    /** Returns the current position of the pending dead letter that was removed at {@code position}. */
+    public long deadLetterPosition(long position) {
+        PendingDeadLetter found = deadLetters.get(position);
+        return found == null ? position : found.position;
+    }
+
+    /** Forgets the pending dead letter that was removed at {@code position}; returns its current position. */
+    public long completeDeadLetter(long position) {
+        PendingDeadLetter found = deadLetters.remove(position);
+        return found == null ? position : found.position;
+    }
+
+    ReadyMessages ready() {
+        return ready;
+    }
+
+    UnackedMessages unsettled() {
+        return unsettled;
+    }
+
+    Collection<PendingDeadLetter> deadLetters() {
+        return deadLetters.values();
+    }
+
+    long deliveredUpTo() {
+        return deliveredUpTo;
+    }
+
+    Map<Long, Integer> failed() {
+        return failed;
+    }
+
+    public void findPositions(long lowest, long highest, LongPredicate candidate, LongConsumer found) {
+        forEachInMemory(entry -> {
+            if (entry.position >= lowest && entry.position <= highest && candidate.test(entry.position)) {
+                found.accept(entry.position);
+            }
+        });
+        for (PendingDeadLetter each : deadLetters.values()) {
+            if (each.position >= lowest && each.position <= highest && candidate.test(each.position)) {
+                found.accept(each.position);
+            }
+        }
+        for (int level = 0; level < ready.levels(); level++) {
+            if (ready.paged(level) != null) {
+                ready.paged(level).findPositions(candidate, lowest, highest, found);
+            }
+        }
+    }
+
+    public void move(long lowest, long highest, LongUnaryOperator relocation, PagedIndex.RelocationListener moved) {
+        forEachInMemory(entry -> {
+            long to = relocation.applyAsLong(entry.position);
+            if (to >= 0) {
+                moved.onMoved(entry.position, to, entry.share);
+                entry.position = to;
+            }
+        });
+        for (PendingDeadLetter each : deadLetters.values()) {
+            long to = relocation.applyAsLong(each.position);
+            if (to >= 0) {
+                moved.onMoved(each.position, to, each.share);
+                each.position = to;
+            }
+        }
+        for (int level = 0; level < ready.levels(); level++) {
+            if (ready.paged(level) != null) {
+                ready.paged(level).move(lowest, highest, relocation, (from, to, share) -> {
+                    moved.onMoved(from, to, share);
+                    Integer paged = failedTransient.remove(from);
+                    if (paged != null) {
+                        failedTransient.put(to, paged);
+                    }
+                    Integer count = failed.remove(from);
+                    if (count != null || from <= recoveredUpTo) {
+                        failed.put(to, count == null ? 0 : count);
+                    }
+                });
+            }
+        }
+    }
+
+    private void forEachInMemory(Consumer<QueueEntry> each) {
+        for (QueueEntry entry = unsettled.oldest(); entry != null; entry = entry.next) {
+            if (entry.isJournaled()) {
+                each.accept(entry);
+            }
+        }
+        for (int level = 0; level < ready.levels(); level++) {
+            ready.forEachResident(level, entry -> {
+                if (entry.isJournaled()) {
+                    each.accept(entry);
+                }
+            });
+        }
+    }
+}

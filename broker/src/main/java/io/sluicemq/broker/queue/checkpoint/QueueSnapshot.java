@@ -1,0 +1,212 @@
+package io.sluicemq.broker.queue.checkpoint;
+
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.IndexBlockCodec;
+import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.index.PagedIndex.ResidentEntry;
+import io.sluicemq.broker.queue.index.ReadyMessages;
+import io.sluicemq.broker.queue.index.ScheduledMessage;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * A point-in-time view of a queue's journaled messages, encoded as checkpoint sections on the queue's loop.
+ *
+ * <pre>
+ *  section   = head | entries | scheduled | older
+ *  head      = 1 (u8) queue id (i64) delivered up to (i64) count (i32) count * { position (i64) failed deliveries (i32) }
+ *              0 failed deliveries marks a delivered message whose record has moved beyond "delivered up to"
+ *  entries   = 6 (u8) queue id (i64) level (u16) a block of {@link IndexBlockCodec}
+ *  scheduled = 7 (u8) queue id (i64) count (i32) count * { level (u16) position (i64) share (i32) header bytes (i32)
+ *              body bytes (i32) expires at (i64) not before (i64) }    epoch milliseconds; unordered
+ *  older     = 2 (u8) queue id (i64) level (u16) a block in the older encoding, which is still read
+ * </pre>
+ *
+ * The entries of a level are in queue order and may span several sections.
+ */
+public final class QueueSnapshot {
+
+    static final int HEAD = 1;
+    static final int ENTRIES_WITHOUT_HEADERS = 2;
+    static final int ENTRIES = 6;
+    static final int SCHEDULED = 7;
+
+    /** Sorts pending dead letters before ready messages, in order of removal. */
+    private static final long BEFORE_ALL = -1;
+
+    private static final int FAILED_BYTES = Long.BYTES + Integer.BYTES;
+    private static final int HEAD_BYTES = 1 + Long.BYTES + Long.BYTES + Integer.BYTES;
+    private static final int ENTRIES_BYTES = 1 + Long.BYTES + Short.BYTES;
+    private static final int SCHEDULED_BYTES = 1 + Long.BYTES + Integer.BYTES;
+    public static final int MIN_BUFFER_BYTES = Math.max(
+            Math.max(HEAD_BYTES + FAILED_BYTES, ENTRIES_BYTES + IndexBlockCodec.MIN_BYTES),
+            SCHEDULED_BYTES + ScheduledMessage.ENCODED_BYTES);
+
+    private static final class PrioritySnapshot {
+        private final int number;
+        private List<ResidentEntry> residents = new ArrayList<>();
+        private PagedIndex.IndexSnapshot index;
+        private long firstPagedSequence = Long.MAX_VALUE;
+        private int next;
+
+        /** Unsettled messages that sort after the first paged one are merged into the index snapshot. */
+        private void sort() {
+            residents.sort(Comparator.comparingLong(ResidentEntry::sequence));
+            int before = 0;
+            while (before < residents.size() && residents.get(before).sequence() < firstPagedSequence) {
+                before++;
+            }
+            if (before < residents.size()) {
+                index.merge(residents.subList(before, residents.size()));
+                residents = residents.subList(0, before);
+            }
+        }
+
+        PrioritySnapshot(int number) {
+            this.number = number;
+        }
+    }
+
+    private final long id;
+    private final long deliveredUpTo;
+    private final Iterator<Map.Entry<Long, Integer>> failed;
+    private final List<PrioritySnapshot> levels = new ArrayList<>();
+    private final IndexBlockCodec block = new IndexBlockCodec();
+    /** Not copied: a position updated by compaction is equally valid. */
+    private final List<ScheduledMessage> scheduled;
+
+    private boolean headWritten;
+    private int level;
+    private int nextScheduled;
+
+    private QueueSnapshot(long id, long deliveredUpTo, Map<Long, Integer> failed, List<ScheduledMessage> scheduled) {
+        this.id = id;
+        this.deliveredUpTo = deliveredUpTo;
+        this.failed = failed.entrySet().iterator();
+        this.scheduled = scheduled;
+    }
+
+    public static QueueSnapshot of(long id, JournaledMessages journaled, List<ScheduledMessage> scheduled) {
+        ReadyMessages ready = journaled.ready();
+        long deliveredUpTo = journaled.deliveredUpTo();
+        Map<Long, Integer> failed = new HashMap<>(journaled.failed());
+        PrioritySnapshot[] levels = new PrioritySnapshot[ready.levels()];
+        for (JournaledMessages.PendingDeadLetter each : journaled.deadLetters()) {
+            if (each.isTransient) {
+                continue;
+            }
+            open(levels, each.level).residents.add(new ResidentEntry(
+                    BEFORE_ALL, each.position, each.share, each.headerBytes, each.bodyBytes, each.expiresAtMillis));
+        }
+        for (QueueEntry entry = journaled.unsettled().oldest(); entry != null; entry = entry.next) {
+            if (entry.isJournaled()) {
+                add(levels, ready.level(entry), entry, deliveredUpTo, failed);
+            }
+        }
+        for (int number = 0; number < levels.length; number++) {
+            int priority = number;
+            ready.forEachResident(number, entry -> {
+                if (entry.isJournaled()) {
+                    add(levels, priority, entry, deliveredUpTo, failed);
+                }
+            });
+            if (ready.hasPaged(number)) {
+                PrioritySnapshot target = open(levels, number);
+                target.index = ready.paged(number).snapshot();
+                target.firstPagedSequence = ready.paged(number).firstSequence();
+            }
+        }
+        QueueSnapshot snapshot = new QueueSnapshot(id, deliveredUpTo, failed, scheduled);
+        for (PrioritySnapshot each : levels) {
+            if (each != null) {
+                each.sort();
+                snapshot.levels.add(each);
+            }
+        }
+        return snapshot;
+    }
+
+    private static PrioritySnapshot open(PrioritySnapshot[] levels, int number) {
+        if (levels[number] == null) {
+            levels[number] = new PrioritySnapshot(number);
+        }
+        return levels[number];
+    }
+
+    private static void add(
+            PrioritySnapshot[] levels, int number, QueueEntry entry, long deliveredUpTo, Map<Long, Integer> failed) {
+        open(levels, number).residents.add(new ResidentEntry(
+                entry.sequence, entry.position, entry.share, entry.message.header().length, entry.message.body().length,
+                entry.expiresAtMillis));
+        boolean counts = entry.queue.options().countsDeliveries();
+        boolean delivered = entry.redelivered || !entry.isReady();
+        if (counts && entry.deliveryCount > 0 || delivered && entry.position > deliveredUpTo) {
+            failed.put(entry.position, counts ? entry.deliveryCount : 0);
+        }
+    }
+
+    /** Writes the next section into a buffer of at least {@link #MIN_BUFFER_BYTES}; returns whether more remain. */
+    public boolean encodeNext(ByteBuffer out) {
+        if (!headWritten || failed.hasNext()) {
+            encodeHead(out);
+            headWritten = true;
+            return failed.hasNext() || hasMore();
+        }
+        if (level == levels.size()) {
+            encodeScheduled(out);
+            return hasMore();
+        }
+        PrioritySnapshot at = levels.get(level);
+        out.put((byte) ENTRIES).putLong(id).putShort((short) at.number);
+        if (at.next < at.residents.size()) {
+            block.begin(out);
+            while (at.next < at.residents.size()) {
+                ResidentEntry next = at.residents.get(at.next);
+                if (!next.addTo(block)) {
+                    break;
+                }
+                at.next++;
+            }
+            block.end();
+            if (at.next < at.residents.size() || at.index != null) {
+                return true;
+            }
+        } else if (at.index.encodeNext(out)) {
+            return true;
+        }
+        level++;
+        return hasMore();
+    }
+
+    private boolean hasMore() {
+        return level < levels.size() || nextScheduled < scheduled.size();
+    }
+
+    private void encodeScheduled(ByteBuffer out) {
+        out.put((byte) SCHEDULED).putLong(id);
+        int count = Math.min(
+                scheduled.size() - nextScheduled, (out.remaining() - Integer.BYTES) / ScheduledMessage.ENCODED_BYTES);
+        out.putInt(count);
+        for (int i = 0; i < count; i++) {
+            scheduled.get(nextScheduled++).encode(out);
+        }
+    }
+
+    private void encodeHead(ByteBuffer out) {
+        out.put((byte) HEAD).putLong(id).putLong(deliveredUpTo);
+        int countAt = out.position();
+        out.putInt(0);
+        int count = 0;
+        while (failed.hasNext() && out.remaining() >= FAILED_BYTES) {
+            Map.Entry<Long, Integer> next = failed.next();
+            out.putLong(next.getKey()).putInt(next.getValue());
+            count++;
+        }
+        out.putInt(countAt, count);
+    }
+}

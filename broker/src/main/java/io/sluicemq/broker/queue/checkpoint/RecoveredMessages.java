@@ -1,0 +1,254 @@
+package io.sluicemq.broker.queue.checkpoint;
+
+import io.sluicemq.api.Message;
+import io.sluicemq.broker.journal.MalformedRecordException;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.IndexBlockCodec;
+import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.index.ScheduledMessage;
+import io.sluicemq.broker.queue.options.QueueOptions;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.LongUnaryOperator;
+import org.agrona.collections.LongHashSet;
+
+/**
+ * Collects a queue's messages from the checkpoint and the journal replay, on the recovery thread. Removals are applied
+ * in one pass by {@link #finish}, so that each costs one hash lookup.
+ */
+public final class RecoveredMessages {
+
+    private static final long MISSING = -1;
+
+    private final QueueOptions options;
+    private final PagedIndex[] levels;
+    private final int[] expiring;
+    private List<ScheduledMessage> scheduled = new ArrayList<>(0);
+    private final LongHashSet removed = new LongHashSet();
+    /** Positions that may be in both the checkpoint and the replay. */
+    private final LongHashSet possibleDuplicates = new LongHashSet();
+    private Map<Long, Integer> failed = new HashMap<>();
+    private long deliveredUpTo = QueueEntry.NOT_JOURNALED;
+
+    public RecoveredMessages(QueueOptions options) {
+        this.options = options;
+        this.levels = new PagedIndex[options.maxPriority() + 1];
+        this.expiring = new int[levels.length];
+    }
+
+    /** Adds a replayed message. {@code notBeforeMillis} is its delivery time in epoch milliseconds, or 0. */
+    public void onPublished(
+            long position, int share, int headerBytes, int bodyBytes, int priority, long publishedMillis,
+            long ttlMillis, long notBeforeMillis) {
+        long ttl = options.messageTtlMillis();
+        if (ttlMillis != Message.NO_TTL && (ttl == QueueOptions.NONE || ttlMillis < ttl)) {
+            ttl = ttlMillis;
+        }
+        long expiresAt = ttl == QueueOptions.NONE ? QueueEntry.NEVER : publishedMillis + ttl;
+        int level = Math.min(priority, levels.length - 1);
+        if (notBeforeMillis > publishedMillis) {
+            scheduled.add(new ScheduledMessage(
+                    level, position, share, headerBytes, bodyBytes, expiresAt, notBeforeMillis, null, null));
+        } else {
+            add(level, position, share, headerBytes, bodyBytes, expiresAt);
+        }
+    }
+
+    /** Marks a message that may be in the checkpoint although a later record publishes it. */
+    public void markPossibleDuplicate(long position) {
+        possibleDuplicates.add(position);
+    }
+
+    private void add(
+            int level, long position, int share, int headerBytes, int bodyBytes, long expiresAtMillis) {
+        if (levels[level] == null) {
+            levels[level] = new PagedIndex();
+        }
+        levels[level].append(position, share, headerBytes, bodyBytes, expiresAtMillis, null);
+    }
+
+    public void onRemoved(long position) {
+        removed.add(position);
+    }
+
+    public void onDelivered(long upTo) {
+        deliveredUpTo = Math.max(deliveredUpTo, upTo);
+    }
+
+    public void onDeliveryFailed(long position, int deliveries) {
+        failed.put(position, deliveries);
+    }
+
+    /** Returns the queue id of the checkpoint section at the buffer's position. */
+    public static long queueId(ByteBuffer section) {
+        return section.getLong(section.position() + 1);
+    }
+
+    /** Returns whether a checkpoint piece is a {@link QueueSnapshot} section. */
+    public static boolean isSection(ByteBuffer piece) {
+        int kind = piece.get(piece.position());
+        return kind == QueueSnapshot.HEAD
+                || kind == QueueSnapshot.ENTRIES
+                || kind == QueueSnapshot.ENTRIES_WITHOUT_HEADERS
+                || kind == QueueSnapshot.SCHEDULED;
+    }
+
+    /** Loads a section of the checkpoint at position {@code checkpoint}; later messages may be replayed again. */
+    public void restore(ByteBuffer section, long checkpoint) throws MalformedRecordException {
+        int kind = section.get();
+        section.getLong();
+        if (kind == QueueSnapshot.HEAD) {
+            onDelivered(section.getLong());
+            for (int remaining = section.getInt(); remaining > 0; remaining--) {
+                onDeliveryFailed(section.getLong(), section.getInt());
+            }
+            return;
+        }
+        if (kind == QueueSnapshot.SCHEDULED) {
+            for (int remaining = section.getInt(); remaining > 0; remaining--) {
+                ScheduledMessage entry = ScheduledMessage.decode(checked(section.getShort()), section);
+                scheduled.add(entry);
+                if (entry.location >= checkpoint) {
+                    markPossibleDuplicate(entry.location);
+                }
+            }
+            return;
+        }
+        int level = checked(section.getShort());
+        IndexBlockCodec.decode(
+                section, kind == QueueSnapshot.ENTRIES, (position, share, headerBytes, bodyBytes, expires, message) -> {
+                    add(level, position, share, headerBytes, bodyBytes, expires);
+                    if (position >= checkpoint) {
+                        markPossibleDuplicate(position);
+                    }
+                });
+    }
+
+    private int checked(int level) throws MalformedRecordException {
+        if (level < 0 || level >= levels.length) {
+            throw new MalformedRecordException(
+                    "invalid priority " + level + " in checkpoint of a queue with " + levels.length + " levels");
+        }
+        return level;
+    }
+
+    public interface RecordRetainer {
+
+        /** Retains a surviving message's journal record; returns false if the record no longer exists. */
+        boolean retain(long position, int share);
+    }
+
+    /** Applies removals and moves and drops duplicates. {@code moves} is negative for an unmoved record. */
+    public void finish(LongUnaryOperator moves, boolean anyMoves, RecordRetainer out) {
+        LongHashSet duplicates = new LongHashSet();
+        possibleDuplicates.forEachLong(position -> duplicates.add(finalPosition(position, moves)));
+        Map<Long, Integer> stillFailed = new HashMap<>();
+        LongHashSet seen = new LongHashSet();
+        for (int level = 0; level < levels.length; level++) {
+            PagedIndex found = levels[level];
+            if (found == null) {
+                continue;
+            }
+            boolean unchanged = removed.isEmpty() && !anyMoves && duplicates.isEmpty();
+            LongHashSet lost = new LongHashSet();
+            PagedIndex remaining = unchanged ? found : new PagedIndex();
+            int[] count = expiring;
+            int priority = level;
+            found.forEach((position, share, headerBytes, bodyBytes, expires, message) -> {
+                long at = unchanged ? position : finalPosition(position, moves);
+                if (at == MISSING || duplicates.contains(at) && !seen.add(at)) {
+                    return;
+                }
+                if (!out.retain(at, share)) {
+                    lost.add(at);
+                    return;
+                }
+                if (expires != QueueEntry.NEVER) {
+                    count[priority]++;
+                }
+                if (at != position && position <= deliveredUpTo) {
+                    stillFailed.put(at, 0); // the new position no longer implies that it was delivered
+                }
+                if (!unchanged) {
+                    remaining.append(at, share, headerBytes, bodyBytes, expires, null);
+                }
+            });
+            levels[level] = unchanged && !lost.isEmpty() ? without(lost, found) : remaining;
+        }
+        // After the ready messages, so that one that was already due is not scheduled again.
+        List<ScheduledMessage> stillScheduled = new ArrayList<>(scheduled.size());
+        for (ScheduledMessage entry : scheduled) {
+            long at = finalPosition(entry.location, moves);
+            if (at != MISSING && (!duplicates.contains(at) || seen.add(at)) && out.retain(at, entry.share)) {
+                if (at != entry.location && entry.location <= deliveredUpTo) {
+                    stillFailed.put(at, 0);
+                }
+                entry.location = at;
+                stillScheduled.add(entry);
+            }
+        }
+        scheduled = stillScheduled;
+        failed.forEach((position, deliveries) -> {
+            long at = finalPosition(position, moves);
+            if (at != MISSING) {
+                stillFailed.merge(at, deliveries, Math::max);
+            }
+        });
+        failed = stillFailed;
+    }
+
+    private static PagedIndex without(LongHashSet lost, PagedIndex found) {
+        PagedIndex remaining = new PagedIndex();
+        found.forEach((position, share, headerBytes, bodyBytes, expires, message) -> {
+            if (!lost.contains(position)) {
+                remaining.append(position, share, headerBytes, bodyBytes, expires, null);
+            }
+        });
+        return remaining;
+    }
+
+    private long finalPosition(long position, LongUnaryOperator moves) {
+        long at = position;
+        while (true) {
+            if (removed.contains(at)) {
+                return MISSING;
+            }
+            long next = moves.applyAsLong(at);
+            if (next < 0) {
+                return at;
+            }
+            at = next;
+        }
+    }
+
+    public PagedIndex level(int level) {
+        return levels[level];
+    }
+
+    public List<ScheduledMessage> scheduled() {
+        return scheduled;
+    }
+
+    public int expiring(int level) {
+        return expiring[level];
+    }
+
+    long deliveredUpTo() {
+        return deliveredUpTo;
+    }
+
+    Map<Long, Integer> failedDeliveries() {
+        return failed;
+    }
+
+    public long size() {
+        long count = scheduled.size();
+        for (PagedIndex index : levels) {
+            count += index == null ? 0 : index.size();
+        }
+        return count;
+    }
+}

@@ -1,0 +1,5 @@
+/**
+ * The durable state of a queue. {@code JournaledMessages} tracks it, {@code QueueSnapshot} encodes it for a checkpoint,
+ * and {@code RecoveredMessages} rebuilds it at startup.
+ */
+package io.sluicemq.broker.queue.checkpoint;

@@ -1,0 +1,131 @@
+package io.sluicemq.broker.queue.consumer;
+
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+
+/**
+ * Assigns message groups to consumers. A group stays with one consumer, in order, until that consumer has ended and its
+ * deliveries are settled. An unowned group goes to the eligible consumer with the fewest groups.
+ *
+ * <p>Groups are hashed into {@value #BUCKETS} lazily allocated buckets, which bounds memory. A message that the owner
+ * filters out or has refused may go to another consumer without moving the group. Gets ignore groups. An unowned bucket
+ * has no unsettled messages; a bucket whose owner has ended has at least one.
+ */
+@LoopOwned
+public final class MessageGroups {
+
+    static final int BUCKETS = 1024;
+
+    private final QueueConsumers consumers;
+    private QueueConsumer[] owners;
+    private int[] unsettled;
+    /** Number of resident ready messages that belong to a group. */
+    private int readyMessages;
+
+    public MessageGroups(QueueConsumers consumers) {
+        this.consumers = consumers;
+    }
+
+    static int bucket(String group) {
+        int hash = group.hashCode() * 0x9E3779B9;
+        return hash >>> 32 - Integer.numberOfTrailingZeros(BUCKETS);
+    }
+
+    /** Returns whether any resident ready message belongs to a group. */
+    public boolean anyReady() {
+        return readyMessages > 0;
+    }
+
+    public void onAdded(QueueEntry entry) {
+        if (entry.message.group() != null && readyMessages++ == 0) {
+            consumers.resetUnfilteredCursors();
+        }
+    }
+
+    public void onRemoved(QueueEntry entry) {
+        if (entry.message.group() != null && --readyMessages == 0) {
+            // Consumers may have left the rotation because nothing matched.
+            consumers.resetUnfilteredCursors();
+        }
+    }
+
+    /** Returns whether the message matches the consumer and its group, if any, may go to that consumer. */
+    public boolean accepts(QueueConsumer consumer, QueueEntry entry) {
+        return consumer.matches(entry)
+                && (entry.message.group() == null || consumer.browses() || allows(entry, consumer));
+    }
+
+    private boolean allows(QueueEntry entry, QueueConsumer consumer) {
+        if (owners == null) {
+            return true;
+        }
+        QueueConsumer owner = owners[bucket(entry.message.group())];
+        return owner == null || owner == consumer || !owner.hasEnded() && !owner.matches(entry);
+    }
+
+    /** Returns {@code consumer} or, for an unowned group, an equally eligible one with fewer groups. */
+    public QueueConsumer chooseConsumer(QueueEntry entry, QueueConsumer consumer) {
+        if (entry.message.group() == null || owners != null && owners[bucket(entry.message.group())] != null) {
+            return consumer;
+        }
+        QueueConsumer chosen = consumer;
+        for (QueueConsumer each : consumers.all()) {
+            if (each.groups < chosen.groups
+                    && !each.browses()
+                    && each.spec().priority() == consumer.spec().priority()
+                    && each.canTake()
+                    && consumers.isEligible(each)
+                    && each.matches(entry)) {
+                chosen = each;
+            }
+        }
+        return chosen;
+    }
+
+    public void onDelivered(QueueEntry entry, QueueConsumer consumer) {
+        if (entry.message.group() == null || consumer.hasEnded()) {
+            return;
+        }
+        if (owners == null) {
+            owners = new QueueConsumer[BUCKETS];
+            unsettled = new int[BUCKETS];
+        }
+        int bucket = bucket(entry.message.group());
+        if (owners[bucket] == null) {
+            owners[bucket] = consumer;
+            consumer.groups++;
+        }
+        if (owners[bucket] == consumer && !consumer.isPresettled()) {
+            unsettled[bucket]++;
+            entry.inGroup = true;
+        }
+    }
+
+    public void onSettled(QueueEntry entry, QueueConsumer consumer) {
+        entry.inGroup = false;
+        int bucket = bucket(entry.message.group());
+        unsettled[bucket]--;
+        if (unsettled[bucket] == 0 && consumer.hasEnded()) {
+            owners[bucket] = null;
+            consumers.resetCursors();
+        }
+    }
+
+    /** Frees the consumer's buckets that have no unsettled messages. */
+    public void onConsumerEnded(QueueConsumer consumer) {
+        if (owners == null) {
+            return;
+        }
+        boolean freed = false;
+        for (int bucket = 0; bucket < BUCKETS; bucket++) {
+            if (owners[bucket] == consumer && unsettled[bucket] == 0) {
+                owners[bucket] = null;
+                freed = true;
+            }
+        }
+        if (freed) {
+            consumers.resetCursors();
+        }
+    }
+}

@@ -1,0 +1,266 @@
+package io.sluicemq.broker.queue.consumer;
+
+import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * A queue's consumers and their dispatch order: highest priority first, round-robin within a priority, or only the
+ * single active consumer. A consumer with no matching message leaves the rotation until one may exist. {@code grouped}
+ * parameters mean that message groups make every consumer filter. Owned by the queue's loop.
+ */
+public final class QueueConsumers {
+
+    private static final class PriorityRotation {
+        final int priority;
+        final ArrayDeque<QueueConsumer> available = new ArrayDeque<>();
+
+        PriorityRotation(int priority) {
+            this.priority = priority;
+        }
+    }
+
+    private final boolean singleActive;
+    private final List<QueueConsumer> all = new ArrayList<>();
+    private final List<PriorityRotation> rotations = new ArrayList<>(1);
+    private QueueConsumer active;
+    /** Index after the consumer served last; filtering consumers rejoin the rotation from here. */
+    private int roundRobinStart;
+    private int filtering;
+    private int browsing;
+    private int sharing;
+    private int noLocal;
+
+    public QueueConsumers(boolean singleActive) {
+        this.singleActive = singleActive;
+    }
+
+    public int size() {
+        return all.size();
+    }
+
+    public boolean isEmpty() {
+        return all.isEmpty();
+    }
+
+    public List<QueueConsumer> all() {
+        return all;
+    }
+
+    public boolean hasNonBrowsing() {
+        return all.size() > browsing;
+    }
+
+    public boolean hasUnfiltered() {
+        return all.size() > filtering;
+    }
+
+    public boolean hasExclusive() {
+        for (int i = 0; i < all.size(); i++) {
+            if (all.get(i).spec().exclusive() && !all.get(i).browses()) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Returns false for a standby consumer of a single-active-consumer queue. */
+    public boolean isEligible(QueueConsumer consumer) {
+        return !singleActive || consumer == active || consumer.browses();
+    }
+
+    public boolean hasSharedCredit() {
+        return sharing > 0;
+    }
+
+    /** Returns the single active consumer, or null. */
+    public QueueConsumer active() {
+        return active;
+    }
+
+    public void add(QueueConsumer consumer) {
+        all.add(consumer);
+        if (consumer.filters()) {
+            filtering++;
+        }
+        if (consumer.browses()) {
+            browsing++;
+        }
+        if (consumer.spec().noLocal()) {
+            noLocal++;
+        }
+        if (consumer.spec().sharedCredit()) {
+            sharing++;
+        }
+        if (singleActive && active == null && !consumer.browses()) {
+            active = consumer;
+        }
+        offer(consumer);
+    }
+
+    public boolean remove(QueueConsumer consumer) {
+        int index = all.indexOf(consumer);
+        if (index < 0) {
+            return false;
+        }
+        all.remove(index);
+        if (index < roundRobinStart) {
+            roundRobinStart--;
+        }
+        if (consumer.filters()) {
+            filtering--;
+        }
+        if (consumer.browses()) {
+            browsing--;
+        }
+        if (consumer.spec().noLocal()) {
+            noLocal--;
+        }
+        if (consumer.spec().sharedCredit()) {
+            sharing--;
+        }
+        if (consumer.inRotation) {
+            rotation(consumer.spec().priority()).available.remove(consumer);
+            consumer.inRotation = false;
+        }
+        if (consumer == active) {
+            active = null;
+            for (QueueConsumer next : all) {
+                if (!next.browses() && (active == null || next.spec().priority() > active.spec().priority())) {
+                    active = next;
+                }
+            }
+            if (active != null) {
+                offer(active);
+            }
+        }
+        return true;
+    }
+
+    /** Adds a consumer to the rotation if it can take a message and is not already there. */
+    public void offer(QueueConsumer consumer) {
+        consumer.mayMatch = true;
+        if (!consumer.inRotation && consumer.canTake() && isEligible(consumer)) {
+            consumer.inRotation = true;
+            rotation(consumer.spec().priority()).available.addLast(consumer);
+        }
+    }
+
+    /** Returns the consumer at a zero-based offset in round-robin order. */
+    public QueueConsumer roundRobin(int offset) {
+        return all.get((roundRobinStart + offset) % all.size());
+    }
+
+    public void onDelivered(QueueConsumer consumer, boolean grouped) {
+        if (filtering > 0 || grouped) {
+            roundRobinStart = all.indexOf(consumer) + 1;
+        }
+    }
+
+    /** Paging loses the publisher's identity, which no-local consumers need. */
+    public boolean allowTransientPaging() {
+        return noLocal == 0;
+    }
+
+    void addRefusals(QueueConsumer consumer, int delta) {
+        boolean before = consumer.filters();
+        consumer.refusals += delta;
+        if (before == consumer.filters() || consumer.hasEnded()) {
+            return;
+        }
+        if (before) {
+            filtering--;
+            // It may have left the rotation because nothing matched.
+            offer(consumer);
+        } else {
+            filtering++;
+            consumer.cursor().reset();
+        }
+    }
+
+    public boolean hasFiltering() {
+        return filtering > 0;
+    }
+
+    /** Offers a new message to filtering consumers; if {@code reading}, skips those that the read will wake. */
+    public void offerFiltering(boolean grouped, boolean reading) {
+        if (filtering > 0 || grouped) {
+            for (int i = 0; i < all.size(); i++) {
+                QueueConsumer consumer = roundRobin(i);
+                if ((grouped || consumer.filters()) && !(reading && consumer.isScanPending())) {
+                    offer(consumer);
+                }
+            }
+        }
+    }
+
+    /** Offers a requeued message to filtering consumers, whose cursors may have passed it. */
+    public void onRequeued(QueueEntry entry, int level, boolean grouped) {
+        if (filtering > 0 || grouped) {
+            for (int i = 0; i < all.size(); i++) {
+                QueueConsumer consumer = roundRobin(i);
+                if (grouped || consumer.filters()) {
+                    // A browser may have seen it already.
+                    if (!consumer.browses() && consumer.matches(entry)) {
+                        consumer.cursor().onRequeued(level, entry.sequence);
+                    }
+                    offer(consumer);
+                }
+            }
+        }
+    }
+
+    /** Makes consumers rescan after a message group has lost its owner. */
+    void resetCursors() {
+        for (int i = 0; i < all.size(); i++) {
+            QueueConsumer consumer = roundRobin(i);
+            if (!consumer.browses()) {
+                consumer.cursor().reset();
+                offer(consumer);
+            }
+        }
+    }
+
+    /** Called when message groups start or stop making unfiltered consumers scan. */
+    void resetUnfilteredCursors() {
+        for (int i = 0; i < all.size(); i++) {
+            QueueConsumer consumer = roundRobin(i);
+            if (!consumer.filters()) {
+                consumer.cursor().reset();
+                offer(consumer);
+            }
+        }
+    }
+
+    /** Removes and returns the next consumer that can take a message, optionally only a filtering one; or null. */
+    public QueueConsumer next(boolean filtering) {
+        for (int i = 0; i < rotations.size(); i++) {
+            ArrayDeque<QueueConsumer> available = rotations.get(i).available;
+            for (int remaining = available.size(); remaining > 0; remaining--) {
+                QueueConsumer consumer = available.pollFirst();
+                if (filtering && !consumer.filters()) {
+                    available.addLast(consumer);
+                    continue;
+                }
+                consumer.inRotation = false;
+                if (consumer.canTake() && isEligible(consumer)) {
+                    return consumer;
+                }
+            }
+        }
+        return null;
+    }
+
+    private PriorityRotation rotation(int priority) {
+        int at = 0;
+        while (at < rotations.size() && rotations.get(at).priority > priority) {
+            at++;
+        }
+        if (at == rotations.size() || rotations.get(at).priority != priority) {
+            rotations.add(at, new PriorityRotation(priority));
+        }
+        return rotations.get(at);
+    }
+}

@@ -1,0 +1,5 @@
+/**
+ * Decides which of a queue's consumers may receive a message: by priority and round-robin order, single active
+ * consumer, message group and undeliverable-here marks.
+ */
+package io.sluicemq.broker.queue.consumer;

@@ -1,0 +1,31 @@
+package io.sluicemq.broker.queue.context;
+
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.DeadLetterEvent;
+import io.sluicemq.api.Message;
+
+/** Receives the messages that one queue dead-letters. Called on the queue's loop. */
+public interface DeadLetterSink {
+
+    /**
+     * Republishes a message to the dead-letter exchange, and only then records its removal from the queue.
+     *
+     * @param position the original's journal position; negative if it has none
+     * @param completion has one obligation met when the move is durable; may be null
+     */
+    void deadLetter(
+            Message message, DeadLetterEvent.Reason reason, long position, int share,
+            Completion completion);
+
+    /** Returns whether dead letters are waiting for capacity, so that deferrable ones should not be created. */
+    boolean hasBlockedDeadLetters();
+
+    /** Returns the number of dead letters waiting for capacity. */
+    int blockedDeadLetters();
+
+    /**
+     * Releases blocked dead letters from the queue's account to free {@code bytes}: only a few, plus any above a
+     * lowered limit. This breaks the deadlock of full queues that dead-letter in a cycle. Returns whether any was.
+     */
+    boolean releaseDeadLetterCapacity(long bytes);
+}

@@ -1,0 +1,30 @@
+package io.sluicemq.broker.queue.context;
+
+import io.sluicemq.broker.flow.CapacityAccount;
+import io.sluicemq.broker.queue.entry.QueueEntryOwner;
+
+/** The queue as its parts see it: its state and the broker's services, but none of its other parts. */
+public interface QueueContext extends QueueEntryOwner {
+
+    /** Returns the identity of the owning connection, or null. */
+    Object owner();
+
+    /** Returns the account in which publishers reserve capacity before they enqueue. */
+    CapacityAccount account();
+
+    /** Returns whether an operator has paused deliveries. */
+    boolean isPaused();
+
+    boolean isRemoved();
+
+    /** Deletes the queue, dropping its messages and cancelling its consumers. */
+    void remove();
+
+    QueueJournal journal();
+
+    DeadLetterSink deadLetters();
+
+    QueueMemoryAccounting memory();
+
+    QueueMetricsRecorder metrics();
+}

@@ -1,0 +1,54 @@
+package io.sluicemq.broker.queue.context;
+
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.Message;
+import io.sluicemq.broker.queue.index.PagedIndex;
+import java.io.IOException;
+
+/** One queue's access to the journal. Called on the queue's loop, and only if the broker has a journal. */
+public interface QueueJournal {
+
+    /** The journal is temporarily full; page-out is retried when it has capacity. */
+    long JOURNAL_FULL = -1;
+
+    /** The message can never fit into the journal. */
+    long TOO_LARGE = -2;
+
+    /** Records a removal. {@code completion}, if not null, has one obligation met when the removal is durable. */
+    void recordRemoval(long position, int share, Completion completion);
+
+    /** Like {@link #recordRemoval}, for a removal already covered by a commit or queue deletion record. */
+    void releaseRecord(long position, int share, Completion completion);
+
+    /** Removes all messages in the index. */
+    void discard(PagedIndex messages, boolean queueDeleted);
+
+    /** Schedules a record of the position up to which messages may have been delivered. */
+    void recordDelivered();
+
+    void recordFailedDelivery(long position, int count);
+
+    /** Writes a transient message for paging; returns its position, {@link #JOURNAL_FULL} or {@link #TOO_LARGE}. */
+    long writeTransient(Message message);
+
+    /** Returns the size of the record that {@link #writeTransient} wrote last. */
+    int lastRecordBytes();
+
+    /** Releases a transient record whose message was paged in or removed. */
+    void releaseTransient(long position, int share);
+
+    /** Schedules an asynchronous page-out of the queue. */
+    void requestPageOut();
+
+    /** Reads messages asynchronously; the callback runs on the queue's loop. */
+    void read(long[] positions, int count, MessageReadCallback callback);
+
+    /** Receives messages in the requested order. */
+    interface MessageReadCallback {
+
+        void onMessage(Message message);
+
+        /** Reports how many messages were read; {@code failure} is why the next was not, or null. */
+        void onComplete(int messages, IOException failure);
+    }
+}

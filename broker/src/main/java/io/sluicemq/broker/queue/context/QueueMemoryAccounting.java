@@ -1,0 +1,34 @@
+package io.sluicemq.broker.queue.context;
+
+import io.sluicemq.api.Message;
+
+/** Counts the message memory that queues use, and tells them when to page. Called on the queue's loop. */
+public interface QueueMemoryAccounting {
+
+    /** Returns the bytes of ready messages that a queue may keep in memory before it pages. */
+    long maxResidentBytes();
+
+    /** Returns the same limit while {@linkplain #isMemoryLow memory is low}. */
+    long lowMemoryResidentBytes();
+
+    /** Returns whether more than half of the message memory is in use. */
+    boolean isMemoryTight();
+
+    /** Returns whether the message memory limit is exceeded. */
+    boolean isMemoryLow();
+
+    /** Counts a change in the heap size of the queue's indexes. */
+    void addIndexBytes(long delta);
+
+    /** Counts a message that the queue keeps in memory. */
+    void retain(Message message);
+
+    /** Drops the queue's reference to a message that it never retained. */
+    void releaseUnretained(Message message);
+
+    /** Reverses {@link #retain} and drops the queue's reference. */
+    void release(Message message);
+
+    /** Updates the bytes of one consumer's presettled deliveries that have not reached its socket. */
+    void updateInFlight(long bytesBefore, long bytesNow);
+}

@@ -1,0 +1,27 @@
+package io.sluicemq.broker.queue.context;
+
+import io.sluicemq.api.DeadLetterEvent;
+
+/** Records queue activity in the broker's metrics. Called on the queue's loop. */
+public interface QueueMetricsRecorder {
+
+    void onDelivered(boolean redelivered);
+
+    void onAcknowledged();
+
+    /** Counts a message that was dropped instead of dead-lettered. */
+    void onDropped(DeadLetterEvent.Reason reason);
+
+    /** Counts a new message dropped by the address-full policy. */
+    void onDroppedByPolicy();
+
+    /** Counts an old message dropped by the ring policy. */
+    void onDroppedOldest();
+
+    void onPagedOut(long bytes);
+
+    /** Adds signed changes to the gauges. */
+    void addCounts(int consumers, int ready, int unsettled);
+
+    void addScheduled(int delta);
+}

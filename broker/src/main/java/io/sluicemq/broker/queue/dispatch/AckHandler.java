@@ -1,0 +1,163 @@
+package io.sluicemq.broker.queue.dispatch;
+
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.DeadLetterEvent;
+import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.consumer.MessageGroups;
+import io.sluicemq.broker.queue.consumer.QueueConsumers;
+import io.sluicemq.broker.queue.consumer.UndeliverableHereIndex;
+import io.sluicemq.broker.queue.context.QueueContext;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.expiry.ExpiryScheduler;
+import io.sluicemq.broker.queue.index.ReadyMessages;
+import io.sluicemq.broker.queue.index.UnackedMessages;
+import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.queue.paging.QueuePager;
+import io.sluicemq.broker.queue.pending.DequeueHandler;
+import io.sluicemq.broker.queue.pending.PendingMessages;
+import io.sluicemq.broker.queue.pending.RateMeter;
+
+/**
+ * Applies the outcome of each delivery: removes, dead-letters or requeues the message. A delivery is counted until it
+ * is settled, even if its consumer has ended or the queue was deleted.
+ */
+@LoopOwned
+public final class AckHandler {
+
+    private final QueueContext queue;
+    private final QueueOptions options;
+    private final ReadyMessages ready;
+    private final PendingMessages pending;
+    private final DequeueHandler dequeue;
+    private final ExpiryScheduler expiry;
+    private final QueueConsumers consumers;
+    private final MessageGroups groups;
+    private final UndeliverableHereIndex undeliverable;
+    private final Loop loop;
+    private final RateMeter rates;
+    private final UnackedMessages unacked;
+    private final Dispatcher dispatcher;
+    private QueuePager pager;
+
+    public AckHandler(
+            QueueContext queue, ReadyMessages ready, PendingMessages pending, DequeueHandler dequeue,
+            ExpiryScheduler expiry, QueueConsumers consumers, MessageGroups groups,
+            UndeliverableHereIndex undeliverable, RateMeter rates, UnackedMessages unacked, Dispatcher dispatcher) {
+        this.queue = queue;
+        this.options = queue.options();
+        this.ready = ready;
+        this.pending = pending;
+        this.dequeue = dequeue;
+        this.expiry = expiry;
+        this.consumers = consumers;
+        this.groups = groups;
+        this.undeliverable = undeliverable;
+        this.rates = rates;
+        this.loop = queue.loop();
+        this.unacked = unacked;
+        this.dispatcher = dispatcher;
+    }
+
+    public void enablePaging(QueuePager messages) {
+        pager = messages;
+    }
+
+    /** Applies an outcome and returns whether the message was requeued. The caller must dispatch afterwards. */
+    public boolean settle(QueueEntry entry, Outcome outcome, Completion completion, boolean committed) {
+        QueueConsumer consumer = entry.consumer;
+        consumer.onSettled(entry.message.sizeBytes());
+        unacked.remove(entry);
+        queue.metrics().addCounts(0, 0, -1);
+        if (queue.isRemoved()) {
+            // The queue's deletion record may not be durable yet.
+            dequeue.remove(entry, true, completion);
+            return false;
+        }
+        boolean requeued = switch (outcome) {
+            case ACCEPTED -> {
+                rates.countAcknowledged();
+                queue.metrics().onAcknowledged();
+                dequeue.remove(entry, committed, completion);
+                yield false;
+            }
+            case REJECTED -> {
+                dequeue.deadLetter(entry, DeadLetterEvent.Reason.REJECTED, completion);
+                yield false;
+            }
+            case UNDELIVERABLE -> {
+                dequeue.deadLetter(entry, DeadLetterEvent.Reason.DELIVERY_LIMIT, completion);
+                yield false;
+            }
+            case REQUEUED, REQUEUED_ELSEWHERE -> countFailure(entry, completion);
+            case RELEASED, RELEASED_ELSEWHERE -> true;
+            case RETURNED, RETURNED_ELSEWHERE -> {
+                entry.acquired = true;
+                yield true;
+            }
+        };
+        if (requeued) {
+            if (isUndeliverableHere(outcome)) {
+                undeliverable.add(entry, consumer);
+            }
+            requeue(entry);
+            if (completion != null) {
+                completion.succeed(loop);
+            }
+        }
+        if (entry.inGroup) {
+            groups.onSettled(entry, consumer);
+        }
+        if (consumer.listener != null) {
+            consumer.listener.onSettled(!requeued);
+        }
+        if (!consumer.hasEnded()) {
+            consumers.offer(consumer);
+        }
+        return requeued;
+    }
+
+    private static boolean isUndeliverableHere(Outcome outcome) {
+        return outcome == Outcome.REQUEUED_ELSEWHERE || outcome == Outcome.RELEASED_ELSEWHERE
+                || outcome == Outcome.RETURNED_ELSEWHERE;
+    }
+
+    /** Counts a failed delivery; at the delivery limit, dead-letters the message and returns false. */
+    private boolean countFailure(QueueEntry entry, Completion completion) {
+        entry.redelivered = true;
+        entry.deliveryCount++;
+        if (options.countsDeliveries() && entry.deliveryCount > options.deliveryLimit()) {
+            dequeue.deadLetter(entry, DeadLetterEvent.Reason.DELIVERY_LIMIT, completion);
+            return false;
+        }
+        if (options.countsDeliveries() && entry.isJournaled()) {
+            queue.journal().recordFailedDelivery(entry.position, entry.deliveryCount);
+        }
+        return true;
+    }
+
+    private void requeue(QueueEntry entry) {
+        entry.markReady();
+        if (ready.belongsInPagedIndex(entry)) {
+            requeuePaged(entry);
+            return;
+        }
+        pending.requeue(entry);
+        consumers.onRequeued(entry, ready.level(entry), groups.anyReady());
+        if (entry.expiresAtMillis != QueueEntry.NEVER) {
+            expiry.track(entry);
+        }
+    }
+
+    /** Requeues a message that a filtering consumer took from the middle of the paged index. */
+    private void requeuePaged(QueueEntry entry) {
+        int level = ready.level(entry);
+        pending.onAdded(entry);
+        consumers.onRequeued(entry, level, groups.anyReady());
+        dispatcher.onRequeuedPaged(level, entry.sequence);
+        pager.requeue(entry);
+        expiry.trackPaged();
+    }
+}

@@ -1,0 +1,424 @@
+package io.sluicemq.broker.queue.dispatch;
+
+import io.sluicemq.api.Message;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.consumer.MessageGroups;
+import io.sluicemq.broker.queue.consumer.QueueConsumers;
+import io.sluicemq.broker.queue.context.QueueContext;
+import io.sluicemq.broker.queue.context.QueueJournal;
+import io.sluicemq.broker.queue.entry.ConsumerCursor;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.index.ReadyMessages;
+import io.sluicemq.broker.queue.index.ResidentMessageList;
+import io.sluicemq.broker.queue.paging.PagedEntryMapper;
+import io.sluicemq.broker.queue.paging.QueuePager;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.BiPredicate;
+
+/**
+ * Finds messages for filtering consumers and browsers, first in memory, then by reading paged messages in batches.
+ * Matches are extracted; the rest stay paged. Each batch is offered to every consumer whose cursor has reached it, and
+ * the consumer that has waited longest gets the next read.
+ *
+ * <p>At most one read is in flight. A consumer with capacity and no resident match awaits a read or is caught up.
+ */
+@LoopOwned
+final class SelectorScanner {
+
+    private static final int MAX_BATCH = 1024;
+    /** Resident messages examined per loop iteration, so that other work is not delayed. */
+    private static final int MAX_SCANNED = 4096;
+
+    private final QueueContext queue;
+    private final Dispatcher dispatcher;
+    private final ReadyMessages ready;
+    private final Loop loop;
+    private final QueuePager pager;
+    private final PagedEntryMapper mapper;
+    private final BiPredicate<QueueConsumer, QueueEntry> accepts;
+    private final List<QueueConsumer> waiting = new ArrayList<>(0);
+    private List<QueueConsumer> yielded = new ArrayList<>(0);
+    private int scanBudget = MAX_SCANNED;
+    /** The batch being read or offered; null if none. */
+    private ScanBatch batch;
+    private long reads;
+
+    SelectorScanner(
+            QueueContext queue, Dispatcher dispatcher, ReadyMessages ready, QueuePager pager, PagedEntryMapper mapper, MessageGroups groups) {
+        this.queue = queue;
+        this.dispatcher = dispatcher;
+        this.ready = ready;
+        this.loop = queue.loop();
+        this.pager = pager;
+        this.mapper = mapper;
+        this.accepts = groups::accepts;
+    }
+
+    /** Returns the next resident match; null if there is none or the consumer must first await a read. */
+    QueueEntry next(QueueConsumer consumer) {
+        ConsumerCursor cursor = consumer.cursor();
+        stopWaiting(consumer);
+        for (int level = ready.highest(); level >= 0; level--) {
+            QueueEntry entry = nextRequeued(consumer, cursor, level);
+            if (entry != null || cursor.awaitsRead()) {
+                return entry;
+            }
+            ResidentMessageList residents = ready.residents(level);
+            if (residents != null) {
+                entry = residents.firstFor(consumer, accepts, cursor.position(level), scanBudget);
+                scanBudget -= residents.scanned();
+                if (entry != null) {
+                    return entry;
+                }
+                if (residents.stoppedAt() != Long.MAX_VALUE) {
+                    cursor.advanceTo(level, residents.stoppedAt());
+                    yieldScan(consumer);
+                    return null;
+                }
+            }
+            if (ready.hasPaged(level)) {
+                PagedIndex index = ready.paged(level);
+                cursor.advanceTo(level, index.firstSequence());
+                long first = index.firstFrom(cursor.position(level));
+                if (first != Long.MAX_VALUE) {
+                    cursor.advanceTo(level, first);
+                    awaitRead(consumer, level);
+                    return null;
+                }
+            }
+            cursor.advanceTo(level, ready.nextSequence(level));
+        }
+        return null;
+    }
+
+    private void yieldScan(QueueConsumer consumer) {
+        if (!consumer.cursor().yielded) {
+            consumer.cursor().yielded = true;
+            yielded.add(consumer);
+            if (yielded.size() == 1) {
+                loop.execute(this::resume);
+            }
+        }
+    }
+
+    private void resume() {
+        List<QueueConsumer> all = yielded;
+        yielded = new ArrayList<>(0);
+        scanBudget = MAX_SCANNED;
+        for (QueueConsumer consumer : all) {
+            consumer.cursor().yielded = false;
+            dispatcher.offer(consumer);
+        }
+        dispatcher.onScanCompleted();
+        for (QueueConsumer consumer : all) {
+            if (!consumer.isScanPending()) {
+                consumer.returnUnusedCredit(loop);
+            }
+        }
+    }
+
+    void resetBudget() {
+        if (yielded.isEmpty()) {
+            scanBudget = MAX_SCANNED;
+        }
+    }
+
+    private QueueEntry nextRequeued(QueueConsumer consumer, ConsumerCursor cursor, int level) {
+        long sequence = cursor.firstRequeued(level);
+        while (sequence != Long.MAX_VALUE) {
+            QueueEntry entry = ready.find(level, sequence);
+            if (entry != null && accepts.test(consumer, entry)) {
+                return entry;
+            }
+            if (entry == null && ready.hasPaged(level) && ready.paged(level).contains(sequence)) {
+                awaitRead(consumer, level);
+                return null;
+            }
+            cursor.markScanned(level, sequence);
+            sequence = cursor.firstRequeued(level);
+        }
+        return null;
+    }
+
+    private void awaitRead(QueueConsumer consumer, int level) {
+        if (consumer.filters() || !pager.readsAhead()) {
+            consumer.cursor().readLevel = level;
+            waiting.add(consumer);
+        }
+    }
+
+    private void stopWaiting(QueueConsumer consumer) {
+        if (consumer.cursor().awaitsRead()) {
+            consumer.cursor().readLevel = -1;
+            waiting.remove(consumer);
+        }
+    }
+
+    /** Returns whether a read is in flight; its completion wakes all waiting consumers. */
+    boolean isReading() {
+        return batch != null;
+    }
+
+    /** Truncates the current batch so that it does not overtake the requeued message. */
+    void onRequeued(int level, long sequence) {
+        if (batch != null && batch.level == level) {
+            batch.end = Math.min(batch.end, sequence);
+        }
+    }
+
+    void onPurged() {
+        batch = null;
+        for (QueueConsumer consumer : waiting) {
+            consumer.cursor().readLevel = -1;
+        }
+        waiting.clear();
+    }
+
+    /** Offers a new message to caught-up consumers, saving them a read; returns the one that takes it, or null. */
+    QueueConsumer findReceiver(QueueEntry entry, int level, QueueConsumers consumers) {
+        QueueConsumer receiver = null;
+        for (int i = 0; i < consumers.size(); i++) {
+            QueueConsumer consumer = consumers.roundRobin(i);
+            if (!isCaughtUp(consumer, level, entry.sequence) || isOutranked(consumer, receiver)) {
+                continue;
+            }
+            if (!accepts.test(consumer, entry)) {
+                consumer.cursor().markScanned(level, entry.sequence);
+            } else if (dispatcher.canTake(consumer)) {
+                if (consumer.browses()) {
+                    consumer.cursor().markScanned(level, entry.sequence);
+                    dispatcher.deliverCopy(entry, consumer);
+                } else {
+                    receiver = consumer;
+                }
+            }
+        }
+        for (int i = 0; receiver != null && i < consumers.size(); i++) {
+            QueueConsumer consumer = consumers.roundRobin(i);
+            if (!consumer.browses() && isCaughtUp(consumer, level, entry.sequence)) {
+                consumer.cursor().markScanned(level, entry.sequence);
+            }
+        }
+        return receiver;
+    }
+
+    private static boolean isCaughtUp(QueueConsumer consumer, int level, long sequence) {
+        return consumer.filters() && !consumer.isScanPending() && consumer.cursor().next(level) == sequence;
+    }
+
+    private static boolean isOutranked(QueueConsumer consumer, QueueConsumer receiver) {
+        return receiver != null && !consumer.browses() && consumer.spec().priority() <= receiver.spec().priority();
+    }
+
+    /** Starts a read for the longest-waiting consumer; returns true if a consumer should rescan at once instead. */
+    boolean read() {
+        if (batch != null || waiting.isEmpty()) {
+            return false;
+        }
+        if (!pager.mayScan()) {
+            waiting.forEach(consumer -> consumer.returnUnusedCredit(loop));
+            return false;
+        }
+        QueueConsumer first = null;
+        for (int i = waiting.size() - 1; i >= 0; i--) {
+            QueueConsumer consumer = waiting.get(i);
+            if (!dispatcher.canTake(consumer)) {
+                consumer.cursor().readLevel = -1;
+                waiting.remove(i);
+            } else if (first == null || consumer.cursor().lastRead < first.cursor().lastRead) {
+                first = consumer;
+            }
+        }
+        if (first == null) {
+            return false;
+        }
+        ConsumerCursor cursor = first.cursor();
+        int level = cursor.readLevel;
+        long from = cursor.next(level);
+        int max = from < cursor.position(level) ? 1 : cursor.batch;
+        long[] sequences = new long[max];
+        long[] locations = new long[max];
+        int count = ready.hasPaged(level)
+                ? ready.paged(level).peek(from, max, pager.scanBytes(), sequences, locations)
+                : 0;
+        if (count == 0) {
+            stopWaiting(first);
+            dispatcher.offer(first);
+            return true;
+        }
+        long[] positions = new long[count];
+        int toRead = 0;
+        for (int i = 0; i < count; i++) {
+            if (locations[i] != PagedIndex.IN_MEMORY) {
+                positions[toRead++] = PagedIndex.position(locations[i]);
+            }
+        }
+        cursor.lastRead = ++reads;
+        ScanBatch next = new ScanBatch(first, level, from, sequences, locations, count, positions);
+        batch = next;
+        if (toRead == 0) {
+            loop.execute(() -> next.onComplete(0, null));
+        } else {
+            queue.journal().read(positions, toRead, next);
+        }
+        return false;
+    }
+
+    /** One read of consecutive paged messages. */
+    private final class ScanBatch implements QueueJournal.MessageReadCallback {
+
+        private final QueueConsumer reader;
+        private final int level;
+        private final long from;
+        private final long[] sequences;
+        private final long[] locations;
+        private final int count;
+        private final long[] positions;
+        private final List<Message> messages = new ArrayList<>();
+        /** Messages above this sequence number are not offered, because an earlier one was requeued. */
+        private long end = Long.MAX_VALUE;
+        private int offered;
+
+        ScanBatch(
+                QueueConsumer reader, int level, long from, long[] sequences, long[] locations, int count,
+                long[] positions) {
+            this.reader = reader;
+            this.level = level;
+            this.from = from;
+            this.sequences = sequences;
+            this.locations = locations;
+            this.count = count;
+            this.positions = positions;
+        }
+
+        @Override
+        public void onMessage(Message message) {
+            messages.add(message);
+        }
+
+        @Override
+        public void onComplete(int read, IOException failure) {
+            if (batch != this || queue.isRemoved()) {
+                return; // purged meanwhile
+            }
+            rescanResident();
+            dispatcher.whileDispatching(this::offer);
+            batch = null;
+            if (failure != null && messages.size() == offeredFromJournal() && failedRecordHasNotMoved()) {
+                pager.onScanFailed(failure);
+            }
+            ConsumerCursor cursor = reader.cursor();
+            cursor.batch = Math.clamp(2L * offered, ConsumerCursor.MIN_BATCH, MAX_BATCH);
+            List<QueueConsumer> all = List.copyOf(waiting);
+            for (QueueConsumer consumer : all) {
+                stopWaiting(consumer);
+                dispatcher.offer(consumer);
+            }
+            dispatcher.onScanCompleted();
+            for (QueueConsumer consumer : all) {
+                if (!consumer.cursor().awaitsRead()) {
+                    consumer.returnUnusedCredit(loop);
+                }
+            }
+        }
+
+        /** The awaited messages may have been paged in during the read. */
+        private void rescanResident() {
+            for (QueueConsumer consumer : List.copyOf(waiting)) {
+                ConsumerCursor cursor = consumer.cursor();
+                if (cursor.readLevel == level
+                        && (!ready.hasPaged(level) || cursor.next(level) < ready.paged(level).firstSequence())) {
+                    stopWaiting(consumer);
+                    dispatcher.offer(consumer);
+                }
+            }
+            dispatcher.onScanCompleted();
+        }
+
+        /** Offers the messages in order to every consumer whose cursor has reached them. */
+        private void offer() {
+            int next = 0;
+            boolean proceed = true;
+            for (int i = 0; i < count && proceed && sequences[i] <= end; i++) {
+                boolean wasRead = locations[i] != PagedIndex.IN_MEMORY;
+                if (wasRead && next == messages.size()) {
+                    break;
+                }
+                Message read = wasRead ? messages.get(next++) : null;
+                if (ready.hasPaged(level) && ready.paged(level).contains(sequences[i])) {
+                    PagedIndex index = ready.paged(level);
+                    Message pinned = index.message(sequences[i]);
+                    if (pinned == null && read == null) {
+                        break; // a pinned message was paged out during the read
+                    }
+                    proceed = offer(index, sequences[i], pinned == null ? read : pinned, read);
+                }
+                offered = proceed ? i + 1 : i;
+            }
+        }
+
+        /** Offers one message; returns whether any consumer can proceed to the next. */
+        private boolean offer(PagedIndex index, long sequence, Message message, Message read) {
+            long location = index.location(sequence);
+            long key = location == PagedIndex.IN_MEMORY ? PagedIndex.pinnedKey(level, sequence) : location;
+            QueueEntry probe = mapper.probe(message, sequence, key, index.expiresAt(sequence));
+            boolean expired = dispatcher.isExpired(probe);
+            boolean proceed = false;
+            QueueConsumer receiver = null;
+            for (int i = 0; i < waiting.size(); i++) {
+                QueueConsumer consumer = waiting.get(i);
+                if (!isAt(consumer, sequence) || isOutranked(consumer, receiver)) {
+                    continue;
+                }
+                if (expired || !accepts.test(consumer, probe)) {
+                    consumer.cursor().markScanned(level, sequence);
+                    proceed = true;
+                } else if (dispatcher.canTake(consumer)) {
+                    proceed = true;
+                    if (consumer.browses()) {
+                        consumer.cursor().markScanned(level, sequence);
+                        dispatcher.deliverCopy(probe, consumer);
+                    } else {
+                        receiver = consumer;
+                    }
+                }
+            }
+            if (receiver != null) {
+                receiver.cursor().markScanned(level, sequence);
+                // Round-robin among the waiting consumers.
+                waiting.remove(receiver);
+                waiting.add(receiver);
+                dispatcher.deliverPaged(pager.extract(level, sequence, read), receiver);
+            }
+            return proceed;
+        }
+
+        private boolean isAt(QueueConsumer consumer, long sequence) {
+            ConsumerCursor cursor = consumer.cursor();
+            long next = cursor.next(level);
+            return cursor.readLevel == level
+                    && (next < cursor.position(level) ? next == sequence : next >= from && next <= sequence);
+        }
+
+        private int offeredFromJournal() {
+            int read = 0;
+            for (int i = 0; i < offered; i++) {
+                read += locations[i] == PagedIndex.IN_MEMORY ? 0 : 1;
+            }
+            return read;
+        }
+
+        private boolean failedRecordHasNotMoved() {
+            return offered < count
+                    && ready.hasPaged(level)
+                    && ready.paged(level).contains(sequences[offered])
+                    && PagedIndex.position(ready.paged(level).location(sequences[offered]))
+                            == positions[messages.size()];
+        }
+    }
+}

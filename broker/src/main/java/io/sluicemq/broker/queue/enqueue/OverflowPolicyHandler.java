@@ -1,0 +1,196 @@
+package io.sluicemq.broker.queue.enqueue;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.DeadLetterEvent;
+import io.sluicemq.api.Message;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.flow.CapacityAccount;
+import io.sluicemq.broker.queue.context.QueueContext;
+import io.sluicemq.broker.queue.dispatch.Dispatcher;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.expiry.ExpiryScheduler;
+import io.sluicemq.broker.queue.index.ReadyMessages;
+import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.queue.paging.QueuePager;
+import io.sluicemq.broker.queue.pending.DequeueHandler;
+import io.sluicemq.broker.queue.pending.PendingMessages;
+import io.sluicemq.broker.queue.slowconsumer.SlowConsumerDetector;
+import java.util.List;
+
+/**
+ * Enforces a queue's length limit and the {@code ring} policy of its address, by rejecting new messages or dropping the
+ * oldest ready messages of the lowest priority. Scheduled messages count towards rejection but are never dropped.
+ * Unsettled messages neither count towards the length limit nor are dropped.
+ *
+ * <p>A dropping queue exceeds its limit only while its head is being paged in for dead-lettering, or while drops are
+ * deferred to the next loop iteration. In the latter case each new message evicts its own size.
+ */
+@LoopOwned
+public final class OverflowPolicyHandler {
+
+    static final int MAX_DROPS_PER_ITERATION = 4096;
+
+    private final QueueContext queue;
+    private final QueueOptions options;
+    private final QueueLengthLimit limit;
+    private final ReadyMessages ready;
+    private final PendingMessages pending;
+    private final ScheduledDeliveryHandler scheduled;
+    private final DequeueHandler dequeue;
+    private final ExpiryScheduler expiry;
+    private final Dispatcher dispatcher;
+    private final CapacityAccount account;
+    private final Loop loop;
+    private final SlowConsumerDetector slowConsumers;
+    private boolean dropScheduled;
+
+    private QueuePager pager;
+
+    public OverflowPolicyHandler(
+            QueueContext queue, QueueLengthLimit limit, ReadyMessages ready, PendingMessages pending,
+            ScheduledDeliveryHandler scheduled, DequeueHandler dequeue, ExpiryScheduler expiry,
+            Dispatcher dispatcher, SlowConsumerDetector slowConsumers) {
+        this.queue = queue;
+        this.loop = queue.loop();
+        this.options = queue.options();
+        this.limit = limit;
+        this.ready = ready;
+        this.pending = pending;
+        this.scheduled = scheduled;
+        this.dequeue = dequeue;
+        this.expiry = expiry;
+        this.dispatcher = dispatcher;
+        this.account = queue.account();
+        this.slowConsumers = slowConsumers;
+    }
+
+    public void enablePaging(QueuePager messages) {
+        pager = messages;
+    }
+
+    /** Counts an unreserved message in the account. If the ring cannot fit it, records a drop and returns false. */
+    boolean tryCount(Message message, boolean reserved) {
+        int bytes = reserved ? 0 : message.sizeBytes();
+        int messages = reserved ? 0 : 1;
+        if (!account.overflowsWith(bytes, messages)
+                || !account.overflowsWith(bytes - ready.sizeBytes(), messages - ready.size())
+                        && dropOldestFor(bytes, messages)) {
+            if (!reserved) {
+                account.addUnreserved(bytes, messages);
+            }
+            return true;
+        }
+        queue.metrics().onDroppedByPolicy();
+        account.recordDropped();
+        slowConsumers.onDropped(1, message.sizeBytes());
+        return false;
+    }
+
+    /** Returns the error if the length limit rejects the message, otherwise null. */
+    BrokerError rejection(Message message) {
+        return rejection(1, message.body().length);
+    }
+
+    private BrokerError rejection(int messages, long bodyBytes) {
+        return limit.rejects()
+                && limit.isExceededBy(
+                        ready.size() + scheduled.size() + (long) messages,
+                        pending.bodyBytes() + scheduled.bodyBytes() + bodyBytes)
+                                ? limit.error()
+                                : null;
+    }
+
+    /** Sets capacity aside for a transaction; returns the error, or null on success. */
+    public BrokerError promise(List<Message> messages) {
+        BrokerError rejection = rejection(messages.size(), QueueLengthLimit.bodyBytes(messages));
+        if (rejection == null && limit.rejects()) {
+            limit.promise(messages);
+        }
+        return rejection;
+    }
+
+    public void withdraw(List<Message> messages) {
+        if (limit.rejects()) {
+            limit.withdraw(messages);
+        }
+    }
+
+    /** Drops excess messages after a limit change or recovery. */
+    public void enforceLimits() {
+        dropOldestFor(0, 0);
+        dropOverflow();
+    }
+
+    /** Applies the ring policy; returns whether the given amount now fits or an equal amount was freed. */
+    public boolean dropOldestFor(int bytes, int messages) {
+        boolean stopped = false;
+        boolean enough = false;
+        int budget = dropScheduled ? 0 : MAX_DROPS_PER_ITERATION;
+        long dropped = 0;
+        long before = account.usedBytes();
+        while (ready.size() > 0 && account.overflowsWith(bytes, messages)) {
+            enough = dropped >= budget && dropped >= messages && before - account.usedBytes() >= bytes;
+            if (enough) {
+                scheduleDrop();
+                break;
+            }
+            int level = ready.lowest();
+            QueueEntry entry = ready.first(level);
+            if (entry == null) {
+                pager.stopLoading(level);
+                stopped = true;
+                pager.dropFirst(level, queue.metrics()::onDroppedOldest);
+            } else {
+                pending.remove(entry);
+                dequeue.remove(entry, false, null);
+                expiry.onRemoved(entry);
+                queue.metrics().onDroppedOldest();
+            }
+            account.recordDropped();
+            dropped++;
+        }
+        if (dropped > 0) {
+            slowConsumers.onDropped(dropped, Math.max(0, before - account.usedBytes()));
+        }
+        if (stopped) {
+            dispatcher.onReadCancelled();
+        }
+        return enough || !account.overflowsWith(bytes, messages);
+    }
+
+    private void scheduleDrop() {
+        if (!dropScheduled) {
+            dropScheduled = true;
+            loop.execute(() -> {
+                dropScheduled = false;
+                enforceLimits();
+            });
+        }
+    }
+
+    /** Drops messages beyond the length limit, unless the overflow policy rejects publishes instead. */
+    public void dropOverflow() {
+        if (limit.rejects()) {
+            return;
+        }
+        for (int remaining = MAX_DROPS_PER_ITERATION;
+                ready.size() > 0 && limit.isExceededBy(ready.size(), pending.bodyBytes()); remaining--) {
+            if (remaining == 0) {
+                scheduleDrop();
+                return;
+            }
+            int level = ready.lowest();
+            QueueEntry entry = ready.first(level);
+            if (entry != null) {
+                dequeue.evict(entry, DeadLetterEvent.Reason.MAX_LENGTH);
+            } else if (pager.isLoading(level) || options.deadLetters(DeadLetterEvent.Reason.MAX_LENGTH)) {
+                // It is dropped once it has been paged in.
+                pager.load(level);
+                return;
+            } else {
+                pager.dropFirst(level, () -> queue.metrics().onDropped(DeadLetterEvent.Reason.MAX_LENGTH));
+            }
+        }
+    }
+}

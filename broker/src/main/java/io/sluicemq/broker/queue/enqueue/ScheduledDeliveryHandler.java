@@ -1,0 +1,224 @@
+package io.sluicemq.broker.queue.enqueue;
+
+import io.sluicemq.api.Message;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.consumer.QueueConsumers;
+import io.sluicemq.broker.queue.context.QueueContext;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.index.ScheduledMessage;
+import io.sluicemq.broker.queue.pending.DequeueHandler;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.PriorityQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.LongConsumer;
+import java.util.function.LongPredicate;
+import java.util.function.LongUnaryOperator;
+
+/**
+ * Keeps a queue's scheduled messages until they are due or expire, then appends them to the ready messages in order of
+ * due time and arrival. A journaled message is reduced to an index entry; a transient one is paged out only if message
+ * memory is more than half full when it arrives.
+ *
+ * <p>One timer runs while messages are scheduled, for at most a minute, so that clock changes are noticed.
+ */
+@LoopOwned
+public final class ScheduledDeliveryHandler {
+
+    private static final long MAX_TIMER_MILLIS = TimeUnit.MINUTES.toMillis(1);
+    private static final int MAX_DUE_PER_ITERATION = 1024;
+
+    private final QueueContext queue;
+    private final Loop loop;
+    private final QueueConsumers consumers;
+    private final DequeueHandler dequeue;
+    private Consumer<ScheduledMessage> onDue;
+    private Runnable onBatchEnd;
+    private PriorityQueue<ScheduledMessage> heap;
+    private long arrivals;
+    private long sizeBytes;
+    private long bodyBytes;
+    private Loop.Timer timer;
+    private long timerMillis = QueueEntry.NEVER;
+
+    public ScheduledDeliveryHandler(QueueContext queue, QueueConsumers consumers, DequeueHandler dequeue) {
+        this.queue = queue;
+        this.loop = queue.loop();
+        this.consumers = consumers;
+        this.dequeue = dequeue;
+    }
+
+    /** Sets the callbacks for each due message and for the end of each batch of them. */
+    void whenDue(Consumer<ScheduledMessage> onDue, Runnable onBatchEnd) {
+        this.onDue = onDue;
+        this.onBatchEnd = onBatchEnd;
+    }
+
+    public int size() {
+        return heap == null ? 0 : heap.size();
+    }
+
+    public long sizeBytes() {
+        return sizeBytes;
+    }
+
+    long bodyBytes() {
+        return bodyBytes;
+    }
+
+    /** Adds a message that is counted in the account but not yet in message memory. */
+    void add(int level, Message message, long position, int share, long expiresAtMillis) {
+        long location = position;
+        int bytes = share;
+        if (position == QueueEntry.NOT_JOURNALED && queue.memory().isMemoryTight() && consumers.allowTransientPaging()) {
+            long written = queue.journal().writeTransient(message);
+            if (written >= 0) {
+                location = written + PagedIndex.TRANSIENT;
+                bytes = queue.journal().lastRecordBytes();
+            }
+        }
+        boolean inMemory = location == PagedIndex.IN_MEMORY;
+        if (!inMemory) {
+            queue.memory().releaseUnretained(message);
+        }
+        add(new ScheduledMessage(
+                level, location, bytes, message.header().length, message.body().length, expiresAtMillis,
+                message.notBeforeMillis(), inMemory ? message : null, message.charge()));
+        startTimer();
+    }
+
+    private void add(ScheduledMessage entry) {
+        if (heap == null) {
+            heap = new PriorityQueue<>();
+        }
+        entry.arrivalOrder = arrivals++;
+        heap.add(entry);
+        sizeBytes += entry.sizeBytes();
+        bodyBytes += entry.bodyBytes;
+        queue.memory().addIndexBytes(memoryBytes(entry));
+    }
+
+    private static int memoryBytes(ScheduledMessage entry) {
+        if (entry.message == null) {
+            return ScheduledMessage.HEAP_BYTES;
+        }
+        return entry.message.isShared() ? Message.ENTRY_BYTES : entry.message.sizeBytes();
+    }
+
+    private void onRemoved(ScheduledMessage entry) {
+        sizeBytes -= entry.sizeBytes();
+        bodyBytes -= entry.bodyBytes;
+        queue.memory().addIndexBytes(-memoryBytes(entry));
+    }
+
+    /** Adds recovered messages without counting them in the account; {@link #startTimer} must follow. */
+    public void restore(List<ScheduledMessage> recovered) {
+        recovered.sort(Comparator.comparingLong(entry -> entry.location));
+        recovered.forEach(this::add);
+    }
+
+    public void startTimer() {
+        ScheduledMessage first = heap == null ? null : heap.peek();
+        if (first == null || first.dueAtMillis() >= timerMillis) {
+            return;
+        }
+        stopTimer();
+        long now = loop.currentTimeMillis();
+        long wait = Math.clamp(first.dueAtMillis() - now, 0, MAX_TIMER_MILLIS);
+        timerMillis = now + wait;
+        timer = loop.schedule(TimeUnit.MILLISECONDS.toNanos(wait), this::enqueueDue);
+    }
+
+    private void stopTimer() {
+        if (timer != null) {
+            timer.cancel();
+        }
+        timer = null;
+        timerMillis = QueueEntry.NEVER;
+    }
+
+    private void enqueueDue() {
+        timer = null;
+        timerMillis = QueueEntry.NEVER;
+        long now = loop.currentTimeMillis();
+        for (int remaining = MAX_DUE_PER_ITERATION; remaining > 0 && heap != null && !heap.isEmpty(); remaining--) {
+            if (heap.peek().dueAtMillis() > now) {
+                break;
+            }
+            ScheduledMessage entry = heap.poll();
+            onRemoved(entry);
+            onDue.accept(entry);
+        }
+        onBatchEnd.run();
+        startTimer();
+    }
+
+    /** Drops all scheduled messages and returns their number. */
+    public int discard(boolean queueDeleted) {
+        if (heap == null) {
+            return 0;
+        }
+        PriorityQueue<ScheduledMessage> all = heap;
+        heap = null;
+        stopTimer();
+        PagedIndex paged = new PagedIndex();
+        for (ScheduledMessage entry : all) {
+            onRemoved(entry);
+            dequeue.releaseAccounts(entry.sizeBytes(), entry.charge);
+            if (entry.message == null) {
+                paged.append(entry.location, entry.share, entry.headerBytes, entry.bodyBytes, QueueEntry.NEVER, null);
+            } else {
+                queue.memory().releaseUnretained(entry.message);
+            }
+        }
+        if (!paged.isEmpty()) {
+            queue.journal().discard(paged, queueDeleted);
+        }
+        return all.size();
+    }
+
+    /** Returns the messages that a checkpoint must include. */
+    public List<ScheduledMessage> journaled() {
+        if (heap == null) {
+            return List.of();
+        }
+        List<ScheduledMessage> journaled = new ArrayList<>(heap.size());
+        for (ScheduledMessage entry : heap) {
+            if (entry.isJournaled()) {
+                journaled.add(entry);
+            }
+        }
+        return journaled;
+    }
+
+    public void findPositions(long lowest, long highest, LongPredicate candidate, LongConsumer found) {
+        if (heap != null) {
+            for (ScheduledMessage entry : heap) {
+                long position = PagedIndex.position(entry.location);
+                if (position >= Math.max(0, lowest) && position <= highest && candidate.test(position)) {
+                    found.accept(position);
+                }
+            }
+        }
+    }
+
+    public void move(long lowest, long highest, LongUnaryOperator relocation, PagedIndex.RelocationListener moved) {
+        if (heap == null) {
+            return;
+        }
+        for (ScheduledMessage entry : heap) {
+            long position = PagedIndex.position(entry.location);
+            if (position >= Math.max(0, lowest) && position <= highest) {
+                long to = relocation.applyAsLong(position);
+                if (to >= 0) {
+                    entry.location += to - position;
+                    moved.onMoved(position, to, entry.share);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,101 @@
+package io.sluicemq.broker.queue.entry;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.TreeSet;
+
+/**
+ * The scan position of a filtering consumer or browser in each priority level, plus the messages requeued before that
+ * position. It lets the consumer examine each message once, in order. Owned by the queue's loop.
+ */
+public final class ConsumerCursor {
+
+    /** With more requeued messages than this, the cursor rewinds to the first of them. */
+    private static final int MAX_REQUEUED = 1024;
+
+    private long[] positions = {};
+    /** Sequence numbers requeued before the position, by level; elements may be null. */
+    private final List<TreeSet<Long>> requeued = new ArrayList<>(0);
+    /** The level for which it awaits a journal read; negative if none. */
+    public int readLevel = -1;
+    /** Serial number of the last read made for this consumer. */
+    public long lastRead;
+    /** Size of its next read, in messages. */
+    public int batch = MIN_BATCH;
+
+    public static final int MIN_BATCH = 16;
+
+    /** Whether the scan budget ran out, so that it continues in a later loop iteration. */
+    public boolean yielded;
+
+    public boolean awaitsRead() {
+        return readLevel >= 0;
+    }
+
+    /** Returns the sequence number below which only requeued messages can match. */
+    public long position(int level) {
+        return level < positions.length ? positions[level] : 0;
+    }
+
+    /** Returns the lowest requeued sequence number; {@link Long#MAX_VALUE} if none. */
+    public long firstRequeued(int level) {
+        TreeSet<Long> sequences = level < requeued.size() ? requeued.get(level) : null;
+        return sequences == null || sequences.isEmpty() ? Long.MAX_VALUE : sequences.first();
+    }
+
+    /** Returns the lowest sequence number not yet scanned. */
+    public long next(int level) {
+        return Math.min(position(level), firstRequeued(level));
+    }
+
+    /** Marks this message, and all earlier ones that were not requeued, as scanned. */
+    public void markScanned(int level, long sequence) {
+        if (sequence >= position(level)) {
+            advanceTo(level, sequence + 1);
+        } else if (level < requeued.size() && requeued.get(level) != null) {
+            requeued.get(level).remove(sequence);
+        }
+    }
+
+    public void advanceTo(int level, long sequence) {
+        if (level >= positions.length) {
+            positions = Arrays.copyOf(positions, level + 1);
+        }
+        positions[level] = Math.max(positions[level], sequence);
+    }
+
+    /** Returns whether everything below each level's end has been scanned. */
+    public boolean hasReached(long[] ends) {
+        for (int level = 0; level < ends.length; level++) {
+            if (next(level) < ends[level]) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    public void onRequeued(int level, long sequence) {
+        if (sequence >= position(level)) {
+            return;
+        }
+        while (requeued.size() <= level) {
+            requeued.add(null);
+        }
+        TreeSet<Long> sequences = requeued.get(level);
+        if (sequences == null) {
+            sequences = new TreeSet<>();
+            requeued.set(level, sequences);
+        }
+        sequences.add(sequence);
+        if (sequences.size() > MAX_REQUEUED) {
+            positions[level] = sequences.first();
+            sequences.clear();
+        }
+    }
+
+    public void reset() {
+        positions = new long[0];
+        requeued.clear();
+    }
+}

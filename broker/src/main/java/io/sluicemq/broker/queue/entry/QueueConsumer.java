@@ -1,0 +1,261 @@
+package io.sluicemq.broker.queue.entry;
+
+import io.sluicemq.api.ConsumerHandle;
+import io.sluicemq.api.ConsumerSpec;
+import io.sluicemq.api.ConsumerTarget;
+import io.sluicemq.api.Message;
+import io.sluicemq.base.Loop;
+
+/**
+ * The queue-side state of a consumer, owned by the queue's loop. It can take a message while it is not paused, has
+ * credit (prefetch, shared credit and delivery limit) and its window of unwritten bytes is open.
+ */
+public final class QueueConsumer {
+
+    /** Maximum bytes in flight between a queue and one consumer's socket. */
+    public static final int WINDOW_BYTES = 256 * 1024;
+
+    /** The consumer argument that marks an admin operation; no protocol passes this name through. */
+    public static final String ADMIN_ARGUMENT = "";
+
+    private static final int UNLIMITED = Integer.MAX_VALUE;
+
+    private final ConsumerSpec spec;
+    private final ConsumerTarget sink;
+    private final Loop clientLoop;
+    private final Object client;
+    private int credit;
+    private int granted;
+    private boolean creditRequested;
+    /** Total deliveries allowed since the consumer started. */
+    private long limit;
+
+    private long delivered;
+    private int limitChanges;
+    private long windowBytes = WINDOW_BYTES;
+    private ConsumerHandle.PauseReason paused = ConsumerHandle.PauseReason.NONE;
+    /** Whether an operator has paused the queue. */
+    private boolean queuePaused;
+    private boolean ended;
+    private int unsettled;
+    private long settledMessages;
+    private long unsettledBytes;
+    /** Null without slow-consumer settings. */
+    public ConsumerActivityListener listener;
+    private boolean stoppedByLimit;
+    /** Number of messages marked undeliverable to this consumer. */
+    public int refusals;
+    /** Number of message group buckets it owns. */
+    public int groups;
+    private ConsumerCursor cursor;
+    /** For a scanning consumer: whether unscanned messages may exist. */
+    public boolean mayMatch = true;
+    public boolean inRotation;
+
+    /** @param client the identity of its connection */
+    public QueueConsumer(ConsumerSpec spec, ConsumerTarget sink, Loop clientLoop, Object client) {
+        this.spec = spec;
+        this.sink = sink;
+        this.clientLoop = clientLoop;
+        this.client = client;
+        this.credit = isPresettled() || spec.prefetch() == 0 ? UNLIMITED : spec.prefetch();
+        this.limit = spec.credit() == ConsumerSpec.CreditMode.LIMIT ? 0 : Long.MAX_VALUE;
+        this.stoppedByLimit = limit == 0;
+    }
+
+    public ConsumerSpec spec() {
+        return spec;
+    }
+
+    public ConsumerTarget sink() {
+        return sink;
+    }
+
+    public Loop clientLoop() {
+        return clientLoop;
+    }
+
+    /** Returns whether deliveries count as accepted when sent. */
+    public boolean isPresettled() {
+        return spec.settled() || spec.browseOnly();
+    }
+
+    public boolean browses() {
+        return spec.browseOnly();
+    }
+
+    /** Admin consumers may get messages from a paused queue. */
+    public boolean isAdmin() {
+        return spec.arguments().containsKey(ADMIN_ARGUMENT);
+    }
+
+    public int unsettled() {
+        return unsettled;
+    }
+
+    /** Includes presettled deliveries. */
+    public long settledMessages() {
+        return settledMessages;
+    }
+
+    public Object client() {
+        return client;
+    }
+
+    public boolean hasEnded() {
+        return ended;
+    }
+
+    public void end() {
+        ended = true;
+    }
+
+    /** Returns whether it scans for messages instead of taking the head of the queue. */
+    public boolean filters() {
+        return spec.noLocal() || refusals > 0 || spec.filter() != null || spec.browseOnly();
+    }
+
+    /** Applies no-local, the selector and undeliverable-here marks. */
+    public boolean matches(QueueEntry entry) {
+        Message message = entry.message;
+        return (!spec.noLocal() || message.publisher() != client)
+                && (spec.filter() == null || spec.filter().matches(message))
+                && !entry.isRefusedBy(this);
+    }
+
+    /** Returns whether its scan continues after a read or in a later loop iteration. */
+    public boolean isScanPending() {
+        return cursor != null && (cursor.awaitsRead() || cursor.yielded);
+    }
+
+    public ConsumerCursor cursor() {
+        if (cursor == null) {
+            cursor = new ConsumerCursor();
+        }
+        return cursor;
+    }
+
+    /** Sets the total number of deliveries allowed. */
+    public void limit(long count) {
+        limit = count;
+        limitChanges++;
+        stoppedByLimit = limit <= delivered;
+        if (stoppedByLimit && listener != null) {
+            listener.onStopped();
+        }
+    }
+
+    public int limitChanges() {
+        return limitChanges;
+    }
+
+    /** Discards the remaining credit, unless the limit was set since {@code changes} was read. */
+    public void limitToDelivered(int changes) {
+        if (limitChanges == changes) {
+            limit = delivered;
+            stoppedByLimit = true;
+            if (listener != null) {
+                listener.onStopped();
+            }
+        }
+    }
+
+    /** Like {@link #canTake}, ignoring the window and shared credit. */
+    public boolean hasDemand() {
+        return !ended && paused == ConsumerHandle.PauseReason.NONE && !queuePaused && credit > 0 && delivered < limit;
+    }
+
+    public boolean isWindowOpen() {
+        return windowBytes > 0;
+    }
+
+    public boolean canTake() {
+        return hasDemand() && windowBytes > 0 && (!spec.sharedCredit() || granted > 0);
+    }
+
+    /** Requests shared credit, once, if nothing else prevents a delivery. */
+    public void requestCredit(Loop loop) {
+        if (spec.sharedCredit() && granted == 0 && !creditRequested && hasDemand() && windowBytes > 0) {
+            creditRequested = true;
+            loop.send(clientLoop, sink::onCreditNeeded);
+        }
+    }
+
+    public void grant(int messages) {
+        creditRequested = false;
+        granted += messages;
+    }
+
+    public void returnUnusedCredit(Loop loop) {
+        if (granted > 0) {
+            int unused = granted;
+            granted = 0;
+            loop.send(clientLoop, () -> sink.onCreditReturned(unused));
+        }
+    }
+
+    public void onDelivered(int bytes) {
+        windowBytes -= bytes;
+        delivered++;
+        if (spec.sharedCredit()) {
+            granted--;
+        }
+        if (isPresettled()) {
+            settledMessages++;
+        } else {
+            unsettled++;
+            unsettledBytes += bytes;
+            if (credit != UNLIMITED) {
+                credit--;
+            }
+        }
+    }
+
+    public void onSettled(int bytes) {
+        unsettled--;
+        unsettledBytes -= bytes;
+        settledMessages++;
+        if (credit != UNLIMITED) {
+            credit++;
+        }
+    }
+
+    public long unwrittenBytes() {
+        return WINDOW_BYTES - windowBytes;
+    }
+
+    public void onWritten(long bytes) {
+        windowBytes += bytes;
+    }
+
+    public void pause(ConsumerHandle.PauseReason pause) {
+        paused = pause;
+        if (pause == ConsumerHandle.PauseReason.REQUESTED && listener != null) {
+            listener.onStopped();
+        }
+    }
+
+    public void queuePaused(boolean pause) {
+        queuePaused = pause;
+        if (pause && listener != null) {
+            listener.onStopped();
+        }
+    }
+
+    public long unsettledBytes() {
+        return unsettledBytes;
+    }
+
+    public long delivered() {
+        return delivered;
+    }
+
+    /** Returns whether its client or an operator has stopped deliveries. */
+    public boolean isStopped() {
+        return paused == ConsumerHandle.PauseReason.REQUESTED || stoppedByLimit || queuePaused;
+    }
+
+    public boolean isAtLimit() {
+        return delivered >= limit;
+    }
+}

@@ -1,0 +1,213 @@
+package io.sluicemq.broker.queue.entry;
+
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.Message;
+import io.sluicemq.base.Loop;
+
+/**
+ * One message in one queue. It is owned by the queue's loop while ready and by the consumer's loop from delivery to
+ * settlement. The entry itself is the task sent between the loops, so neither direction allocates.
+ */
+public final class QueueEntry implements Delivery, Runnable {
+
+    public static final long NEVER = Delivery.NEVER;
+
+    /** The position of a message that is only in memory. */
+    public static final long NOT_JOURNALED = -1;
+
+    private static final int READY = 0;
+    private static final int DELIVERING = 1;
+    private static final int DELIVERED = 2;
+    private static final int SETTLING = 3;
+    private static final int REMOVED = 4;
+
+    public final QueueEntryOwner queue;
+    public final Message message;
+    /** Arrival order within its priority level; preserved when requeued. */
+    public final long sequence;
+    /** Epoch milliseconds, or {@link #NEVER}. */
+    public final long expiresAtMillis;
+    /** Absolute slot in the ring of resident messages, valid while {@link #inRing}. */
+    public long slot;
+    public boolean inRing;
+    public boolean inExpiryHeap;
+
+    /** Whether immediate dispatch failed; only then does a message with a TTL of zero expire. */
+    public boolean waited;
+
+    public boolean redelivered;
+    /** Whether a client received and returned it without a failure. */
+    public boolean acquired;
+    /** Number of ready messages left after a get took this one. */
+    public int remaining;
+    public int deliveryCount;
+    /** Whether it is counted as unsettled by the owner of its message group. */
+    public boolean inGroup;
+    /** Consumers it must not be redelivered to, possibly including ended ones; null if none. */
+    public QueueConsumer[] refusedBy;
+
+    public QueueConsumer consumer;
+    /** Journal position or {@link #NOT_JOURNALED}; changed by compaction. */
+    public long position = NOT_JOURNALED;
+    /** Bytes of its record that this entry accounts for. */
+    public int share;
+    /** Links in the list of unacknowledged messages. */
+    public QueueEntry previous;
+
+    public QueueEntry next;
+    private int state = READY;
+    private Outcome outcome;
+    private Completion completion;
+    private boolean committed;
+
+    public QueueEntry(QueueEntryOwner queue, Message message, long sequence, long expiresAtMillis) {
+        this.queue = queue;
+        this.message = message;
+        this.sequence = sequence;
+        this.expiresAtMillis = expiresAtMillis;
+    }
+
+    /** Returns a detached copy for a browser. */
+    public QueueEntry copy() {
+        QueueEntry copy = new QueueEntry(queue, message, sequence, expiresAtMillis);
+        copy.redelivered = redelivered;
+        copy.acquired = acquired;
+        copy.deliveryCount = deliveryCount;
+        return copy;
+    }
+
+    public boolean isReady() {
+        return state == READY;
+    }
+
+    public void assignTo(QueueConsumer to) {
+        consumer = to;
+        state = DELIVERING;
+    }
+
+    /** Sends an assigned entry to its consumer's loop. */
+    public void deliver(Loop loop) {
+        loop.send(consumer.clientLoop(), this);
+    }
+
+    public void markReady() {
+        consumer = null;
+        completion = null;
+        state = READY;
+    }
+
+    public void markRemoved() {
+        state = REMOVED;
+    }
+
+    public boolean isRefusedBy(QueueConsumer consumer) {
+        if (refusedBy != null) {
+            for (QueueConsumer each : refusedBy) {
+                if (each == consumer) {
+                    return true;
+                }
+            }
+        }
+        return false;
+    }
+
+    @Override
+    public void run() {
+        switch (state) {
+            case DELIVERING -> {
+                state = DELIVERED;
+                consumer.sink().deliver(this);
+            }
+            case SETTLING -> queue.onSettled(this, outcome, completion, committed);
+            default -> throw new IllegalStateException("queue entry sent between loops in invalid state " + state);
+        }
+    }
+
+    @Override
+    public Message message() {
+        return message;
+    }
+
+    @Override
+    public String queue() {
+        return queue.name();
+    }
+
+    @Override
+    public boolean redelivered() {
+        return redelivered;
+    }
+
+    @Override
+    public boolean acquiredBefore() {
+        return acquired || redelivered;
+    }
+
+    @Override
+    public int deliveryCount() {
+        return deliveryCount;
+    }
+
+    @Override
+    public long expiresAtMillis() {
+        return expiresAtMillis;
+    }
+
+    @Override
+    public boolean hasDeliveryLimit() {
+        return queue.options().countsDeliveries();
+    }
+
+    @Override
+    public boolean settled() {
+        return consumer.isPresettled();
+    }
+
+    @Override
+    public long remaining() {
+        return remaining;
+    }
+
+    @Override
+    public int windowBytes() {
+        return message.sizeBytes();
+    }
+
+    @Override
+    public void settle(Outcome outcome, Completion completion) {
+        if (state != DELIVERED || consumer.isPresettled()) {
+            throw new IllegalStateException("delivery is already settled");
+        }
+        if (completion != null) {
+            queue.onSettling(completion);
+        }
+        this.outcome = outcome;
+        this.completion = completion;
+        state = SETTLING;
+        consumer.clientLoop().send(queue.loop(), this);
+    }
+
+    public boolean isJournaled() {
+        return position != NOT_JOURNALED;
+    }
+
+    /** Returns the journal position. On the consumer's loop it may be stale; recovery follows moved records. */
+    public long position() {
+        return position;
+    }
+
+    public long queueId() {
+        return queue.id();
+    }
+
+    /** Accepts a delivery whose commit record is already journaled. {@code loop} is the caller's loop. */
+    public void settleCommitted(Loop loop) {
+        if (loop != consumer.clientLoop()) {
+            loop.send(consumer.clientLoop(), () -> settleCommitted(consumer.clientLoop()));
+            return;
+        }
+        committed = true;
+        settle(Outcome.ACCEPTED, null);
+    }
+}

@@ -1,0 +1,30 @@
+package io.sluicemq.broker.queue.entry;
+
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.Delivery;
+import io.sluicemq.base.Loop;
+import io.sluicemq.broker.queue.options.QueueOptions;
+
+/** The queue as its entries see it. The accessors may be called from any loop. */
+public interface QueueEntryOwner {
+
+    String name();
+
+    /** Returns an id that is unique in this process and in the journal's history; 0 without a journal. */
+    long id();
+
+    QueueOptions options();
+
+    Loop loop();
+
+    /** Called on the consumer's loop when a client awaits the result of a settlement. */
+    void onSettling(Completion completion);
+
+    /**
+     * Called on the queue's loop when a delivery has been settled.
+     *
+     * @param completion has one obligation met when the outcome is final; may be null
+     * @param committed whether a commit record in the journal already covers the settlement
+     */
+    void onSettled(QueueEntry entry, Delivery.Outcome outcome, Completion completion, boolean committed);
+}

@@ -1,0 +1,7 @@
+/**
+ * The state of one message in a queue ({@code QueueEntry}) and of the consumer it is delivered to ({@code
+ * QueueConsumer}). The parts of a queue keep their per-message and per-consumer state in public fields of these
+ * classes, which avoids lookups and allocation. An architecture test forbids access to those fields from outside the
+ * queue packages.
+ */
+package io.sluicemq.broker.queue.entry;

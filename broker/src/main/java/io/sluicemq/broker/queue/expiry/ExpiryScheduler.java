@@ -1,0 +1,131 @@
+package io.sluicemq.broker.queue.expiry;
+
+import io.sluicemq.api.DeadLetterEvent;
+import io.sluicemq.api.Message;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.context.QueueContext;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.ExpiryIndex;
+import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.queue.pending.DequeueHandler;
+import io.sluicemq.broker.queue.pending.PendingMessages;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Expires a queue's resident and paged messages with one timer, set no later than the earliest expiry. Paged messages
+ * are skipped during a read or while dead letters are blocked; {@link #trackPaged} must follow.
+ */
+@LoopOwned
+public final class ExpiryScheduler {
+
+    private final QueueContext queue;
+    private final QueueOptions options;
+    private final Loop loop;
+    private final ExpiryIndex index;
+    private final PendingMessages pending;
+    private final DequeueHandler dequeue;
+    private PagedMessageExpiry pager;
+    private Loop.Timer timer;
+    private long timerMillis = QueueEntry.NEVER;
+
+    public ExpiryScheduler(QueueContext queue, ExpiryIndex index, PendingMessages pending, DequeueHandler dequeue) {
+        this.queue = queue;
+        this.options = queue.options();
+        this.loop = queue.loop();
+        this.index = index;
+        this.pending = pending;
+        this.dequeue = dequeue;
+    }
+
+    public void enablePaging(PagedMessageExpiry messages) {
+        pager = messages;
+    }
+
+    /** Returns the expiry of a message arriving now, in epoch milliseconds, or {@link QueueEntry#NEVER}. */
+    public long expiresAt(Message message) {
+        long ttl = options.messageTtlMillis();
+        if (message.ttlMillis() != Message.NO_TTL && (ttl == QueueOptions.NONE || message.ttlMillis() < ttl)) {
+            ttl = message.ttlMillis();
+        }
+        return ttl == QueueOptions.NONE ? QueueEntry.NEVER : loop.currentTimeMillis() + ttl;
+    }
+
+    /** Returns whether a message may expire earlier than those ahead of it. */
+    private boolean isOutOfOrder(Message message) {
+        long ownTtl = message.ttlMillis();
+        return message.notBeforeMillis() != 0
+                || ownTtl != Message.NO_TTL
+                        && (options.messageTtlMillis() == QueueOptions.NONE || ownTtl < options.messageTtlMillis());
+    }
+
+    /** Tracks a ready entry with an expiry time; expires it immediately if that has passed. */
+    public void track(QueueEntry entry) {
+        if (isOutOfOrder(entry.message)) {
+            index.add(entry);
+        }
+        long now = loop.currentTimeMillis();
+        if (entry.expiresAtMillis <= now) {
+            dequeue.evict(entry, DeadLetterEvent.Reason.EXPIRED);
+        } else if (entry.expiresAtMillis < timerMillis) {
+            startTimer(entry.expiresAtMillis, now);
+        }
+    }
+
+    public void onPagedIn(QueueEntry entry) {
+        if (isOutOfOrder(entry.message)) {
+            index.add(entry);
+        }
+        if (entry.expiresAtMillis < timerMillis) {
+            // The timer may have fired during the read.
+            startTimer(entry.expiresAtMillis, loop.currentTimeMillis());
+        }
+    }
+
+    public void onRemoved(QueueEntry entry) {
+        index.onRemoved(entry);
+    }
+
+    /** Sets the timer for the earliest expiry among the paged messages. */
+    public void trackPaged() {
+        if (pager != null && pending.hasExpiring()) {
+            long next = pager.nextExpiry();
+            if (next < timerMillis) {
+                startTimer(next, loop.currentTimeMillis());
+            }
+        }
+    }
+
+    public void stop() {
+        if (timer != null) {
+            timer.cancel();
+        }
+    }
+
+    private void startTimer(long atMillis, long nowMillis) {
+        stop();
+        timerMillis = atMillis;
+        timer = loop.schedule(TimeUnit.MILLISECONDS.toNanos(Math.max(0, atMillis - nowMillis)), this::expireDue);
+    }
+
+    private void expireDue() {
+        timer = null;
+        timerMillis = QueueEntry.NEVER;
+        if (queue.isRemoved()) {
+            return;
+        }
+        long now = loop.currentTimeMillis();
+        QueueEntry entry = index.first();
+        while (entry != null && entry.expiresAtMillis <= now) {
+            dequeue.evict(entry, DeadLetterEvent.Reason.EXPIRED);
+            entry = index.first();
+        }
+        if (entry != null) {
+            startTimer(entry.expiresAtMillis, now);
+        }
+        if (pager != null && pending.hasExpiring()) {
+            pager.expireDue(now, options.deadLetters(DeadLetterEvent.Reason.EXPIRED));
+            trackPaged();
+        }
+    }
+}

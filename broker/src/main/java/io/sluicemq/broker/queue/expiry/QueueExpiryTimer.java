@@ -1,0 +1,40 @@
+package io.sluicemq.broker.queue.expiry;
+
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.consumer.QueueConsumers;
+import io.sluicemq.broker.queue.context.QueueContext;
+import io.sluicemq.broker.queue.options.QueueOptions;
+import java.util.concurrent.TimeUnit;
+
+/** Deletes a queue that stays unused for {@code x-expires}. Runs whenever a started queue has no consumers. */
+@LoopOwned
+public final class QueueExpiryTimer {
+
+    private final QueueContext queue;
+    private final QueueConsumers consumers;
+    private final long millis;
+    private final Loop loop;
+    private Loop.Timer timer;
+
+    public QueueExpiryTimer(QueueContext queue, QueueConsumers consumers) {
+        this.queue = queue;
+        this.consumers = consumers;
+        this.millis = queue.options().expiresMillis();
+        this.loop = queue.loop();
+    }
+
+    public void restart() {
+        stop();
+        if (millis != QueueOptions.NONE && consumers.isEmpty() && !queue.isRemoved()) {
+            timer = loop.schedule(TimeUnit.MILLISECONDS.toNanos(millis), queue::remove);
+        }
+    }
+
+    public void stop() {
+        if (timer != null) {
+            timer.cancel();
+            timer = null;
+        }
+    }
+}

@@ -1,0 +1,703 @@
+package io.sluicemq.broker.queue.index;
+
+import io.sluicemq.api.Message;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.NoSuchElementException;
+import java.util.function.LongConsumer;
+import java.util.function.LongPredicate;
+import java.util.function.LongUnaryOperator;
+
+/**
+ * Compact FIFO index of the paged messages of one priority level: 16 bytes per entry, in chunks of up to
+ * {@value PagedIndexChunk#MAX_ENTRIES}. An entry's <em>location</em> is a journal position, optionally flagged
+ * {@link #TRANSIENT}, or {@link #IN_MEMORY} for a <em>pinned</em> message, which has no record and stays on the heap.
+ * Entries can be found, removed and reinserted by sequence number. Callbacks must not access the index.
+ *
+ * <p>Owned by the queue's loop. Every chunk starts with a live entry, except that an empty index may keep one chunk of
+ * minimum size. Chunks shared with a {@link IndexSnapshot} are copied on write.
+ */
+public final class PagedIndex {
+
+    /** The location of a pinned message. */
+    public static final long IN_MEMORY = -1;
+
+    /** Flag added to a position (always a multiple of 8): the record is not recovered and never checkpointed. */
+    public static final long TRANSIENT = 1;
+
+    private PagedIndexChunk first;
+    private PagedIndexChunk last;
+    /** Starting point for the next lookup; may be null. */
+    private PagedIndexChunk lastVisited;
+    private long nextSequence;
+    private int chunks;
+    private int size;
+    private int pinned;
+    private long pinnedBytes;
+    private long headerBytes;
+    private long bodyBytes;
+    private long indexBytes;
+    /** A lower bound on the expiry times of the live entries. */
+    private long minExpiresAt = QueueEntry.NEVER;
+    /** Whether {@link #minExpiresAt} must be recomputed because its source may have been removed. */
+    private boolean minExpiresStale;
+
+    public static boolean isTransient(long location) {
+        return location >= 0 && (location & TRANSIENT) != 0;
+    }
+
+    /** Returns the journal position of a location, or {@link #IN_MEMORY}. */
+    public static long position(long location) {
+        return isTransient(location) ? location - TRANSIENT : location;
+    }
+
+    /** Returns a unique map key for a pinned message; always below {@link #IN_MEMORY}. */
+    public static long pinnedKey(int level, long sequence) {
+        return -2 - (sequence << Byte.SIZE | level);
+    }
+
+    public int size() {
+        return size;
+    }
+
+    public boolean isEmpty() {
+        return size == 0;
+    }
+
+    public long bodyBytes() {
+        return bodyBytes;
+    }
+
+    /** Returns the accounted size of all entries: header, body and {@link Message#OVERHEAD_BYTES} each. */
+    public long sizeBytes() {
+        return headerBytes + bodyBytes + (long) Message.OVERHEAD_BYTES * size;
+    }
+
+    public int pinned() {
+        return pinned;
+    }
+
+    public long pinnedBytes() {
+        return pinnedBytes;
+    }
+
+    /** Returns the heap size of the index itself; a pinned message counts as one reference. */
+    public long indexBytes() {
+        return indexBytes;
+    }
+
+    /** Appends an entry with the next sequence number. */
+    public void append(
+            long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis, Message message) {
+        append(nextSequence, location, share, headerBytes, bodyBytes, expiresAtMillis, message);
+    }
+
+    /**
+     * Appends an entry whose sequence number is above all others.
+     *
+     * @param share bytes of the record that this entry accounts for
+     * @param headerBytes 0 if unknown after recovery
+     * @param expiresAtMillis epoch milliseconds, or {@link QueueEntry#NEVER}
+     * @param message null unless pinned
+     */
+    public void append(
+            long sequence, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
+            Message message) {
+        check(location, share, headerBytes, bodyBytes, message);
+        if (last == null || !last.canAppend(sequence)) {
+            linkLast(new PagedIndexChunk(capacityFor(size), false));
+        }
+        nextSequence = Math.max(nextSequence, sequence + 1);
+        long before = last.bytes();
+        last.append(sequence, location, share, headerBytes, bodyBytes, expiresAtMillis, message);
+        onAdded(last, before, headerBytes, bodyBytes, expiresAtMillis, message);
+    }
+
+    /** Prepends an entry whose sequence number is below all others; see {@link #append}. */
+    public void prepend(
+            long sequence, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
+            Message message) {
+        check(location, share, headerBytes, bodyBytes, message);
+        nextSequence = Math.max(nextSequence, sequence + 1);
+        if (first == null || !first.canPrepend(sequence)) {
+            // Prepends are usually few, so chunks grow only after one has been filled.
+            int capacity = first != null && first.fillsBackwards ? capacityFor(2 * first.capacity()) : capacityFor(0);
+            linkFirst(new PagedIndexChunk(capacity, true));
+        }
+        long before = first.bytes();
+        first.prepend(sequence, location, share, headerBytes, bodyBytes, expiresAtMillis, message);
+        onAdded(first, before, headerBytes, bodyBytes, expiresAtMillis, message);
+    }
+
+    /** Reinserts an entry in sequence order; see {@link #append}. */
+    public void insert(
+            long sequence, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
+            Message message) {
+        if (size == 0 || sequence > last.sequence(last.to() - 1)) {
+            append(sequence, location, share, headerBytes, bodyBytes, expiresAtMillis, message);
+            return;
+        }
+        if (sequence < firstSequence()) {
+            prepend(sequence, location, share, headerBytes, bodyBytes, expiresAtMillis, message);
+            return;
+        }
+        check(location, share, headerBytes, bodyBytes, message);
+        PagedIndexChunk chunk = chunkOf(sequence);
+        int index = chunk.indexOf(sequence);
+        long before = chunk.bytes();
+        if (index < chunk.to() && chunk.sequence(index) == sequence) {
+            chunk.refill(index, location, share, headerBytes, bodyBytes, expiresAtMillis, message);
+            onAdded(chunk, before, headerBytes, bodyBytes, expiresAtMillis, message);
+            return;
+        }
+        if (chunk.live() >= PagedIndexChunk.MAX_ENTRIES) {
+            PagedIndexChunk tail = chunk.split();
+            linkAfter(chunk, tail);
+            indexBytes += chunk.bytes() - before;
+            if (tail.sequence(tail.from()) < sequence) {
+                chunk = tail;
+            }
+            before = chunk.bytes();
+        }
+        if (!chunk.canAppend(sequence)) {
+            chunk.compact();
+        }
+        chunk.insert(
+                chunk.indexOf(sequence), sequence, location, share, headerBytes, bodyBytes, expiresAtMillis, message);
+        onAdded(chunk, before, headerBytes, bodyBytes, expiresAtMillis, message);
+    }
+
+    public long firstSequence() {
+        PagedIndexChunk chunk = nonEmpty();
+        return chunk.sequence(chunk.from());
+    }
+
+    /** Returns one more than the highest sequence number ever added. */
+    long nextSequence() {
+        return nextSequence;
+    }
+
+    /** Returns the lowest sequence number at or above {@code sequence}; {@link Long#MAX_VALUE} if none. */
+    public long firstFrom(long sequence) {
+        for (PagedIndexChunk chunk = size == 0 ? null : chunkOf(sequence); chunk != null; chunk = chunk.next) {
+            for (int i = chunk.indexOf(sequence); i < chunk.to(); i++) {
+                if (!chunk.isHole(i)) {
+                    return chunk.sequence(i);
+                }
+            }
+        }
+        return Long.MAX_VALUE;
+    }
+
+    public boolean contains(long sequence) {
+        return firstFrom(sequence) == sequence;
+    }
+
+    public long location(long sequence) {
+        PagedIndexChunk chunk = chunkOf(sequence);
+        return chunk.location(chunk.indexOf(sequence));
+    }
+
+    /** Returns the message of an existing entry; null unless pinned. */
+    public Message message(long sequence) {
+        PagedIndexChunk chunk = chunkOf(sequence);
+        return chunk.message(chunk.indexOf(sequence));
+    }
+
+    public long expiresAt(long sequence) {
+        PagedIndexChunk chunk = chunkOf(sequence);
+        return chunk.expiresAt(chunk.indexOf(sequence));
+    }
+
+    /** Removes an existing entry and passes it to {@code out}. */
+    public void remove(long sequence, EntryVisitor out) {
+        PagedIndexChunk chunk = chunkOf(sequence);
+        int index = chunk.indexOf(sequence);
+        if (index == chunk.to() || chunk.sequence(index) != sequence || chunk.isHole(index)) {
+            throw new NoSuchElementException("paged index has no entry with sequence number " + sequence);
+        }
+        chunk.visit(index, out);
+        long before = chunk.bytes();
+        if (chunk.expiresAt(index) <= minExpiresAt) {
+            minExpiresStale = true;
+        }
+        unpin(chunk.message(index));
+        headerBytes -= chunk.headerBytes(index);
+        bodyBytes -= chunk.bodyBytes(index);
+        size--;
+        chunk.remove(index);
+        indexBytes += chunk.bytes() - before;
+        onRemovedFrom(chunk);
+    }
+
+    /** Returns the last chunk starting at or before {@code sequence}, else the first. The index is not empty. */
+    private PagedIndexChunk chunkOf(long sequence) {
+        PagedIndexChunk chunk = lastVisited == null ? first : lastVisited;
+        while (chunk.previous != null && chunk.sequence(chunk.from()) > sequence) {
+            chunk = chunk.previous;
+        }
+        while (chunk.next != null && chunk.next.sequence(chunk.next.from()) <= sequence) {
+            chunk = chunk.next;
+        }
+        lastVisited = chunk;
+        return chunk;
+    }
+
+    private static void check(long location, int share, int headerBytes, int bodyBytes, Message message) {
+        if ((share | headerBytes | bodyBytes) < 0) {
+            throw new IllegalArgumentException("negative size in paged index entry: share " + share + ", header "
+                    + headerBytes + ", body " + bodyBytes);
+        }
+        if (location < 0
+                ? location != IN_MEMORY || message == null
+                : (position(location) & 7) != 0 || message != null) {
+            throw new IllegalArgumentException("invalid location " + location + " for a paged index entry "
+                    + (message == null ? "without" : "with") + " a pinned message");
+        }
+    }
+
+    private void onAdded(
+            PagedIndexChunk chunk, long bytesBefore, int headerBytes, int bodyBytes, long expiresAtMillis,
+            Message message) {
+        indexBytes += chunk.bytes() - bytesBefore;
+        size++;
+        this.headerBytes += headerBytes;
+        this.bodyBytes += bodyBytes;
+        if (message != null) {
+            pinned++;
+            pinnedBytes += message.sizeBytes();
+        }
+        if (expiresAtMillis < minExpiresAt) {
+            minExpiresAt = expiresAtMillis;
+        }
+    }
+
+    /** Chunk size follows index size, so that many short queues use little memory. */
+    private static int capacityFor(int entries) {
+        return Math.clamp(Integer.highestOneBit(entries), PagedIndexChunk.MIN_ENTRIES, PagedIndexChunk.MAX_ENTRIES);
+    }
+
+    private void linkLast(PagedIndexChunk chunk) {
+        dropIfEmpty();
+        chunk.previous = last;
+        if (last == null) {
+            first = chunk;
+        } else {
+            last.next = chunk;
+        }
+        last = chunk;
+        chunks++;
+        indexBytes += chunk.bytes();
+    }
+
+    private void linkAfter(PagedIndexChunk before, PagedIndexChunk chunk) {
+        chunk.previous = before;
+        chunk.next = before.next;
+        if (before.next == null) {
+            last = chunk;
+        } else {
+            before.next.previous = chunk;
+        }
+        before.next = chunk;
+        chunks++;
+        indexBytes += chunk.bytes();
+    }
+
+    private void linkFirst(PagedIndexChunk chunk) {
+        dropIfEmpty();
+        chunk.next = first;
+        if (first == null) {
+            last = chunk;
+        } else {
+            first.previous = chunk;
+        }
+        first = chunk;
+        chunks++;
+        indexBytes += chunk.bytes();
+    }
+
+    /** Discards the spare chunk of an empty index. */
+    private void dropIfEmpty() {
+        if (first != null && first.live() == 0) {
+            unlink(first);
+        }
+    }
+
+    private void unlink(PagedIndexChunk chunk) {
+        if (chunk.previous == null) {
+            first = chunk.next;
+        } else {
+            chunk.previous.next = chunk.next;
+        }
+        if (chunk.next == null) {
+            last = chunk.previous;
+        } else {
+            chunk.next.previous = chunk.previous;
+        }
+        chunks--;
+        if (lastVisited == chunk) {
+            lastVisited = null;
+        }
+        indexBytes -= chunk.bytes();
+        if (chunk.minExpiresAt() <= minExpiresAt) {
+            minExpiresStale = true;
+        }
+    }
+
+    private PagedIndexChunk nonEmpty() {
+        if (size == 0) {
+            throw new NoSuchElementException("paged index is empty");
+        }
+        return first;
+    }
+
+    /** Returns the journal position of the first entry, or {@link #IN_MEMORY}. */
+    public long firstPosition() {
+        return position(firstLocation());
+    }
+
+    public boolean firstIsTransient() {
+        return isTransient(firstLocation());
+    }
+
+    public long firstLocation() {
+        return nonEmpty().location(first.from());
+    }
+
+    public int firstShare() {
+        return nonEmpty().share(first.from());
+    }
+
+    public int firstHeaderBytes() {
+        return nonEmpty().headerBytes(first.from());
+    }
+
+    public int firstBodyBytes() {
+        return nonEmpty().bodyBytes(first.from());
+    }
+
+    public long firstExpiresAt() {
+        return nonEmpty().expiresAt(first.from());
+    }
+
+    /** Returns the first entry's message; null unless pinned. */
+    public Message firstMessage() {
+        return nonEmpty().message(first.from());
+    }
+
+    public void removeFirst() {
+        PagedIndexChunk chunk = nonEmpty();
+        unpin(chunk.message(chunk.from()));
+        headerBytes -= chunk.headerBytes(chunk.from());
+        bodyBytes -= chunk.bodyBytes(chunk.from());
+        size--;
+        chunk.removeFirst();
+        onRemovedFrom(chunk);
+    }
+
+    private void unpin(Message message) {
+        if (message != null) {
+            pinned--;
+            pinnedBytes -= message.sizeBytes();
+        }
+    }
+
+    private void onRemovedFrom(PagedIndexChunk chunk) {
+        if (size == 0 && chunk.reset()) {
+            minExpiresAt = QueueEntry.NEVER;
+            minExpiresStale = false;
+        } else if (chunk.live() == 0) {
+            unlink(chunk);
+        }
+    }
+
+    /**
+     * Fills the arrays with entries starting at sequence number {@code from}, limited to {@code max} entries and
+     * {@code maxBytes} of {@linkplain #sizeBytes accounted size}, but at least one if any exists. Returns the count.
+     */
+    public int peek(long from, int max, long maxBytes, long[] sequences, long[] locations) {
+        int count = 0;
+        long bytes = 0;
+        for (PagedIndexChunk chunk = size == 0 ? null : chunkOf(from); chunk != null; chunk = chunk.next) {
+            for (int i = chunk.indexOf(from); i < chunk.to(); i++) {
+                if (chunk.isHole(i)) {
+                    continue;
+                }
+                bytes += chunk.headerBytes(i) + (long) chunk.bodyBytes(i) + Message.OVERHEAD_BYTES;
+                if (count >= max || count > 0 && bytes > maxBytes) {
+                    return count;
+                }
+                sequences[count] = chunk.sequence(i);
+                locations[count] = chunk.location(i);
+                count++;
+            }
+        }
+        return count;
+    }
+
+    /** Returns a lower bound on the earliest expiry in epoch milliseconds, or {@link QueueEntry#NEVER}. */
+    public long minExpiresAt() {
+        if (minExpiresStale) {
+            minExpiresStale = false;
+            minExpiresAt = QueueEntry.NEVER;
+            for (PagedIndexChunk chunk = first; chunk != null; chunk = chunk.next) {
+                minExpiresAt = Math.min(minExpiresAt, chunk.minExpiresAt());
+            }
+        }
+        return minExpiresAt;
+    }
+
+    /** Removes up to {@code max} expired entries after the first {@code skipFirst}, and visits them in order. */
+    public void removeExpired(long nowMillis, int skipFirst, int max, SequencedEntryVisitor out) {
+        long due = Math.min(nowMillis, QueueEntry.NEVER - 1);
+        int skip = skipFirst;
+        int remaining = max;
+        SequencedEntryVisitor counted = (sequence, location, share, header, body, expires, message) -> {
+            unpin(message);
+            headerBytes -= header;
+            bodyBytes -= body;
+            out.entry(sequence, location, share, header, body, expires, message);
+        };
+        PagedIndexChunk next;
+        for (PagedIndexChunk chunk = first; chunk != null && remaining > 0; chunk = next) {
+            next = chunk.next;
+            int live = chunk.live();
+            if (skip < live && chunk.minExpiresAt() <= due) {
+                long bytesBefore = chunk.bytes();
+                long minBefore = chunk.minExpiresAt();
+                chunk.removeExpired(due, skip, remaining, counted);
+                indexBytes += chunk.bytes() - bytesBefore;
+                int removed = live - chunk.live();
+                remaining -= removed;
+                size -= removed;
+                if (minBefore <= minExpiresAt) {
+                    minExpiresStale = true;
+                }
+                if (removed > 0) {
+                    onRemovedFrom(chunk);
+                }
+            }
+            skip = Math.max(0, skip - live);
+        }
+    }
+
+    /** Visits all entries in order. */
+    public void forEach(EntryVisitor out) {
+        for (PagedIndexChunk chunk = first; chunk != null; chunk = chunk.next) {
+            for (int i = chunk.from(); i < chunk.to(); i++) {
+                if (!chunk.isHole(i)) {
+                    chunk.visit(i, out);
+                }
+            }
+        }
+    }
+
+    void clear() {
+        first = null;
+        last = null;
+        lastVisited = null;
+        chunks = 0;
+        size = 0;
+        pinned = 0;
+        pinnedBytes = 0;
+        headerBytes = 0;
+        bodyBytes = 0;
+        indexBytes = 0;
+        minExpiresAt = QueueEntry.NEVER;
+        minExpiresStale = false;
+    }
+
+    /** Reports the positions in {@code [lowest, highest]} that {@code candidate} accepts. */
+    public void findPositions(LongPredicate candidate, long lowest, long highest, LongConsumer found) {
+        // Holes and pinned entries have negative positions.
+        long from = Math.max(0, lowest);
+        for (PagedIndexChunk chunk = first; chunk != null; chunk = chunk.next) {
+            if (chunk.overlaps(from, highest)) {
+                for (int i = chunk.from(); i < chunk.to(); i++) {
+                    long position = position(chunk.location(i));
+                    if (position >= from && position <= highest && candidate.test(position)) {
+                        found.accept(position);
+                    }
+                }
+            }
+        }
+    }
+
+    /** Updates positions in {@code [lowest, highest]}; {@code relocation} returns −1 for an unmoved record. */
+    public void move(long lowest, long highest, LongUnaryOperator relocation, RelocationListener out) {
+        for (PagedIndexChunk chunk = first; chunk != null; chunk = chunk.next) {
+            if (chunk.overlaps(lowest, highest)) {
+                chunk.move(Math.max(0, lowest), highest, relocation, out);
+            }
+        }
+    }
+
+    /** Offers the pinned messages to {@code pager}, newest first, until it returns {@code STOP}. */
+    public void pageOutPinned(PageOutWriter pager) {
+        PageOutWriter counted = new PageOutWriter() {
+            @Override
+            public long page(long sequence, Message message) {
+                long position = pager.page(sequence, message);
+                if (position >= 0) {
+                    unpin(message);
+                }
+                return position;
+            }
+
+            @Override
+            public int share() {
+                return pager.share();
+            }
+        };
+        boolean more = true;
+        for (PagedIndexChunk chunk = last; chunk != null && pinned > 0 && more; chunk = chunk.previous) {
+            if (chunk.pinned() > 0) {
+                long bytesBefore = chunk.bytes();
+                more = chunk.pageOutPinned(counted);
+                indexBytes += chunk.bytes() - bytesBefore;
+            }
+        }
+    }
+
+    /** Returns an immutable view of the current entries for incremental encoding. */
+    public IndexSnapshot snapshot() {
+        ChunkColumns[] parts = new ChunkColumns[chunks];
+        int count = 0;
+        for (PagedIndexChunk chunk = first; chunk != null; chunk = chunk.next) {
+            parts[count++] = chunk.shareColumns();
+        }
+        return new IndexSnapshot(parts);
+    }
+
+    public interface EntryVisitor {
+
+        void entry(
+                long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis, Message message);
+    }
+
+    public interface SequencedEntryVisitor {
+
+        void entry(
+                long sequence, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
+                Message message);
+    }
+
+    public interface PageOutWriter {
+
+        long STOP = -3;
+
+        /** Returns the new journal position, {@link #STOP}, or another negative value to keep it pinned. */
+        long page(long sequence, Message message);
+
+        /** Returns the size in bytes of the record written last. */
+        int share();
+    }
+
+    public interface RelocationListener {
+
+        void onMoved(long from, long to, int share);
+    }
+
+    /** The columns of a chunk and their used range. */
+    record ChunkColumns(
+            long[] positions,
+            int[] shares,
+            int commonHeaderBytes,
+            int[] headerBytes,
+            int[] bodyBytes,
+            long[] expiresAt,
+            long base,
+            int[] offsets,
+            int from,
+            int to) {
+
+        int headerBytes(int index) {
+            return headerBytes == null ? commonHeaderBytes : headerBytes[index];
+        }
+
+        long sequence(int index) {
+            return base + (offsets == null ? index : offsets[index]);
+        }
+    }
+
+    /** A point-in-time view of an index. Owned by the queue's loop. */
+    public static final class IndexSnapshot {
+
+        private final ChunkColumns[] parts;
+        private final IndexBlockCodec block = new IndexBlockCodec();
+        private List<ResidentEntry> merged = List.of();
+
+        private int nextMerged;
+        private int part;
+        private int next;
+
+        private IndexSnapshot(ChunkColumns[] parts) {
+            this.parts = parts;
+            next = parts.length == 0 ? 0 : parts[0].from;
+        }
+
+        /** Interleaves other entries, sorted by sequence number. Must be called before encoding starts. */
+        public void merge(List<ResidentEntry> others) {
+            merged = others;
+        }
+
+        /**
+         * Encodes as many of the remaining durable entries as fit into one block; returns whether more remain.
+         *
+         * @throws IllegalArgumentException if {@code out} has less than {@link IndexBlockCodec#MIN_BYTES} remaining
+         */
+        public boolean encodeNext(ByteBuffer out) {
+            block.begin(out);
+            boolean remain = addParts();
+            block.end();
+            return remain;
+        }
+
+        private boolean addParts() {
+            while (part < parts.length) {
+                ChunkColumns columns = parts[part];
+                for (; next < columns.to; next++) {
+                    long position = columns.positions[next];
+                    if (position >= 0
+                            && !isTransient(position)
+                            && (!addBefore(columns.sequence(next))
+                                    || !block.add(
+                                            position,
+                                            columns.shares[next],
+                                            columns.headerBytes(next),
+                                            columns.bodyBytes[next],
+                                            columns.expiresAt == null
+                                                    ? QueueEntry.NEVER
+                                                    : columns.expiresAt[next]))) {
+                        return true;
+                    }
+                }
+                // This may be the last reference to the columns.
+                parts[part] = null;
+                part++;
+                next = part < parts.length ? parts[part].from : 0;
+            }
+            return !addBefore(Long.MAX_VALUE);
+        }
+
+        private boolean addBefore(long sequence) {
+            while (nextMerged < merged.size() && merged.get(nextMerged).sequence() < sequence) {
+                if (!merged.get(nextMerged).addTo(block)) {
+                    return false;
+                }
+                nextMerged++;
+            }
+            return true;
+        }
+    }
+
+    /** A journaled message that is not in the paged index. */
+    public record ResidentEntry(
+            long sequence, long position, int share, int headerBytes, int bodyBytes, long expiresAtMillis) {
+
+        public boolean addTo(IndexBlockCodec block) {
+            return block.add(position, share, headerBytes, bodyBytes, expiresAtMillis);
+        }
+    }
+}

@@ -1,0 +1,212 @@
+package io.sluicemq.broker.queue.index;
+
+import io.sluicemq.broker.queue.entry.QueueEntry;
+
+/**
+ * A queue's ready messages by priority level. In each level resident messages precede paged ones. A message keeps its
+ * per-level sequence number across paging and requeueing. Owned by the queue's loop.
+ */
+public final class ReadyMessages {
+
+    private final ResidentMessageList[] levels;
+    private final PagedIndex[] indexes;
+    private final long[] nextSequence;
+    private int size;
+    private int paged;
+    private long residentBytes;
+    /** An upper bound on the highest non-empty level. */
+    private int highest;
+
+    /** @param maxPriority 0 for a queue without priorities */
+    public ReadyMessages(int maxPriority) {
+        levels = new ResidentMessageList[maxPriority + 1];
+        levels[0] = new ResidentMessageList();
+        indexes = new PagedIndex[levels.length];
+        nextSequence = new long[levels.length];
+    }
+
+    /** Returns the number of resident and paged messages. */
+    public int size() {
+        return size + paged;
+    }
+
+    public void addPagedCount(int delta) {
+        paged += delta;
+    }
+
+    public int resident() {
+        return size;
+    }
+
+    public long residentBytes() {
+        return residentBytes;
+    }
+
+    /** Returns the {@linkplain PagedIndex#sizeBytes accounted size} of resident and paged messages. */
+    public long sizeBytes() {
+        long bytes = residentBytes;
+        for (PagedIndex index : indexes) {
+            bytes += index == null ? 0 : index.sizeBytes();
+        }
+        return bytes;
+    }
+
+    public int levels() {
+        return levels.length;
+    }
+
+    public int level(int priority) {
+        return Math.min(priority, levels.length - 1);
+    }
+
+    public int level(QueueEntry entry) {
+        return level(entry.message.priority());
+    }
+
+    public long nextSequence(int level) {
+        return nextSequence[level];
+    }
+
+    public long[] nextSequences() {
+        return nextSequence.clone();
+    }
+
+    public long takeSequence(int level) {
+        return nextSequence[level]++;
+    }
+
+    /** Returns whether an entry sorts after the first paged message of its level. */
+    public boolean belongsInPagedIndex(QueueEntry entry) {
+        int level = level(entry);
+        return hasPaged(level) && entry.sequence > indexes[level].firstSequence();
+    }
+
+    /** Returns a level's paged index; null if none was created. */
+    public PagedIndex paged(int level) {
+        return indexes[level];
+    }
+
+    /** Returns a level's paged index for adding entries, creating it if needed. */
+    public PagedIndex openPaged(int level) {
+        if (indexes[level] == null) {
+            indexes[level] = new PagedIndex();
+        }
+        highest = Math.max(highest, level);
+        return indexes[level];
+    }
+
+    public void restorePaged(int level, PagedIndex index) {
+        indexes[level] = index;
+        nextSequence[level] = Math.max(nextSequence[level], index.nextSequence());
+        highest = Math.max(highest, level);
+    }
+
+    public PagedIndex takePaged(int level) {
+        PagedIndex taken = indexes[level];
+        indexes[level] = null;
+        return taken;
+    }
+
+    public boolean hasPaged(int level) {
+        return indexes[level] != null && !indexes[level].isEmpty();
+    }
+
+    public int resident(int level) {
+        return levels[level] == null ? 0 : levels[level].size();
+    }
+
+    /** Returns the first resident entry of a level, or null. */
+    public QueueEntry first(int level) {
+        return levels[level] == null ? null : levels[level].first();
+    }
+
+    /** See {@link ResidentMessageList#last}. */
+    public QueueEntry last(int level, boolean includeRequeued) {
+        return levels[level] == null ? null : levels[level].last(includeRequeued);
+    }
+
+    /** Returns the highest non-empty level, or 0. */
+    public int highest() {
+        while (highest > 0 && resident(highest) == 0 && !hasPaged(highest)) {
+            highest--;
+        }
+        return highest;
+    }
+
+    /** Returns the lowest non-empty level; the queue must not be empty. */
+    public int lowest() {
+        int level = 0;
+        while (resident(level) == 0 && !hasPaged(level)) {
+            level++;
+        }
+        return level;
+    }
+
+    /** Visits a level's resident entries in no particular order. */
+    public void forEachResident(int level, java.util.function.Consumer<QueueEntry> each) {
+        if (levels[level] != null) {
+            levels[level].forEach(each);
+        }
+    }
+
+    private ResidentMessageList levelFor(QueueEntry entry) {
+        int level = level(entry);
+        highest = Math.max(highest, level);
+        ResidentMessageList messages = levels[level];
+        if (messages == null) {
+            messages = new ResidentMessageList();
+            levels[level] = messages;
+        }
+        return messages;
+    }
+
+    public void append(QueueEntry entry) {
+        levelFor(entry).append(entry);
+        size++;
+        residentBytes += entry.message.sizeBytes();
+    }
+
+    public void requeue(QueueEntry entry) {
+        levelFor(entry).requeue(entry);
+        size++;
+        residentBytes += entry.message.sizeBytes();
+    }
+
+    public void remove(QueueEntry entry) {
+        levels[level(entry)].remove(entry);
+        size--;
+        residentBytes -= entry.message.sizeBytes();
+    }
+
+    /** Returns the next entry to deliver; null if there is none or it is paged. */
+    public QueueEntry first() {
+        if (size == 0) {
+            return null;
+        }
+        return first(highest());
+    }
+
+    /** Returns a level's resident messages; null if it never had any. */
+    public ResidentMessageList residents(int level) {
+        return levels[level];
+    }
+
+    /** Returns the resident entry with this sequence number, or null. */
+    public QueueEntry find(int level, long sequence) {
+        return levels[level] == null ? null : levels[level].find(sequence);
+    }
+
+    /** Returns the level head that expires first, or null. */
+    QueueEntry firstToExpire() {
+        QueueEntry soonest = null;
+        for (int level = 0; level <= highest; level++) {
+            QueueEntry first = levels[level] == null ? null : levels[level].first();
+            if (first != null
+                    && first.expiresAtMillis != QueueEntry.NEVER
+                    && (soonest == null || first.expiresAtMillis < soonest.expiresAtMillis)) {
+                soonest = first;
+            }
+        }
+        return soonest;
+    }
+}

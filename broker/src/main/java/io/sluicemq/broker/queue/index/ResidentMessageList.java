@@ -1,0 +1,227 @@
+package io.sluicemq.broker.queue.index;
+
+import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.Iterator;
+import java.util.TreeMap;
+import java.util.function.BiPredicate;
+
+/**
+ * The in-memory ready messages of one priority level, in sequence order. New entries go into a ring buffer, requeued
+ * ones into a sorted map. Removal from the middle leaves a hole. Owned by the queue's loop.
+ */
+public final class ResidentMessageList {
+
+    private static final int MIN_RING_SIZE = 16;
+
+    private QueueEntry[] ring;
+    private long head;
+    private long tail;
+    private int inRing;
+    private TreeMap<Long, QueueEntry> requeued;
+    private int scanned;
+    private long stoppedAt = Long.MAX_VALUE;
+
+    int size() {
+        return inRing + (requeued == null ? 0 : requeued.size());
+    }
+
+    boolean isEmpty() {
+        return inRing == 0 && (requeued == null || requeued.isEmpty());
+    }
+
+    /** Appends an entry whose sequence number is above all others. */
+    void append(QueueEntry entry) {
+        if (ring == null) {
+            ring = new QueueEntry[MIN_RING_SIZE];
+        } else if (tail - head == ring.length) {
+            resize(inRing * 2 > ring.length ? ring.length * 2 : ring.length);
+        }
+        entry.slot = tail;
+        entry.inRing = true;
+        ring[(int) (tail++ & (ring.length - 1))] = entry;
+        inRing++;
+    }
+
+    void requeue(QueueEntry entry) {
+        if (requeued == null) {
+            requeued = new TreeMap<>();
+        }
+        entry.inRing = false;
+        requeued.put(entry.sequence, entry);
+    }
+
+    /** Returns the first entry, or null. */
+    QueueEntry first() {
+        QueueEntry fromRing = inRing == 0 ? null : ring[(int) (head & (ring.length - 1))];
+        if (requeued == null || requeued.isEmpty()) {
+            return fromRing;
+        }
+        QueueEntry fromRequeued = requeued.firstEntry().getValue();
+        return fromRing == null || fromRequeued.sequence < fromRing.sequence ? fromRequeued : fromRing;
+    }
+
+    /** Returns the entry with this sequence number, or null. */
+    QueueEntry find(long sequence) {
+        QueueEntry fromRequeued = requeued == null ? null : requeued.get(sequence);
+        if (fromRequeued != null) {
+            return fromRequeued;
+        }
+        for (long slot = firstSlot(sequence); slot < tail; slot++) {
+            QueueEntry entry = ring[(int) (slot & (ring.length - 1))];
+            if (entry != null) {
+                return entry.sequence == sequence ? entry : null;
+            }
+        }
+        return null;
+    }
+
+    /** Returns the first entry at or after {@code from} that the consumer accepts; null after {@code max} misses. */
+    public QueueEntry firstFor(
+            QueueConsumer consumer, BiPredicate<QueueConsumer, QueueEntry> accepts, long from, int max) {
+        scanned = 0;
+        stoppedAt = Long.MAX_VALUE;
+        Iterator<QueueEntry> iterator = requeued == null || requeued.isEmpty()
+                ? Collections.emptyIterator()
+                : requeued.tailMap(from, true).values().iterator();
+        QueueEntry fromRequeued = iterator.hasNext() ? iterator.next() : null;
+        long slot = firstSlot(from);
+        while (true) {
+            while (slot < tail && ring[(int) (slot & (ring.length - 1))] == null) {
+                slot++;
+            }
+            QueueEntry fromRing = slot < tail ? ring[(int) (slot & (ring.length - 1))] : null;
+            boolean isFromRing =
+                    fromRequeued == null || fromRing != null && fromRing.sequence < fromRequeued.sequence;
+            QueueEntry entry = isFromRing ? fromRing : fromRequeued;
+            if (entry == null) {
+                return null;
+            }
+            if (scanned == max) {
+                stoppedAt = entry.sequence;
+                return null;
+            }
+            scanned++;
+            if (accepts.test(consumer, entry)) {
+                return entry;
+            }
+            if (isFromRing) {
+                slot++;
+            } else {
+                fromRequeued = iterator.hasNext() ? iterator.next() : null;
+            }
+        }
+    }
+
+    /** Returns the number of entries that the last {@link #firstFor} examined. */
+    public int scanned() {
+        return scanned;
+    }
+
+    /** Returns the sequence number at which the last {@link #firstFor} gave up, else {@link Long#MAX_VALUE}. */
+    public long stoppedAt() {
+        return stoppedAt;
+    }
+
+    /** Binary search for the slot where sequence numbers of {@code from} and above start. */
+    private long firstSlot(long from) {
+        long low = head;
+        long high = tail;
+        while (low < high) {
+            long middle = (low + high) >>> 1;
+            long slot = middle;
+            while (slot < high && ring[(int) (slot & (ring.length - 1))] == null) {
+                slot++;
+            }
+            if (slot < high && ring[(int) (slot & (ring.length - 1))].sequence < from) {
+                low = slot + 1;
+            } else {
+                high = middle;
+            }
+        }
+        return low;
+    }
+
+    void remove(QueueEntry entry) {
+        if (!entry.inRing) {
+            requeued.remove(entry.sequence);
+            return;
+        }
+        entry.inRing = false;
+        ring[(int) (entry.slot & (ring.length - 1))] = null;
+        inRing--;
+        if (entry.slot == head) {
+            skipHoles();
+        }
+        if (ring.length > MIN_RING_SIZE && inRing < ring.length / 8) {
+            resize(Math.max(MIN_RING_SIZE, ring.length / 4));
+        }
+    }
+
+    /** Returns the newest entry; null if there is none, or if it was requeued and those are not included. */
+    QueueEntry last(boolean includeRequeued) {
+        QueueEntry fromRequeued = requeued == null || requeued.isEmpty() ? null : requeued.lastEntry().getValue();
+        if (inRing == 0) {
+            return includeRequeued ? fromRequeued : null;
+        }
+        while (ring[(int) (tail - 1 & (ring.length - 1))] == null) {
+            tail--;
+        }
+        QueueEntry fromRing = ring[(int) (tail - 1 & (ring.length - 1))];
+        if (fromRequeued == null || fromRequeued.sequence < fromRing.sequence) {
+            return fromRing;
+        }
+        return includeRequeued ? fromRequeued : null;
+    }
+
+    /** Visits all entries in no particular order. */
+    void forEach(java.util.function.Consumer<QueueEntry> each) {
+        for (long slot = head; slot < tail; slot++) {
+            QueueEntry entry = ring[(int) (slot & (ring.length - 1))];
+            if (entry != null) {
+                each.accept(entry);
+            }
+        }
+        if (requeued != null) {
+            requeued.values().forEach(each);
+        }
+    }
+
+    private void skipHoles() {
+        if (inRing == 0) {
+            head = tail;
+            return;
+        }
+        while (ring[(int) (head & (ring.length - 1))] == null) {
+            head++;
+        }
+    }
+
+    private void resize(int length) {
+        QueueEntry[] next = new QueueEntry[length];
+        int count = 0;
+        for (long slot = head; slot < tail; slot++) {
+            QueueEntry entry = ring[(int) (slot & (ring.length - 1))];
+            if (entry != null) {
+                entry.slot = count;
+                next[count++] = entry;
+            }
+        }
+        ring = next;
+        head = 0;
+        tail = count;
+    }
+
+    void clear() {
+        if (ring != null) {
+            Arrays.fill(ring, null);
+        }
+        ring = null;
+        requeued = null;
+        head = 0;
+        tail = 0;
+        inRing = 0;
+    }
+}

@@ -1,0 +1,73 @@
+package io.sluicemq.broker.queue.index;
+
+import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageCharge;
+import java.nio.ByteBuffer;
+
+/** A message with a future delivery time; only an index entry if it is in the journal. */
+public final class ScheduledMessage implements Comparable<ScheduledMessage> {
+
+    /** Heap size, excluding the message. */
+    public static final int HEAP_BYTES = 74;
+
+    public static final int ENCODED_BYTES = Short.BYTES + Long.BYTES + 3 * Integer.BYTES + 2 * Long.BYTES;
+
+    public final int level;
+    /** A {@link PagedIndex} location; changed by compaction. */
+    public long location;
+    public final int share;
+    public final int headerBytes;
+    public final int bodyBytes;
+    public final long expiresAtMillis;
+    final long notBeforeMillis;
+    /** Null if the message is in the journal. */
+    public final Message message;
+    /** Its charge to accounts other than the queue's; may be null. */
+    public final MessageCharge charge;
+    public long arrivalOrder;
+
+    public ScheduledMessage(
+            int level, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
+            long notBeforeMillis,
+            Message message, MessageCharge charge) {
+        this.level = level;
+        this.location = location;
+        this.share = share;
+        this.headerBytes = headerBytes;
+        this.bodyBytes = bodyBytes;
+        this.expiresAtMillis = expiresAtMillis;
+        this.notBeforeMillis = notBeforeMillis;
+        this.message = message;
+        this.charge = charge;
+    }
+
+    /** Returns the delivery time or the expiry time, whichever is earlier. */
+    public long dueAtMillis() {
+        return Math.min(notBeforeMillis, expiresAtMillis);
+    }
+
+    public int sizeBytes() {
+        return headerBytes + bodyBytes + Message.OVERHEAD_BYTES;
+    }
+
+    public boolean isJournaled() {
+        return location >= 0 && !PagedIndex.isTransient(location);
+    }
+
+    @Override
+    public int compareTo(ScheduledMessage other) {
+        int order = Long.compare(dueAtMillis(), other.dueAtMillis());
+        return order == 0 ? Long.compare(arrivalOrder, other.arrivalOrder) : order;
+    }
+
+    public void encode(ByteBuffer out) {
+        out.putShort((short) level).putLong(location).putInt(share).putInt(headerBytes).putInt(bodyBytes)
+                .putLong(expiresAtMillis).putLong(notBeforeMillis);
+    }
+
+    /** Decodes the fields that follow the level. */
+    public static ScheduledMessage decode(int level, ByteBuffer in) {
+        return new ScheduledMessage(
+                level, in.getLong(), in.getInt(), in.getInt(), in.getInt(), in.getLong(), in.getLong(), null, null);
+    }
+}

@@ -1,0 +1,5 @@
+/**
+ * Data structures that order a queue's resident, paged, scheduled and unacknowledged messages. They perform no I/O and
+ * know nothing of policies. Start with {@code ReadyMessages}.
+ */
+package io.sluicemq.broker.queue.index;

@@ -1,0 +1,344 @@
+package io.sluicemq.broker.queue.options;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerError.Kind;
+import io.sluicemq.api.BrokerSession.QueueSpec;
+import io.sluicemq.api.DeadLetterEvent;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageFilter;
+import java.util.Map;
+import java.util.function.Function;
+
+/**
+ * The validated options of a queue declaration. Supported arguments:
+ *
+ * <pre>
+ * x-message-ttl              milliseconds, 0 or more     time to live of ready messages
+ * x-expires                  milliseconds, 1 or more     deletes the queue after this time unused
+ * x-max-length               messages, 0 or more         limit on ready messages
+ * x-max-length-bytes         body bytes, 0 or more       limit on ready messages
+ * x-overflow                 drop-head (default), reject-publish, reject-publish-dlx
+ * x-dead-letter-exchange     name                        receives expired, rejected and overflowing messages
+ * x-dead-letter-routing-key  key                         replaces their routing key; requires the exchange
+ * x-expiry-address           queue name                  receives expired messages instead
+ * x-max-priority             0 to 255                    highest distinct priority
+ * x-single-active-consumer   boolean                     delivers to one consumer until it ends
+ * x-delivery-limit           0 or more                   redeliveries before a message is dead-lettered
+ * x-queue-type               classic, quorum             quorum requires a durable queue
+ * x-queue-mode               default, lazy               ignored; paging is automatic
+ * x-queue-master-locator, x-queue-leader-locator, x-queue-version, x-ha-policy    ignored
+ * qpid.lifetime_policy       PERMANENT, DELETE_ON_CONNECTION_CLOSE, DELETE_ON_NO_OUTBOUND_LINKS, DELETE_ON_NO_LINKS,
+ *                            DELETE_ON_NO_INBOUND_LINKS (rejected)
+ * qpid.exclusivity_policy    NONE, CONNECTION; others are rejected
+ * qpid.priorities, x-qpid-priorities           levels, 1 to 256
+ * qpid.max_count, qpid.max_size                as x-max-length, x-max-length-bytes
+ * qpid.policy_type           ring (drop-head), reject (reject-publish)
+ * x-qpid-maximum-delivery-count                as x-delivery-limit, counting the last delivery; 0 for none
+ * no-local                   boolean                     drops messages published by the owning connection
+ * x-filter                   selector                    only matching messages are routed to the queue
+ * x-no-local                 client ID                   messages from this client are not routed to the queue
+ * </pre>
+ *
+ * Other arguments are stored and compared on redeclaration but have no effect, as clients expect. Unknown
+ * {@code qpid.} and {@code x-qpid-} arguments are rejected, because they would change the queue's behaviour.
+ */
+public record QueueOptions(
+        boolean durable,
+        boolean exclusive,
+        boolean autoDelete,
+        boolean deletedWithConnection,
+        long messageTtlMillis,
+        long expiresMillis,
+        long maxMessages,
+        long maxBodyBytes,
+        OverflowPolicy overflow,
+        String deadLetterExchange,
+        String deadLetterRoutingKey,
+        String expiryAddress,
+        int maxPriority,
+        boolean singleActiveConsumer,
+        long deliveryLimit,
+        boolean noLocal,
+        MessageFilter filter,
+        String noLocalIdentity) {
+
+    /** The value of a numeric option that is not set. */
+    public static final long NONE = -1;
+
+    private static final String DEFAULT_EXCHANGE = "";
+
+    public enum OverflowPolicy {
+        /** Drops the oldest message of the lowest priority. */
+        DROP_HEAD,
+        /** Rejects the new message. */
+        REJECT_PUBLISH,
+        /** Rejects and dead-letters the new message. */
+        REJECT_PUBLISH_DLX
+    }
+
+    /** Returns whether the queue filters messages in addition to its bindings. */
+    public boolean isSelective() {
+        return filter != null || noLocalIdentity != null;
+    }
+
+    /** Applies the filters, on any loop. {@code publisher} is the client ID; null for a dead-lettered message. */
+    public boolean accepts(Message message, String publisher) {
+        return (noLocalIdentity == null || !noLocalIdentity.equals(publisher))
+                && (filter == null || filter.matches(message));
+    }
+
+    /** Returns whether there is a delivery limit. */
+    public boolean countsDeliveries() {
+        return deliveryLimit != NONE;
+    }
+
+    /** Returns whether the queue has a dead-letter exchange or expiry address. */
+    public boolean deadLetters() {
+        return deadLetterExchange != null || expiryAddress != null;
+    }
+
+    /** Returns whether messages removed for this reason are dead-lettered. */
+    public boolean deadLetters(DeadLetterEvent.Reason reason) {
+        return deadLetterExchange != null || goesToExpiryAddress(reason);
+    }
+
+    /** Returns the target exchange for this reason; null if messages are dropped. */
+    public String deadLetterExchange(DeadLetterEvent.Reason reason) {
+        return goesToExpiryAddress(reason) ? DEFAULT_EXCHANGE : deadLetterExchange;
+    }
+
+    /** Returns the routing key for this reason; null to keep the original. */
+    public String deadLetterRoutingKey(DeadLetterEvent.Reason reason) {
+        return goesToExpiryAddress(reason) ? expiryAddress : deadLetterRoutingKey;
+    }
+
+    private boolean goesToExpiryAddress(DeadLetterEvent.Reason reason) {
+        return expiryAddress != null && reason == DeadLetterEvent.Reason.EXPIRED;
+    }
+
+    public boolean rejectsOverflow() {
+        return overflow != OverflowPolicy.DROP_HEAD && (maxMessages != NONE || maxBodyBytes != NONE);
+    }
+
+    public static final class InvalidQueueArgumentException extends Exception {
+        private static final long serialVersionUID = 1L;
+
+        private final transient BrokerError error;
+
+        InvalidQueueArgumentException(BrokerError error) {
+            super(error.toString(), null, false, false);
+            this.error = error;
+        }
+
+        public BrokerError error() {
+            return error;
+        }
+    }
+
+    /** Parses a declaration without selector support; {@code x-filter} is rejected. */
+    public static QueueOptions parse(QueueSpec spec, String virtualHost) throws InvalidQueueArgumentException {
+        return parse(spec, virtualHost, null);
+    }
+
+    /**
+     * Parses a declaration.
+     *
+     * @param filters the selector parser, or null; returns null for match-all, throws IllegalArgumentException
+     * @throws InvalidQueueArgumentException if an argument has the wrong type, is out of range or contradicts another
+     */
+    public static QueueOptions parse(QueueSpec spec, String virtualHost, Function<String, MessageFilter> filters)
+            throws InvalidQueueArgumentException {
+        ArgumentReader in = new ArgumentReader(spec.name(), virtualHost, spec.arguments());
+        String type = in.text("x-queue-type", "classic");
+        switch (type) {
+            case "classic" -> {}
+            case "quorum" -> {
+                if (!spec.durable() || spec.exclusive() || spec.autoDelete()) {
+                    throw in.invalid("x-queue-type", "a quorum queue must be durable, not exclusive, not auto-delete");
+                }
+            }
+            case "stream" -> throw in.invalid("x-queue-type", "streams are not supported; use classic or quorum");
+            default -> throw in.invalid("x-queue-type", "unknown queue type '" + type + "'");
+        }
+        in.oneOf("x-queue-mode", "default", "default", "lazy");
+
+        long maxMessages = in.first("x-max-length", "qpid.max_count");
+        long maxBytes = in.first("x-max-length-bytes", "qpid.max_size");
+        OverflowPolicy overflow =
+                switch (in.oneOf(
+                        "x-overflow", "drop-head", "drop-head", "reject-publish", "reject-publish-dlx")) {
+                    case "reject-publish" -> OverflowPolicy.REJECT_PUBLISH;
+                    case "reject-publish-dlx" -> OverflowPolicy.REJECT_PUBLISH_DLX;
+                    default -> OverflowPolicy.DROP_HEAD;
+                };
+        if (in.has("qpid.policy_type") && in.oneOf("qpid.policy_type", "ring", "ring", "reject").equals("reject")) {
+            overflow = OverflowPolicy.REJECT_PUBLISH;
+        }
+
+        String deadLetterExchange = in.text("x-dead-letter-exchange", null);
+        String deadLetterRoutingKey = in.text("x-dead-letter-routing-key", null);
+        if (deadLetterRoutingKey != null && deadLetterExchange == null) {
+            throw in.invalid("x-dead-letter-routing-key", "routing_key_but_no_dlx_defined");
+        }
+
+        int maxPriority = (int) in.number("x-max-priority", 0, 0, 255);
+        long levels = Math.max(in.number("qpid.priorities", 0, 1, 256), in.number("x-qpid-priorities", 0, 1, 256));
+        if (levels > 0) {
+            maxPriority = (int) levels - 1;
+        }
+
+        long deliveryLimit = in.number("x-delivery-limit", NONE, 0, Long.MAX_VALUE);
+        long qpidDeliveries = in.number("x-qpid-maximum-delivery-count", 0, 0, Integer.MAX_VALUE);
+        if (qpidDeliveries > 0) {
+            deliveryLimit = qpidDeliveries - 1;
+        }
+
+        String lifetime = in.oneOf(
+                "qpid.lifetime_policy",
+                "PERMANENT",
+                "PERMANENT",
+                "DELETE_ON_CONNECTION_CLOSE",
+                "DELETE_ON_NO_OUTBOUND_LINKS",
+                "DELETE_ON_NO_LINKS");
+        String exclusivity = in.oneOf("qpid.exclusivity_policy", "NONE", "NONE", "CONNECTION");
+        boolean exclusive = spec.exclusive() || exclusivity.equals("CONNECTION");
+        boolean autoDelete = spec.autoDelete() || lifetime.startsWith("DELETE_ON_NO_");
+        in.rejectUnsupported();
+
+        return new QueueOptions(
+                spec.durable(),
+                exclusive,
+                autoDelete,
+                spec.exclusive() || lifetime.equals("DELETE_ON_CONNECTION_CLOSE"),
+                in.number("x-message-ttl", NONE, 0, ArgumentReader.MAX_MILLIS),
+                in.number("x-expires", NONE, 1, ArgumentReader.MAX_MILLIS),
+                maxMessages,
+                maxBytes,
+                overflow,
+                deadLetterExchange,
+                deadLetterRoutingKey,
+                in.text("x-expiry-address", null),
+                maxPriority,
+                in.flag("x-single-active-consumer"),
+                deliveryLimit,
+                in.flag("no-local"),
+                in.filter("x-filter", filters),
+                in.identity("x-no-local"));
+    }
+
+    private record ArgumentReader(String queue, String virtualHost, Map<String, Object> values) {
+
+        /** About 100 years, which timers can still represent. */
+        static final long MAX_MILLIS = 3_155_760_000_000L;
+
+        boolean has(String name) {
+            return values.get(name) != null;
+        }
+
+        InvalidQueueArgumentException invalid(String name, String reason) {
+            return new InvalidQueueArgumentException(
+                    new BrokerError.InvalidArgument(Kind.QUEUE, queue, virtualHost, name, reason));
+        }
+
+        String text(String name, String fallback) throws InvalidQueueArgumentException {
+            Object value = values.get(name);
+            if (value == null) {
+                return fallback;
+            }
+            if (value instanceof CharSequence text) {
+                return text.toString();
+            }
+            throw invalid(name, "expected a string, got '" + value + "'");
+        }
+
+        String oneOf(String name, String fallback, String... allowed) throws InvalidQueueArgumentException {
+            String text = text(name, fallback);
+            for (String each : allowed) {
+                if (each.equals(text)) {
+                    return text;
+                }
+            }
+            throw invalid(name, "expected one of " + String.join(", ", allowed) + ", got '" + text + "'");
+        }
+
+        MessageFilter filter(String name, Function<String, MessageFilter> filters)
+                throws InvalidQueueArgumentException {
+            String text = text(name, null);
+            if (text == null) {
+                return null;
+            }
+            if (filters == null) {
+                throw invalid(name, "selectors are not enabled on this broker");
+            }
+            try {
+                return filters.apply(text);
+            } catch (IllegalArgumentException e) {
+                throw invalid(name, e.getMessage());
+            }
+        }
+
+        String identity(String name) throws InvalidQueueArgumentException {
+            String identity = text(name, null);
+            if (identity != null && identity.isEmpty()) {
+                throw invalid(name, "expected a client ID, got ''");
+            }
+            return identity;
+        }
+
+        boolean flag(String name) throws InvalidQueueArgumentException {
+            Object value = values.get(name);
+            if (value == null) {
+                return false;
+            }
+            if (value instanceof Boolean flag) {
+                return flag;
+            }
+            throw invalid(name, "expected a boolean, got '" + value + "'");
+        }
+
+        long number(String name, long fallback, long min, long max) throws InvalidQueueArgumentException {
+            Object value = values.get(name);
+            if (value == null) {
+                return fallback;
+            }
+            if (!(value instanceof Number number) || value instanceof Double || value instanceof Float) {
+                throw invalid(name, "expected an integer, got '" + value + "'");
+            }
+            long given = number.longValue();
+            if (given < min || given > max) {
+                throw invalid(
+                        name,
+                        "expected " + min + (max == Long.MAX_VALUE ? " or more" : " to " + max) + ", got " + given);
+            }
+            return given;
+        }
+
+        long first(String name, String otherName) throws InvalidQueueArgumentException {
+            long value = number(name, NONE, 0, Long.MAX_VALUE);
+            return value != NONE ? value : number(otherName, NONE, 0, Long.MAX_VALUE);
+        }
+
+        void rejectUnsupported() throws InvalidQueueArgumentException {
+            for (String name : values.keySet()) {
+                boolean known =
+                        switch (name) {
+                            case "qpid.lifetime_policy",
+                                    "qpid.exclusivity_policy",
+                                    "qpid.priorities",
+                                    "x-qpid-priorities",
+                                    "qpid.max_count",
+                                    "qpid.max_size",
+                                    "qpid.policy_type",
+                                    "x-qpid-maximum-delivery-count",
+                                    "x-qpid-description",
+                                    "qpid.description" ->
+                                true;
+                            default -> !name.startsWith("qpid.") && !name.startsWith("x-qpid-");
+                        };
+                if (!known) {
+                    throw invalid(name, "this argument is not supported");
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,55 @@
+package io.sluicemq.broker.queue.paging;
+
+import io.sluicemq.api.MessageCharge;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import org.agrona.collections.Long2ObjectHashMap;
+
+/** Keeps the exchange account charges of paged messages by position, because records do not contain them. */
+@LoopOwned
+final class PagedMessageCharges {
+
+    /** Approximate heap size of a charge, its counter and its map slot. */
+    private static final long BYTES_EACH = 96;
+
+    private final Loop loop;
+    private Long2ObjectHashMap<MessageCharge> charges;
+
+    PagedMessageCharges(Loop loop) {
+        this.loop = loop;
+    }
+
+    long bytes() {
+        return charges == null ? 0 : BYTES_EACH * charges.size();
+    }
+
+    /** Ignores a null charge. */
+    void put(long position, MessageCharge charge) {
+        if (charge != null) {
+            if (charges == null) {
+                charges = new Long2ObjectHashMap<>();
+            }
+            charges.put(position, charge);
+        }
+    }
+
+    /** Removes and returns a message's charge, or null. */
+    MessageCharge take(long position) {
+        if (charges == null) {
+            return null;
+        }
+        MessageCharge taken = charges.remove(position);
+        if (charges.isEmpty()) {
+            charges = null;
+        }
+        return taken;
+    }
+
+    void releaseAll() {
+        if (charges != null) {
+            Long2ObjectHashMap<MessageCharge> all = charges;
+            charges = null;
+            all.values().forEach(charge -> charge.onRemoved(loop));
+        }
+    }
+}

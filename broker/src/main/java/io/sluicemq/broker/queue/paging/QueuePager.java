@@ -1,0 +1,873 @@
+package io.sluicemq.broker.queue.paging;
+
+import io.sluicemq.api.DeadLetterEvent;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageCharge;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LogRateLimiter;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.checkpoint.JournaledMessages;
+import io.sluicemq.broker.queue.consumer.QueueConsumers;
+import io.sluicemq.broker.queue.context.QueueContext;
+import io.sluicemq.broker.queue.context.QueueJournal;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.expiry.PagedMessageExpiry;
+import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.index.ReadyMessages;
+import io.sluicemq.broker.queue.index.ScheduledMessage;
+import io.sluicemq.broker.queue.index.UnackedMessages;
+import io.sluicemq.broker.queue.pending.DequeueHandler;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Pages a queue's ready messages out to the journal and back in. A new message goes straight to its level's
+ * {@link PagedIndex} once the queue has used its share of memory; a transient one only if message memory is also more than
+ * half full. Resident messages are paged out when memory is low, one {@link PageOutBudget} per loop iteration. Messages are
+ * paged in ahead of consumers, which releases their transient records.
+ *
+ * <p>A per-queue limit covers resident and unsettled messages. One ready message always stays resident. If unsettled
+ * messages fill the limit, messages are paged in singly until more than {@value #MAX_UNSETTLED_ON_LOW_MEMORY} are
+ * unsettled. A message that the journal cannot accept stays in memory regardless of the limit.
+ *
+ * <p>Invariants: in each level, resident messages precede paged ones. At most one page-in is in flight, and its entries
+ * leave the index only to consumers. A resident entry never has a {@link PagedIndex#TRANSIENT} location.
+ */
+@LoopOwned
+public final class QueuePager implements PagedMessageExpiry {
+
+    private static final Logger LOG = LoggerFactory.getLogger(QueuePager.class);
+
+    /** Resident ready messages above which new ones are paged. */
+    static final int MAX_RESIDENT = 4096;
+
+    private static final int READ_AHEAD_THRESHOLD = 1024;
+
+    private static final int BATCH = 1024;
+
+    private static final long BATCH_BYTES = 1 << 20;
+    private static final long MIN_BATCH_BYTES = 16 << 10;
+    /** When memory is low, page-in stops above this number of unsettled messages. */
+    private static final int MAX_UNSETTLED_ON_LOW_MEMORY = 1024;
+    private static final int NONE = -1;
+
+    /** With a per-queue limit, read-ahead waits until a quarter of it is free, so that reads are batched. */
+    private static final int MIN_FREE_DIVISOR = 4;
+
+    private static final int EXPIRY_BATCH = 256;
+    private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+    private final QueueContext queue;
+    private final ReadyMessages ready;
+    private final Loop loop;
+    private final LogRateLimiter failures = new LogRateLimiter(TimeUnit.SECONDS.toNanos(60));
+    private final PagedMessageCharges charges;
+    private final UnackedMessages unacked;
+    private final QueueConsumers consumers;
+    private final PagedEntryMapper mapper;
+    private final DequeueHandler dequeue;
+    private final JournaledMessages journaled;
+    private final BooleanSupplier hasDemand;
+    private final Runnable onReadCompleted;
+    private long indexBytes;
+    private int pinned;
+
+    private long pinnedBytes;
+    private long maxBytes = NONE;
+    private long maxMessages = NONE;
+    private int loading = -1;
+    /** Total number of messages paged in. */
+    private long loaded;
+    private int generation;
+    private boolean backingOff;
+    /** Whether expired messages are being read for dead-lettering. */
+    private boolean expiring;
+
+    /**
+     * @param hasDemand whether a consumer or get wants the head of the queue
+     * @param onReadCompleted run after each read, and after the back-off that follows a failed one
+     */
+    public QueuePager(
+            QueueContext queue, ReadyMessages ready, UnackedMessages unacked, QueueConsumers consumers,
+            PagedEntryMapper mapper, DequeueHandler dequeue, JournaledMessages journaled, BooleanSupplier hasDemand,
+            Runnable onReadCompleted) {
+        this.queue = queue;
+        this.ready = ready;
+        this.loop = queue.loop();
+        this.unacked = unacked;
+        this.consumers = consumers;
+        this.mapper = mapper;
+        this.dequeue = dequeue;
+        this.journaled = journaled;
+        this.hasDemand = hasDemand;
+        this.onReadCompleted = onReadCompleted;
+        this.charges = new PagedMessageCharges(loop);
+    }
+
+    public int resident() {
+        return ready.resident() + pinned;
+    }
+
+    public long residentBytes() {
+        return ready.residentBytes() + pinnedBytes;
+    }
+
+    public void setLimits(long bytes, long messages) {
+        maxBytes = bytes;
+        maxMessages = messages;
+        trim();
+    }
+
+    private boolean isLimited() {
+        return maxBytes != NONE || maxMessages != NONE;
+    }
+
+    /** Returns the unused part of the per-queue limit; negative if exceeded. */
+    private long freeBytes() {
+        return maxBytes == NONE ? Long.MAX_VALUE : maxBytes - residentBytes() - unacked.sizeBytes();
+    }
+
+    private long freeMessages() {
+        return maxMessages == NONE ? Long.MAX_VALUE : maxMessages - resident() - unacked.size();
+    }
+
+    private boolean exceeds(int messages, long bytes) {
+        return freeMessages() < messages
+                || freeBytes() < bytes
+                || queue.memory().isMemoryLow() && residentBytes() + bytes > queue.memory().lowMemoryResidentBytes();
+    }
+
+    /** Returns how many messages of the highest level stay resident so that consumers can proceed. */
+    private int minResident() {
+        return hasDemand.getAsBoolean() || isLimited() && !queue.memory().isMemoryLow() ? 1 : 0;
+    }
+
+    public boolean needsPageOut() {
+        return exceeds(0, 0) && (pinned > 0 || ready.resident() > minResident());
+    }
+
+    /** Requests an asynchronous page-out if too much is resident. */
+    public void trim() {
+        if (needsPageOut()) {
+            queue.journal().requestPageOut();
+        }
+    }
+
+    // ---- page-out
+
+    /** Appends a new message to the paged index; returns false if it should become resident instead. */
+    public boolean tryAppend(int level, long position, int share, Message message, long expiresAtMillis) {
+        boolean hasPaged = ready.hasPaged(level);
+        boolean durable = position != QueueEntry.NOT_JOURNALED;
+        if (!hasPaged && ready.resident() == 0) {
+            return false;
+        }
+        boolean full = isMemoryFull(message, durable);
+        if (!hasPaged && !full) {
+            return false;
+        }
+        long location = position;
+        int bytes = share;
+        if (!durable && full && consumers.allowTransientPaging()) {
+            long written = queue.journal().writeTransient(message);
+            if (written >= 0) {
+                location = written + PagedIndex.TRANSIENT;
+                bytes = queue.journal().lastRecordBytes();
+            }
+        }
+        boolean inMemory = location == PagedIndex.IN_MEMORY;
+        if (inMemory && !hasPaged) {
+            return false;
+        }
+        ready.openPaged(level).append(
+                ready.takeSequence(level), location, bytes, message.header().length, message.body().length,
+                expiresAtMillis,
+                inMemory ? message : null);
+        ready.addPagedCount(1);
+        if (inMemory) {
+            queue.memory().retain(message);
+        } else {
+            charges.put(PagedIndex.position(location), message.charge());
+            queue.memory().releaseUnretained(message);
+            queue.metrics().onPagedOut(message.sizeBytes());
+        }
+        updateMemoryUsage();
+        if (inMemory) {
+            trim();
+        }
+        return true;
+    }
+
+    private boolean isMemoryFull(Message message, boolean durable) {
+        return exceeds(1, message.sizeBytes())
+                || (durable || queue.memory().isMemoryTight())
+                        && (resident() > MAX_RESIDENT || residentBytes() > queue.memory().maxResidentBytes());
+    }
+
+    /** Appends a scheduled message that is in the journal and now due. */
+    public void appendScheduled(ScheduledMessage entry) {
+        ready.openPaged(entry.level).append(
+                ready.takeSequence(entry.level), entry.location, entry.share, entry.headerBytes, entry.bodyBytes,
+                entry.expiresAtMillis, null);
+        ready.addPagedCount(1);
+        charges.put(PagedIndex.position(entry.location), entry.charge);
+        updateMemoryUsage();
+    }
+
+    public void restore(int level, PagedIndex index) {
+        ready.restorePaged(level, index);
+        ready.addPagedCount(index.size());
+        updateMemoryUsage();
+    }
+
+    /** Pages out excess messages, newest of the lowest level first; returns whether it finished. */
+    public boolean pageOut(PageOutBudget budget) {
+        if (consumers.allowTransientPaging()) {
+            for (int level = 0; level < ready.levels() && pinned > 0 && exceeds(0, 0); level++) {
+                if (ready.hasPaged(level)) {
+                    ready.paged(level).pageOutPinned(new PinnedMessageWriter(level, budget));
+                    updateMemoryUsage();
+                }
+            }
+        }
+        for (int level = 0; level < ready.levels() && !budget.isExhausted(); level++) {
+            // Entries being read must stay at the head of their index.
+            if (loading != level) {
+                pageOut(level, budget);
+            }
+        }
+        updateMemoryUsage();
+        return !budget.isExhausted();
+    }
+
+    private void pageOut(int level, PageOutBudget budget) {
+        int min = level == ready.highest() ? minResident() : 0;
+        while (exceeds(0, 0) && ready.resident(level) > min && !budget.isExhausted()) {
+            // A requeued message stays resident while an earlier one may still be requeued.
+            QueueEntry entry = ready.last(level, unacked.size() == 0);
+            if (entry == null) {
+                return;
+            }
+            long location = entry.position;
+            int share = entry.share;
+            if (!entry.isJournaled()) {
+                long position =
+                        consumers.allowTransientPaging() ? queue.journal().writeTransient(entry.message) : QueueJournal.TOO_LARGE;
+                if (position == QueueJournal.JOURNAL_FULL) {
+                    budget.onJournalFull();
+                }
+                if (position < 0) {
+                    return;
+                }
+                location = position + PagedIndex.TRANSIENT;
+                share = queue.journal().lastRecordBytes();
+            }
+            Message message = entry.message;
+            budget.spend(entry.isJournaled() ? 0 : share);
+            queue.metrics().onPagedOut(message.sizeBytes());
+            ready.remove(entry);
+            ready.openPaged(level).prepend(
+                    entry.sequence, location, share, message.header().length, message.body().length,
+                    entry.expiresAtMillis,
+                    null);
+            ready.addPagedCount(1);
+            mapper.onPagedOut(entry, location);
+            charges.put(PagedIndex.position(location), message.charge());
+            queue.memory().release(message);
+        }
+    }
+
+    private final class PinnedMessageWriter implements PagedIndex.PageOutWriter {
+
+        private final int level;
+        private final PageOutBudget budget;
+
+        PinnedMessageWriter(int level, PageOutBudget budget) {
+            this.level = level;
+            this.budget = budget;
+        }
+
+        @Override
+        public long page(long sequence, Message message) {
+            if (budget.isExhausted() || !exceeds(0, 0)) {
+                return STOP;
+            }
+            long position = queue.journal().writeTransient(message);
+            if (position >= 0) {
+                budget.spend(queue.journal().lastRecordBytes());
+                queue.metrics().onPagedOut(message.sizeBytes());
+                pinned--;
+                pinnedBytes -= message.sizeBytes();
+                charges.put(position, message.charge());
+                mapper.onPinnedPagedOut(PagedIndex.pinnedKey(level, sequence), position + PagedIndex.TRANSIENT);
+                queue.memory().release(message);
+            } else if (position == QueueJournal.JOURNAL_FULL) {
+                budget.onJournalFull();
+            }
+            return position;
+        }
+
+        @Override
+        public int share() {
+            return queue.journal().lastRecordBytes();
+        }
+    }
+
+    private void updateMemoryUsage() {
+        long bytes = charges.bytes();
+        pinned = 0;
+        pinnedBytes = 0;
+        for (int level = 0; level < ready.levels(); level++) {
+            PagedIndex index = ready.paged(level);
+            if (index != null) {
+                bytes += index.indexBytes();
+                pinned += index.pinned();
+                pinnedBytes += index.pinnedBytes();
+            }
+        }
+        if (bytes != indexBytes) {
+            queue.memory().addIndexBytes(bytes - indexBytes);
+            indexBytes = bytes;
+        }
+    }
+
+    // ---- page-in
+
+    /** Starts a page-in if few messages are resident. */
+    public void readAhead() {
+        if (loading >= 0 || backingOff) {
+            return;
+        }
+        boolean deliverable = false;
+        for (int level = ready.levels() - 1; level >= 0; level--) {
+            deliverable |= ready.resident(level) > 0;
+            if (ready.hasPaged(level)) {
+                if (mayLoad(level, deliverable)) {
+                    load(level);
+                }
+                return;
+            }
+        }
+    }
+
+    /** @param deliverable whether this level or a higher one has resident messages; if not, dispatch is stalled */
+    private boolean mayLoad(int level, boolean deliverable) {
+        int resident = ready.resident(level);
+        if (queue.memory().isMemoryLow() || freeBytes() <= 0 || freeMessages() <= 0) {
+            return !deliverable && unacked.size() <= MAX_UNSETTLED_ON_LOW_MEMORY;
+        }
+        return !deliverable
+                // Otherwise messages read ahead would be paged out again at once.
+                || !queue.memory().isMemoryTight()
+                        && resident < READ_AHEAD_THRESHOLD
+                        && ready.residentBytes() <= queue.memory().maxResidentBytes()
+                        && (maxBytes == NONE
+                                || freeBytes() >= Math.max(maxBytes / MIN_FREE_DIVISOR, firstBytes(level)))
+                        && (maxMessages == NONE || freeMessages() >= maxMessages / MIN_FREE_DIVISOR);
+    }
+
+    private long firstBytes(int level) {
+        PagedIndex index = ready.paged(level);
+        return sizeBytes(index.firstHeaderBytes(), index.firstBodyBytes());
+    }
+
+    /** Pages in the head of a level regardless of demand, unless a read is in flight or backing off. */
+    public void load(int level) {
+        if (loading >= 0 || backingOff) {
+            return;
+        }
+        boolean low = queue.memory().isMemoryLow();
+        long max = low
+                ? Math.min(MIN_BATCH_BYTES, queue.memory().lowMemoryResidentBytes())
+                : Math.max(MIN_BATCH_BYTES, Math.min(BATCH_BYTES, queue.memory().maxResidentBytes() / 2));
+        int count = Math.clamp(freeMessages(), 1, BATCH);
+        long[] sequences = new long[count];
+        long[] locations = new long[count];
+        count = ready.paged(level)
+                .peek(Long.MIN_VALUE, count, Math.min(max, Math.max(0, freeBytes())), sequences, locations);
+        long[] positions = new long[count];
+        int toRead = 0;
+        for (int i = 0; i < count; i++) {
+            if (locations[i] != PagedIndex.IN_MEMORY) {
+                positions[toRead++] = PagedIndex.position(locations[i]);
+            }
+        }
+        loading = level;
+        PageInCallback load = new PageInCallback(level, sequences, locations, count, generation, positions);
+        if (toRead == 0) {
+            loop.execute(() -> load.onComplete(0, null));
+        } else {
+            queue.journal().read(positions, toRead, load);
+        }
+    }
+
+    /** Returns whether a page-in is in flight. */
+    public boolean isLoading() {
+        return loading >= 0;
+    }
+
+    /** Returns the total number of messages paged in. */
+    public long loaded() {
+        return loaded;
+    }
+
+    /** While true, the head of this level may be removed only by a consumer. */
+    public boolean isLoading(int level) {
+        return loading == level;
+    }
+
+    private final class PageInCallback implements QueueJournal.MessageReadCallback {
+
+        private final int level;
+        private final long[] sequences;
+        private final long[] locations;
+        private final int count;
+        private final int startGeneration;
+        private final long[] positions;
+        private final List<Message> messages = new ArrayList<>();
+
+        PageInCallback(int level, long[] sequences, long[] locations, int count, int startGeneration,
+                long[] positions) {
+            this.level = level;
+            this.sequences = sequences;
+            this.locations = locations;
+            this.count = count;
+            this.startGeneration = startGeneration;
+            this.positions = positions;
+        }
+
+        @Override
+        public void onMessage(Message message) {
+            messages.add(message);
+        }
+
+        private boolean failedRecordHasNotMoved(long[] requested, int failed) {
+            int index = 0;
+            for (int read = 0; index < count; index++) {
+                if (locations[index] != PagedIndex.IN_MEMORY && read++ == failed) {
+                    break;
+                }
+            }
+            PagedIndex backlog = ready.paged(level);
+            return index < count
+                    && backlog.contains(sequences[index])
+                    && PagedIndex.position(backlog.location(sequences[index])) == requested[failed];
+        }
+
+        @Override
+        public void onComplete(int read, IOException failure) {
+            if (startGeneration != generation) {
+                return; // purged meanwhile
+            }
+            PagedIndex index = ready.paged(level);
+            int next = 0;
+            for (int i = 0; i < count; i++) {
+                boolean wasRead = locations[i] != PagedIndex.IN_MEMORY;
+                if (wasRead && next == messages.size()) {
+                    break;
+                }
+                Message decoded = wasRead ? messages.get(next++) : null;
+                long first = index.firstFrom(Long.MIN_VALUE);
+                if (first > sequences[i]) {
+                    continue; // taken by a filtering consumer
+                }
+                if (first < sequences[i]) {
+                    break; // an earlier message was requeued
+                }
+                long location = index.firstLocation();
+                Message message = index.firstMessage();
+                if (location != PagedIndex.IN_MEMORY) {
+                    // A pinned message was paged out during the read and needs another one.
+                    if (decoded == null) {
+                        break;
+                    }
+                    message = decoded;
+                    message.charge(charges.take(PagedIndex.position(location)));
+                    queue.memory().retain(message);
+                    dequeue.correctSize(message,
+                            sizeBytes(index.firstHeaderBytes(), index.firstBodyBytes()));
+                }
+                if (PagedIndex.isTransient(location)) {
+                    queue.journal().releaseTransient(PagedIndex.position(location), index.firstShare());
+                }
+                long known = location == PagedIndex.IN_MEMORY ? PagedIndex.pinnedKey(level, first) : location;
+                mapper.onPagedIn(message, first, known, index.firstShare(), index.firstExpiresAt());
+                index.removeFirst();
+                ready.addPagedCount(-1);
+                loaded++;
+            }
+            loading = -1;
+            updateMemoryUsage();
+            if (failure != null && failedRecordHasNotMoved(positions, next)) {
+                logReadFailure(failure);
+                backOff();
+            }
+            onReadCompleted.run();
+            if (!queue.isRemoved()) {
+                trim();
+            }
+        }
+    }
+
+    /** Removes a message from the paged index; {@code read} is its content unless it is pinned. */
+    public QueueEntry extract(int level, long sequence, Message read) {
+        EntryExtractor extractor = new EntryExtractor(level, sequence, read);
+        ready.paged(level).remove(sequence, extractor);
+        ready.addPagedCount(-1);
+        updateMemoryUsage();
+        return extractor.entry;
+    }
+
+    private final class EntryExtractor implements PagedIndex.EntryVisitor {
+
+        private final int level;
+        private final long sequence;
+        private final Message read;
+        private QueueEntry entry;
+
+        EntryExtractor(int level, long sequence, Message read) {
+            this.level = level;
+            this.sequence = sequence;
+            this.read = read;
+        }
+
+        @Override
+        public void entry(
+                long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis, Message message) {
+            if (location == PagedIndex.IN_MEMORY) {
+                entry = mapper.toEntry(message, sequence, PagedIndex.pinnedKey(level, sequence), share,
+                        expiresAtMillis);
+                return;
+            }
+            read.charge(charges.take(PagedIndex.position(location)));
+            queue.memory().retain(read);
+            dequeue.correctSize(read, sizeBytes(headerBytes, bodyBytes));
+            if (PagedIndex.isTransient(location)) {
+                queue.journal().releaseTransient(PagedIndex.position(location), share);
+            }
+            entry = mapper.toEntry(read, sequence, location, share, expiresAtMillis);
+        }
+    }
+
+    /** Reinserts a requeued message into the paged index. */
+    public void requeue(QueueEntry entry) {
+        int level = ready.level(entry);
+        Message message = entry.message;
+        long location = entry.position;
+        int share = entry.share;
+        if (!entry.isJournaled()) {
+            long written = consumers.allowTransientPaging() ? queue.journal().writeTransient(message) : QueueJournal.TOO_LARGE;
+            location = written < 0 ? PagedIndex.IN_MEMORY : written + PagedIndex.TRANSIENT;
+            share = written < 0 ? 0 : queue.journal().lastRecordBytes();
+        }
+        boolean inMemory = location == PagedIndex.IN_MEMORY;
+        ready.paged(level).insert(
+                entry.sequence, location, share, message.header().length, message.body().length, entry.expiresAtMillis,
+                inMemory ? message : null);
+        ready.addPagedCount(1);
+        mapper.saveState(entry, inMemory ? PagedIndex.pinnedKey(level, entry.sequence) : location);
+        if (!inMemory) {
+            charges.put(PagedIndex.position(location), message.charge());
+            queue.memory().release(message);
+        }
+        updateMemoryUsage();
+    }
+
+    /** Returns whether a page-in is in flight or would start on demand. */
+    public boolean readsAhead() {
+        if (loading >= 0) {
+            return true;
+        }
+        boolean deliverable = false;
+        for (int level = ready.levels() - 1; level >= 0; level--) {
+            deliverable |= ready.resident(level) > 0;
+            if (ready.hasPaged(level)) {
+                return mayLoad(level, deliverable);
+            }
+        }
+        return false;
+    }
+
+    /** Returns whether reads for filtering consumers are currently allowed. */
+    public boolean mayScan() {
+        return !backingOff && (!queue.memory().isMemoryLow() || unacked.size() <= MAX_UNSETTLED_ON_LOW_MEMORY);
+    }
+
+    /** Returns the byte limit of one read for filtering consumers. */
+    public long scanBytes() {
+        return queue.memory().isMemoryLow() || freeBytes() <= 0
+                ? Math.min(MIN_BATCH_BYTES, queue.memory().lowMemoryResidentBytes())
+                : Math.clamp(queue.memory().maxResidentBytes() / 2, MIN_BATCH_BYTES, BATCH_BYTES);
+    }
+
+    /** Backs off after a read failure that compaction does not explain. */
+    public void onScanFailed(IOException failure) {
+        logReadFailure(failure);
+        backOff();
+    }
+
+    private void logReadFailure(IOException failure) {
+        long times = failures.tryAcquire(loop.nanoTime());
+        if (times > 0) {
+            LogEvent.MESSAGES_UNREADABLE.log(LOG,
+                    "Failed to read paged messages of {} from the journal; retrying in 5 s. Cause: {}{}", queue,
+                    failure.toString(),
+                    times == 1 ? "" : " (" + (times - 1) + " similar messages suppressed)");
+        }
+    }
+
+    private void backOff() {
+        backingOff = true;
+        loop.schedule(RETRY_NANOS, () -> {
+            backingOff = false;
+            onReadCompleted.run();
+        });
+    }
+
+    // ---- removal of paged messages
+
+    /** Cancels a level's page-in so that its head can be dropped. */
+    public void stopLoading(int level) {
+        if (loading == level) {
+            generation++;
+            loading = -1;
+        }
+    }
+
+    /** Drops the paged head of a level without dead-lettering it. It must not be being read. */
+    public void dropFirst(int level, Runnable dropped) {
+        PagedIndex index = ready.paged(level);
+        long location = index.firstLocation();
+        long position = PagedIndex.position(location);
+        long key = key(level, index.firstSequence(), location);
+        int headerBytes = index.firstHeaderBytes();
+        int bodyBytes = index.firstBodyBytes();
+        long expires = index.firstExpiresAt();
+        MessageCharge charge;
+        if (position == QueueEntry.NOT_JOURNALED) {
+            charge = index.firstMessage().charge();
+            queue.memory().release(index.firstMessage());
+        } else {
+            charge = charges.take(position);
+            if (PagedIndex.isTransient(location)) {
+                queue.journal().releaseTransient(position, index.firstShare());
+            } else {
+                queue.journal().recordRemoval(position, index.firstShare(), null);
+            }
+        }
+        index.removeFirst();
+        ready.addPagedCount(-1);
+        mapper.onRemoved(key, bodyBytes, expires);
+        dequeue.releaseAccounts(sizeBytes(headerBytes, bodyBytes), charge);
+        dropped.run();
+        updateMemoryUsage();
+    }
+
+    /** Returns the key under which a paged message's state is stored. */
+    private static long key(int level, long sequence, long location) {
+        return location == PagedIndex.IN_MEMORY ? PagedIndex.pinnedKey(level, sequence) : PagedIndex.position(location);
+    }
+
+    @Override
+    public long nextExpiry() {
+        if (expiring || queue.deadLetters().hasBlockedDeadLetters()) {
+            return QueueEntry.NEVER;
+        }
+        long soonest = QueueEntry.NEVER;
+        for (int level = 0; level < ready.levels(); level++) {
+            PagedIndex index = ready.paged(level);
+            if (index != null && !index.isEmpty() && loading != level) {
+                soonest = Math.min(soonest, index.minExpiresAt());
+            }
+        }
+        return soonest;
+    }
+
+    @Override
+    public void expireDue(long nowMillis, boolean deadLetters) {
+        if (expiring || deadLetters && queue.deadLetters().hasBlockedDeadLetters()) {
+            return; // the timer is set again afterwards
+        }
+        List<ExpiredPagedMessage> due = new ArrayList<>();
+        for (int level = 0; level < ready.levels() && due.size() < EXPIRY_BATCH; level++) {
+            PagedIndex index = ready.paged(level);
+            if (index == null || loading == level) {
+                continue;
+            }
+            int priority = level;
+            int max = EXPIRY_BATCH - due.size();
+            index.removeExpired(nowMillis, 0, max,
+                    (sequence, location, share, headerBytes, bodyBytes, expires, message) -> {
+                        due.add(new ExpiredPagedMessage(
+                                location, share, sizeBytes(headerBytes, bodyBytes), message,
+                                message == null ? charges.take(PagedIndex.position(location)) : message.charge()));
+                        if (deadLetters) {
+                            journaled.addDeadLetter(priority, location, share, headerBytes, bodyBytes, expires);
+                        }
+                        ready.addPagedCount(-1);
+                        mapper.onRemoved(key(priority, sequence, location), bodyBytes, expires);
+                    });
+        }
+        updateMemoryUsage();
+        if (due.isEmpty()) {
+            return;
+        }
+        if (!deadLetters) {
+            for (ExpiredPagedMessage each : due) {
+                each.remove(null);
+            }
+            return;
+        }
+        expiring = true;
+        readExpired(due);
+    }
+
+    private void readExpired(List<ExpiredPagedMessage> due) {
+        if (queue.isRemoved()) {
+            expiring = false;
+            due.forEach(each -> each.remove(null));
+            return;
+        }
+        long[] positions = new long[due.size()];
+        int toRead = 0;
+        for (ExpiredPagedMessage each : due) {
+            if (each.message == null) {
+                each.readPosition = journaled.deadLetterPosition(each.position);
+                positions[toRead++] = each.readPosition;
+            }
+        }
+        ExpiredReadCallback load = new ExpiredReadCallback(due);
+        if (toRead == 0) {
+            load.onComplete(0, null);
+        } else {
+            queue.journal().read(positions, toRead, load);
+        }
+    }
+
+    private final class ExpiredPagedMessage {
+
+        private final long position;
+        private final boolean isTransient;
+        private final int share;
+        private final int sizeBytes;
+        private final Message message;
+        private final MessageCharge charge;
+        private long readPosition;
+
+        ExpiredPagedMessage(long location, int share, int sizeBytes, Message message, MessageCharge charge) {
+            this.position = PagedIndex.position(location);
+            this.isTransient = PagedIndex.isTransient(location);
+            this.share = share;
+            this.sizeBytes = sizeBytes;
+            this.message = message;
+            this.charge = charge;
+        }
+
+        /** Dead-letters the given message, or drops this one if the argument is null. */
+        void remove(Message deadLetter) {
+            if (message != null) {
+                queue.memory().release(message);
+            }
+            boolean durable = !isTransient && position != QueueEntry.NOT_JOURNALED;
+            if (isTransient) {
+                queue.journal().releaseTransient(journaled.completeDeadLetter(position), share);
+            }
+            if (deadLetter != null) {
+                deadLetter.charge(charge);
+                dequeue.correctSize(deadLetter, sizeBytes);
+                queue.deadLetters().deadLetter(
+                        deadLetter, DeadLetterEvent.Reason.EXPIRED,
+                        durable ? position : QueueEntry.NOT_JOURNALED, share, null);
+                return;
+            }
+            dequeue.releaseAccounts(sizeBytes, charge);
+            queue.metrics().onDropped(DeadLetterEvent.Reason.EXPIRED);
+            if (durable) {
+                queue.journal().recordRemoval(journaled.completeDeadLetter(position), share, null);
+            }
+        }
+    }
+
+    private final class ExpiredReadCallback implements QueueJournal.MessageReadCallback {
+
+        private final List<ExpiredPagedMessage> due;
+        private int next;
+
+        ExpiredReadCallback(List<ExpiredPagedMessage> due) {
+            this.due = due;
+        }
+
+        @Override
+        public void onMessage(Message deadLetter) {
+            removePinned();
+            due.get(next++).remove(deadLetter);
+        }
+
+        /** Handles the pinned messages between those that are read. */
+        private void removePinned() {
+            while (next < due.size() && due.get(next).message != null) {
+                ExpiredPagedMessage each = due.get(next++);
+                each.remove(each.message);
+            }
+        }
+
+        @Override
+        public void onComplete(int messages, IOException failure) {
+            removePinned();
+            if (next == due.size()) {
+                expiring = false;
+                onReadCompleted.run();
+                return;
+            }
+            List<ExpiredPagedMessage> rest = new ArrayList<>(due.subList(next, due.size()));
+            ExpiredPagedMessage first = rest.getFirst();
+            if (failure != null && journaled.deadLetterPosition(first.position) == first.readPosition) {
+                logReadFailure(failure);
+                loop.schedule(RETRY_NANOS, () -> readExpired(rest));
+            } else {
+                readExpired(rest);
+            }
+        }
+    }
+
+    private static int sizeBytes(int headerBytes, int bodyBytes) {
+        return headerBytes + bodyBytes + Message.OVERHEAD_BYTES;
+    }
+
+    public void onMoved(long from, long to) {
+        charges.put(to, charges.take(from));
+    }
+
+    public long pagedBytes() {
+        long bytes = 0;
+        for (int level = 0; level < ready.levels(); level++) {
+            PagedIndex index = ready.paged(level);
+            bytes += index == null ? 0 : index.sizeBytes();
+        }
+        return bytes;
+    }
+
+    /** Drops all paged messages and returns their number. */
+    public int discard(boolean queueDeleted) {
+        int count = 0;
+        charges.releaseAll();
+        generation++;
+        loading = -1;
+        for (int level = 0; level < ready.levels(); level++) {
+            PagedIndex index = ready.takePaged(level);
+            if (index != null && !index.isEmpty()) {
+                count += index.size();
+                ready.addPagedCount(-index.size());
+                queue.journal().discard(index, queueDeleted);
+            }
+        }
+        updateMemoryUsage();
+        return count;
+    }
+}

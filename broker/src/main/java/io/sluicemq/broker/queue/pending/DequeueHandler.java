@@ -1,0 +1,172 @@
+package io.sluicemq.broker.queue.pending;
+
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.DeadLetterEvent;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageCharge;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.flow.CapacityAccount;
+import io.sluicemq.broker.queue.checkpoint.JournaledMessages;
+import io.sluicemq.broker.queue.consumer.UndeliverableHereIndex;
+import io.sluicemq.broker.queue.context.QueueContext;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.ExpiryIndex;
+import io.sluicemq.broker.queue.index.ReadyMessages;
+import io.sluicemq.broker.queue.options.QueueOptions;
+
+/**
+ * Removes messages from a queue permanently, releasing each exactly once from its accounts, message memory and the
+ * journal. A dead-lettered message keeps its account share and record until it reaches its target.
+ */
+@LoopOwned
+public final class DequeueHandler {
+
+    /** Dispatch stops at this many blocked dead letters, so that rejections cannot exhaust memory. */
+    private static final int MAX_BLOCKED_DEAD_LETTERS = 1024;
+
+    private final QueueContext queue;
+    private final QueueOptions options;
+    private final ReadyMessages ready;
+    private final PendingMessages pending;
+    private final ExpiryIndex expiryIndex;
+    private final JournaledMessages journaled;
+    private final Loop loop;
+    private final CapacityAccount account;
+    private final UndeliverableHereIndex undeliverable;
+
+    public DequeueHandler(
+            QueueContext queue, ReadyMessages ready, PendingMessages pending, ExpiryIndex expiryIndex,
+            JournaledMessages journaled, UndeliverableHereIndex undeliverable) {
+        this.queue = queue;
+        this.options = queue.options();
+        this.ready = ready;
+        this.pending = pending;
+        this.expiryIndex = expiryIndex;
+        this.journaled = journaled;
+        this.loop = queue.loop();
+        this.account = queue.account();
+        this.undeliverable = undeliverable;
+    }
+
+    /**
+     * Removes an entry that is no longer ready.
+     *
+     * @param recorded whether an earlier journal record covers the removal
+     * @param completion has one obligation met when the removal is final; may be null
+     */
+    public void remove(QueueEntry entry, boolean recorded, Completion completion) {
+        markRemoved(entry);
+        release(entry.message);
+        removeFromJournal(entry, recorded, completion);
+    }
+
+    public void removePresettled(QueueEntry entry) {
+        release(entry.message);
+        removeFromJournal(entry, false, null);
+    }
+
+    private void markRemoved(QueueEntry entry) {
+        entry.markRemoved();
+        if (entry.refusedBy != null) {
+            undeliverable.onRemoved(entry);
+        }
+    }
+
+    /**
+     * Releases an incoming message that the queue does not accept from its accounts, message memory and the journal.
+     *
+     * @param counted whether it is already counted in the queue's own account
+     */
+    public void releaseRejected(Message message, long position, int share, boolean counted) {
+        if (counted) {
+            releaseAccounts(message);
+        } else if (message.charge() != null) {
+            message.charge().onRemoved(loop);
+        }
+        queue.memory().releaseUnretained(message);
+        if (position != QueueEntry.NOT_JOURNALED) {
+            queue.journal().recordRemoval(position, share, null);
+        }
+    }
+
+    private void release(Message message) {
+        releaseAccounts(message);
+        queue.memory().release(message);
+    }
+
+    public void releaseAccounts(Message message) {
+        releaseAccounts(message.sizeBytes(), message.charge());
+    }
+
+    /** Releases one message from the queue's account and from {@code charge}, which may be null. */
+    public void releaseAccounts(int sizeBytes, MessageCharge charge) {
+        account.release(loop, sizeBytes, 1);
+        if (charge != null) {
+            charge.onRemoved(loop);
+        }
+    }
+
+    /** Corrects the account after a page-in; the size of a recovered message may have been incomplete. */
+    public void correctSize(Message message, int counted) {
+        int more = message.sizeBytes() - counted;
+        if (more > 0) {
+            account.addUnreserved(more, 0);
+        } else if (more < 0) {
+            account.release(loop, -more, 0);
+        }
+    }
+
+    private void removeFromJournal(QueueEntry entry, boolean recorded, Completion completion) {
+        if (!entry.isJournaled()) {
+            if (completion != null) {
+                completion.succeed(loop);
+            }
+        } else if (recorded) {
+            queue.journal().releaseRecord(entry.position, entry.share, completion);
+        } else {
+            queue.journal().recordRemoval(entry.position, entry.share, completion);
+        }
+    }
+
+    /** Dead-letters or drops a resident ready entry. */
+    public void evict(QueueEntry entry, DeadLetterEvent.Reason reason) {
+        pending.remove(entry);
+        deadLetter(entry, reason, null);
+        expiryIndex.onRemoved(entry);
+    }
+
+    /** Dead-letters or drops an entry that is no longer ready. */
+    public void deadLetter(QueueEntry entry, DeadLetterEvent.Reason reason, Completion completion) {
+        markRemoved(entry);
+        queue.memory().release(entry.message);
+        deadLetter(entry.message, reason, entry.position, entry.share, entry.expiresAtMillis, completion);
+    }
+
+    /** Dead-letters or drops a message that is not retained in message memory. */
+    public void deadLetter(
+            Message message, DeadLetterEvent.Reason reason, long position, int share, long expiresAtMillis,
+            Completion completion) {
+        // Producers keep causing overflow, so these dead letters must not accumulate without bound.
+        if (options.deadLetters(reason)
+                && (reason != DeadLetterEvent.Reason.MAX_LENGTH || !isDeadLetterBacklogFull())) {
+            journaled.addDeadLetter(
+                    ready.level(message.priority()), position, share, message.header().length, message.body().length,
+                    expiresAtMillis);
+            queue.deadLetters().deadLetter(message, reason, position, share, completion);
+            return;
+        }
+        releaseAccounts(message);
+        queue.metrics().onDropped(reason);
+        if (position != QueueEntry.NOT_JOURNALED) {
+            queue.journal().recordRemoval(position, share, completion);
+        } else if (completion != null) {
+            completion.succeed(loop);
+        }
+    }
+
+    /** Returns whether so many dead letters are blocked that consumers must not cause more. */
+    public boolean isDeadLetterBacklogFull() {
+        return options.deadLetters() && queue.deadLetters().blockedDeadLetters() >= MAX_BLOCKED_DEAD_LETTERS;
+    }
+}

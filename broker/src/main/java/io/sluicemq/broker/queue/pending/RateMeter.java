@@ -1,0 +1,72 @@
+package io.sluicemq.broker.queue.pending;
+
+import io.sluicemq.api.admin.MessageRates;
+import io.sluicemq.base.LoopOwned;
+import java.util.concurrent.TimeUnit;
+
+/** Counts messages in, out and acknowledged. Rates come from earlier samples, so counting needs no clock. */
+@LoopOwned
+public final class RateMeter {
+
+    /** Minimum averaging window, once enough samples exist. */
+    private static final long MIN_WINDOW_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+    private long in;
+    private long out;
+    private long acknowledged;
+
+    private long earlierNanos;
+    private long earlierIn;
+    private long earlierOut;
+    private long earlierAcknowledged;
+    private long laterNanos;
+    private long laterIn;
+    private long laterOut;
+    private long laterAcknowledged;
+
+    /** @param nowNanos the loop's current time */
+    public RateMeter(long nowNanos) {
+        earlierNanos = nowNanos;
+        laterNanos = nowNanos;
+    }
+
+    public void countIn() {
+        in++;
+    }
+
+    public void countOut() {
+        out++;
+    }
+
+    public void countAcknowledged() {
+        acknowledged++;
+    }
+
+    /** Sets totals that are counted elsewhere. */
+    public void setTotals(long inSum, long outSum, long acknowledgedSum) {
+        in = inSum;
+        out = outSum;
+        acknowledged = acknowledgedSum;
+    }
+
+    /** Returns the totals and their rates per second. */
+    public MessageRates sample(long nowNanos) {
+        if (nowNanos - laterNanos >= MIN_WINDOW_NANOS) {
+            earlierNanos = laterNanos;
+            earlierIn = laterIn;
+            earlierOut = laterOut;
+            earlierAcknowledged = laterAcknowledged;
+            laterNanos = nowNanos;
+            laterIn = in;
+            laterOut = out;
+            laterAcknowledged = acknowledged;
+        }
+        double seconds = (nowNanos - earlierNanos) / 1e9;
+        if (seconds <= 0) {
+            return new MessageRates(in, out, acknowledged, 0, 0, 0);
+        }
+        return new MessageRates(
+                in, out, acknowledged, (in - earlierIn) / seconds, (out - earlierOut) / seconds,
+                (acknowledged - earlierAcknowledged) / seconds);
+    }
+}

@@ -1,0 +1,165 @@
+package io.sluicemq.broker.queue.slowconsumer;
+
+import io.sluicemq.api.Message;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.context.QueueJournal;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.index.ReadyMessages;
+import java.io.IOException;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Finds the age of a queue's oldest ready message. A paged message counts as new until its record has been read. At
+ * most one read is in flight; its result is cached until the head of that priority level changes.
+ */
+@LoopOwned
+public final class OldestMessageAge {
+
+    private final ReadyMessages ready;
+    private final Loop loop;
+    private final QueueJournal journal;
+    private boolean reading;
+    /** The level where the next read starts: after the last unreadable head, so that it cannot starve the others. */
+    private int nextLevel;
+    /** Sequence number of the cached head of each level; null before the first read. */
+    private long[] knownSequences;
+    /** Ready time of the cached head of each level; 0 if none is cached. */
+    private long[] knownMillis;
+
+    OldestMessageAge(ReadyMessages ready, Loop loop, QueueJournal journal) {
+        this.ready = ready;
+        this.loop = loop;
+        this.journal = journal;
+    }
+
+    /** Returns when a message became deliverable, in epoch milliseconds; {@link Long#MAX_VALUE} if unknown. */
+    static long readySinceMillis(Message message) {
+        return message.publishedMillis() == 0
+                ? Long.MAX_VALUE
+                : Math.max(message.publishedMillis(), message.notBeforeMillis());
+    }
+
+    /** Returns the ready time of the oldest message, in epoch milliseconds; {@link Long#MAX_VALUE} if none. */
+    long oldestReadyMillis() {
+        long oldest = Long.MAX_VALUE;
+        int unknown = 0;
+        for (int level = 0; level < ready.levels(); level++) {
+            if (!isHeadPaged(level)) {
+                oldest = Math.min(oldest, firstMillis(level));
+            } else if (isKnown(level)) {
+                oldest = Math.min(oldest, knownMillis[level]);
+            } else {
+                unknown++;
+            }
+        }
+        if (unknown > 0 && !reading) {
+            read(unknown);
+        }
+        return oldest;
+    }
+
+    private boolean isHeadPaged(int level) {
+        return ready.first(level) == null
+                && ready.hasPaged(level)
+                && ready.paged(level).firstMessage() == null;
+    }
+
+    private long firstMillis(int level) {
+        QueueEntry first = ready.first(level);
+        if (first != null) {
+            return readySinceMillis(first.message);
+        }
+        return ready.hasPaged(level) ? readySinceMillis(ready.paged(level).firstMessage()) : Long.MAX_VALUE;
+    }
+
+    private boolean isKnown(int level) {
+        return knownMillis != null
+                && knownMillis[level] != 0
+                && knownSequences[level] == ready.paged(level).firstSequence();
+    }
+
+    private void read(int count) {
+        HeadReadCallback heads = new HeadReadCallback(count);
+        for (int i = 0; i < ready.levels(); i++) {
+            int level = (nextLevel + i) % ready.levels();
+            if (isHeadPaged(level) && !isKnown(level)) {
+                heads.add(level);
+            }
+        }
+        reading = true;
+        journal.read(heads.positions, count, heads);
+    }
+
+    private final class HeadReadCallback implements QueueJournal.MessageReadCallback {
+
+        private final int[] levels;
+        private final long[] sequences;
+        private final long[] positions;
+        private int requested;
+        private int received;
+
+        HeadReadCallback(int count) {
+            levels = new int[count];
+            sequences = new long[count];
+            positions = new long[count];
+        }
+
+        void add(int level) {
+            PagedIndex index = ready.paged(level);
+            levels[requested] = level;
+            sequences[requested] = index.firstSequence();
+            positions[requested] = index.firstPosition();
+            requested++;
+        }
+
+        @Override
+        public void onMessage(Message message) {
+            if (knownMillis == null) {
+                knownSequences = new long[ready.levels()];
+                knownMillis = new long[ready.levels()];
+            }
+            int level = levels[received];
+            knownSequences[level] = sequences[received];
+            knownMillis[level] = readySinceMillis(message);
+            received++;
+        }
+
+        @Override
+        public void onComplete(int messages, IOException failure) {
+            reading = false;
+            // An unreadable record is logged when it is read for delivery.
+            nextLevel = received < requested ? (levels[received] + 1) % ready.levels() : 0;
+        }
+    }
+
+    static Instant toInstant(long nanos, Loop loop) {
+        return Instant.ofEpochMilli(loop.currentTimeMillis() - TimeUnit.NANOSECONDS.toMillis(loop.nanoTime() - nanos))
+                .truncatedTo(ChronoUnit.SECONDS);
+    }
+
+    /** Like {@link #oldestReadyMillis}, but returns {@link Long#MAX_VALUE} instead of reading the journal. */
+    public static long oldestKnownMillis(ReadyMessages ready) {
+        long oldest = Long.MAX_VALUE;
+        for (int level = 0; level < ready.levels(); level++) {
+            QueueEntry first = ready.first(level);
+            if (first != null) {
+                oldest = Math.min(oldest, readySinceMillis(first.message));
+            } else if (ready.hasPaged(level)) {
+                Message pinned = ready.paged(level).firstMessage();
+                if (pinned == null) {
+                    return Long.MAX_VALUE;
+                }
+                oldest = Math.min(oldest, readySinceMillis(pinned));
+            }
+        }
+        return oldest;
+    }
+
+    long ageMillis(long sinceMillis) {
+        return sinceMillis == Long.MAX_VALUE ? 0 : Math.max(0, loop.currentTimeMillis() - sinceMillis);
+    }
+}

@@ -1,0 +1,483 @@
+package io.sluicemq.broker.queue.slowconsumer;
+
+import io.sluicemq.api.ConsumerTarget;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.flow.CapacityAccount;
+import io.sluicemq.broker.flow.EffectiveQueueLimits;
+import io.sluicemq.broker.flow.SlowConsumerPolicy;
+import io.sluicemq.broker.flow.SlowConsumerSettings;
+import io.sluicemq.broker.queue.consumer.MessageGroups;
+import io.sluicemq.broker.queue.consumer.QueueConsumers;
+import io.sluicemq.broker.queue.context.QueueContext;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.ReadyMessages;
+import io.sluicemq.broker.queue.index.UnackedMessages;
+import io.sluicemq.broker.queue.pending.DequeueHandler;
+import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent.Action;
+import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent.EndReason;
+import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent.LagMeasurement;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Detects a queue's slow consumers and applies the policy: disconnects them, blocks producers or only reports. A
+ * consumer is slow if, for a whole check period, it was busy, stayed above a threshold and is not catching up.
+ *
+ * <p>While settings apply, each consumer has a {@link ConsumerProgress}. Producers are blocked only while a consumer or
+ * the offline subscription is reported as slow.
+ */
+@LoopOwned
+public final class SlowConsumerDetector {
+
+    /** Unsettled messages examined, in delivery order, to find the oldest. */
+    private static final int MAX_SCANNED = 1024;
+
+    private static final long DROP_REPORT_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+    private final QueueContext queue;
+    private final ReadyMessages ready;
+    private final DequeueHandler dequeue;
+    private final QueueConsumers consumers;
+    private final MessageGroups groups;
+    private final UnackedMessages unsettled;
+    private final CapacityAccount account;
+    private final Loop loop;
+    private final EffectiveQueueLimits limits;
+    private final OldestMessageAge ages;
+    private final RingDropCounter ringDrops = new RingDropCounter();
+    private final OfflineSubscriptionCheck offline;
+    private final SlowConsumerListener listener;
+    private SlowConsumerSettings settings;
+    private SubscriptionKind kind = SubscriptionKind.NONE;
+    private long checkedNanos;
+    private long periodNanos;
+    private long arrivedBefore;
+    private long arrived;
+    /** Number of unfiltered consumers that share the queue. */
+    private long sharing;
+
+    public SlowConsumerDetector(
+            QueueContext queue, ReadyMessages ready, DequeueHandler dequeue, QueueConsumers consumers,
+            MessageGroups groups, UnackedMessages unsettled, SlowConsumerListener listener) {
+        this.queue = queue;
+        this.ready = ready;
+        this.dequeue = dequeue;
+        this.consumers = consumers;
+        this.groups = groups;
+        this.unsettled = unsettled;
+        this.account = queue.account();
+        this.loop = queue.loop();
+        this.listener = listener;
+        this.limits = new EffectiveQueueLimits(account);
+        this.ages = new OldestMessageAge(ready, loop, queue.journal());
+        this.offline =
+                new OfflineSubscriptionCheck(queue, ready, unsettled, ages, listener);
+    }
+
+    /** Returns the address limits as modified by the policy. */
+    public EffectiveQueueLimits limits() {
+        return limits;
+    }
+
+    public SlowConsumerSettings settings() {
+        return settings;
+    }
+
+    /** Replaces the settings (null disables detection); a change discards all observations. */
+    public void settings(SlowConsumerSettings next, SubscriptionKind subscription) {
+        kind = subscription;
+        if (next == null ? settings == null : next.equals(settings)) {
+            if (settings != null && kind == SubscriptionKind.NONE) {
+                stopOfflineCheck();
+            }
+            return;
+        }
+        stop(EndReason.SETTINGS_CHANGED);
+        settings = next;
+        limits.rule(next);
+        checkedNanos = loop.nanoTime();
+        arrivedBefore = arrivals();
+        for (QueueConsumer consumer : consumers.all()) {
+            onConsumerAdded(consumer);
+        }
+    }
+
+    /** Called when the queue is no longer a subscription. */
+    private void stopOfflineCheck() {
+        boolean wasSlow = offline.isTooSlow();
+        offline.reset(settings, EndReason.SETTINGS_CHANGED);
+        if (wasSlow) {
+            unblockIfCaughtUp();
+        }
+    }
+
+    public void stop(EndReason reason) {
+        RingDropCounter.DropReport report = ringDrops.take(loop.nanoTime(), 0);
+        if (report != null) {
+            listener.onRingDrops(
+                    queue, report.messages(), report.bytes(),
+                    TimeUnit.NANOSECONDS.toMillis(loop.nanoTime() - report.sinceNanos()), report.shortfallMessages(),
+                    report.shortfallBytes());
+        }
+        for (QueueConsumer consumer : consumers.all()) {
+            stopTracking(consumer, reason);
+        }
+        if (settings != null) {
+            offline.reset(settings, reason);
+        }
+        settings = null;
+    }
+
+    public void onConsumerAdded(QueueConsumer consumer) {
+        if (settings != null) {
+            consumer.listener = new ConsumerProgress(settings, consumer, ready);
+            progress(consumer).idle = true;
+            if (!consumer.browses()) {
+                offline.reset(settings, EndReason.CONSUMER_ATTACHED);
+            }
+        }
+    }
+
+    /** Called after a consumer was removed; returns whether the queue must be deleted. */
+    public boolean onConsumerRemoved(QueueConsumer consumer) {
+        boolean lastDisconnected =
+                progress(consumer) != null && progress(consumer).disconnecting && !consumers.hasNonBrowsing();
+        boolean delete = lastDisconnected && deletesQueue();
+        if (lastDisconnected && !delete && kind == SubscriptionKind.DURABLE && progress(consumer).slow) {
+            // The remaining backlog continues the same episode and is not reported again.
+            progress(consumer).slow = !offline.continueEpisode(settings, progress(consumer).slowSinceNanos);
+        }
+        stopTracking(consumer, EndReason.REMOVED);
+        if (settings != null) {
+            unblockIfCaughtUp();
+        }
+        return delete;
+    }
+
+    private void stopTracking(QueueConsumer consumer, EndReason reason) {
+        if (progress(consumer) != null && progress(consumer).slow) {
+            reportEnd(consumer, reason, measure(consumer, false));
+        }
+        consumer.listener = null;
+    }
+
+    private void reportEnd(QueueConsumer consumer, EndReason reason, LagMeasurement lag) {
+        progress(consumer).slow = false;
+        listener.onSlowEnded(event(consumer, lag, List.of(), progress(consumer).slowSinceNanos), reason);
+    }
+
+    private boolean deletesQueue() {
+        return settings.policy() == SlowConsumerPolicy.DELETE
+                && (kind == SubscriptionKind.TRANSIENT
+                        || kind == SubscriptionKind.DURABLE && settings.deletesDurable());
+    }
+
+    /** Notes whether a consumer is idle after the dispatch that follows a settlement or socket write. */
+    public void checkIdle(QueueConsumer consumer) {
+        if (progress(consumer) != null && isIdle(consumer)) {
+            progress(consumer).idle = true;
+        }
+    }
+
+    /** Returns whether a consumer has no work, or receives none through no fault of its own. */
+    private boolean isIdle(QueueConsumer consumer) {
+        return consumer.unsettled() == 0 && consumer.isWindowOpen()
+                && (ready.size() == 0 || consumer.canTake() || consumer.isAtLimit());
+    }
+
+    /** Checks all consumers; called once per period. */
+    public void check() {
+        if (settings == null || queue.isRemoved()) {
+            return;
+        }
+        long now = loop.nanoTime();
+        periodNanos = Math.max(1, now - checkedNanos);
+        checkedNanos = now;
+        long all = arrivals();
+        arrived = all - arrivedBefore;
+        arrivedBefore = all;
+        sharing = sharing();
+        findOldest();
+        for (QueueConsumer consumer : new ArrayList<>(consumers.all())) {
+            // The action on one consumer may end others or delete the queue.
+            if (progress(consumer) != null && settings != null) {
+                check(consumer);
+            }
+        }
+        if (settings != null && !consumers.hasNonBrowsing() && kind != SubscriptionKind.NONE) {
+            if (offline.check(settings, periodNanos)) {
+                applyOfflinePolicy();
+            }
+        }
+        unblockIfCaughtUp();
+        reportRingDrops(now);
+    }
+
+    public void onDropped(long messages, long bytes) {
+        if (settings != null && settings.cycles()) {
+            ringDrops.onDropped(messages, bytes, loop.nanoTime());
+        }
+    }
+
+    private void reportRingDrops(long now) {
+        RingDropCounter.DropReport report = ringDrops.take(now, DROP_REPORT_INTERVAL_NANOS);
+        if (report != null) {
+            listener.onRingDrops(
+                    queue, report.messages(), report.bytes(), TimeUnit.NANOSECONDS.toMillis(now - report.sinceNanos()),
+                    report.shortfallMessages(), report.shortfallBytes());
+        }
+        if (ready.size() == 0) {
+            ringDrops.onQueueEmpty();
+        }
+    }
+
+    private long arrivals() {
+        long sum = 0;
+        for (int level = 0; level < ready.levels(); level++) {
+            sum += ready.nextSequence(level);
+        }
+        return sum;
+    }
+
+    private void findOldest() {
+        for (QueueConsumer consumer : consumers.all()) {
+            if (progress(consumer) != null) {
+                progress(consumer).oldestUnsettledMillis = Long.MAX_VALUE;
+            }
+        }
+        if (settings.maxAgeMillis() == SlowConsumerSettings.NONE) {
+            return;
+        }
+        QueueEntry entry = unsettled.oldest();
+        for (int scanned = 0; entry != null && scanned < MAX_SCANNED; scanned++) {
+            ConsumerProgress progress = progress(entry.consumer);
+            if (progress != null) {
+                progress.oldestUnsettledMillis =
+                        Math.min(progress.oldestUnsettledMillis, OldestMessageAge.readySinceMillis(entry.message));
+            }
+            entry = entry.next;
+        }
+    }
+
+    private void check(QueueConsumer consumer) {
+        ConsumerProgress progress = progress(consumer);
+        progress.countsReady = !consumer.filters() && !groups.anyReady();
+        LagMeasurement lag = measure(consumer, true);
+        boolean idle = isIdle(consumer) || consumer.isStopped();
+        boolean eligible =
+                progress.started && !progress.idle && !idle && progress.wasBusy() && !consumer.browses()
+                        && consumers.isEligible(consumer) && !dequeue.isDeadLetterBacklogFull();
+        List<String> exceeded = eligible ? exceeded(consumer, lag) : List.of();
+        boolean wasIdle = progress.idle || idle;
+        progress.startPeriod(idle);
+        if (progress.disconnecting) {
+            return;
+        }
+        if (isSendingLarge(consumer)) {
+            querySentBytes(consumer, lag, exceeded, wasIdle);
+        } else {
+            progress.sentBytes = -1;
+            applyPolicy(consumer, lag, exceeded, wasIdle);
+        }
+    }
+
+    /** Returns whether a message larger than the window is in flight to the socket. */
+    private static boolean isSendingLarge(QueueConsumer consumer) {
+        return consumer.unwrittenBytes() > 2L * QueueConsumer.WINDOW_BYTES;
+    }
+
+    /** A consumer receiving a large message is not slow while bytes flow, which only its own loop can tell. */
+    private void querySentBytes(QueueConsumer consumer, LagMeasurement lag, List<String> exceeded, boolean wasIdle) {
+        ConsumerProgress progress = progress(consumer);
+        if (progress.queryInFlight) {
+            return;
+        }
+        progress.queryInFlight = true;
+        ConsumerTarget sink = consumer.sink();
+        loop.send(consumer.clientLoop(), () -> {
+            long sent = sink.sentBytes();
+            consumer.clientLoop().send(loop, () -> {
+                progress.queryInFlight = false;
+                if (progress(consumer) != progress) {
+                    return; // the consumer ended or the settings changed
+                }
+                boolean advanced = progress.sentBytes < 0 || progress.sentBytes != sent;
+                progress.sentBytes = sent;
+                applyPolicy(consumer, lag, advanced ? List.of() : exceeded, wasIdle);
+                unblockIfCaughtUp();
+            });
+        });
+    }
+
+    private LagMeasurement measure(QueueConsumer consumer, boolean withRate) {
+        ConsumerProgress progress = progress(consumer);
+        long oldest = progress.oldestUnsettledMillis;
+        if (settings.maxAgeMillis() != SlowConsumerSettings.NONE && progress.countsReady) {
+            oldest = Math.min(oldest, ages.oldestReadyMillis());
+        }
+        return new LagMeasurement(
+                progress.messages(), progress.bytes(), ages.ageMillis(oldest),
+                withRate && progress.started ? progress.processedInPeriod() * 1e9 / periodNanos : -1);
+    }
+
+    /** Describes the thresholds exceeded since the last check. */
+    private List<String> exceeded(QueueConsumer consumer, LagMeasurement lag) {
+        ConsumerProgress progress = progress(consumer);
+        long processed = progress.processedInPeriod();
+        SlowConsumerThresholds thresholds = new SlowConsumerThresholds(settings);
+        // Extrapolate to all sharing consumers, so that only those doing less than their share are slow.
+        long netDrain = progress.countsReady ? sharing * processed - arrived : processed;
+        List<String> exceeded = thresholds.exceeded(lag, progress.minMessages, progress.minBytes, netDrain);
+        if (thresholds.isBelowRate(processed, periodNanos)) {
+            exceeded.add(thresholds.describeRate(lag));
+        }
+        return exceeded;
+    }
+
+    private long sharing() {
+        long sharing = 0;
+        for (QueueConsumer consumer : consumers.all()) {
+            if (!consumer.browses() && !consumer.filters() && !consumer.isStopped() && consumers.isEligible(consumer)) {
+                sharing++;
+            }
+        }
+        return sharing;
+    }
+
+    private void applyPolicy(QueueConsumer consumer, LagMeasurement lag, List<String> exceeded, boolean wasIdle) {
+        ConsumerProgress progress = progress(consumer);
+        if (exceeded.isEmpty()) {
+            // Blocking producers shortens the queue, so only running idle proves that the consumer caught up.
+            if (progress.slow && (wasIdle || settings.policy() != SlowConsumerPolicy.FLOW)) {
+                reportEnd(consumer, EndReason.RECOVERED, lag);
+            }
+            return;
+        }
+        boolean newlySlow = !progress.slow;
+        if (newlySlow) {
+            progress.slow = true;
+            progress.slowSinceNanos = checkedNanos - periodNanos;
+            progress.exceededThresholds = String.join(", ", exceeded);
+            listener.onSlow(event(consumer, lag, exceeded, progress.slowSinceNanos), actionOn(consumer));
+        }
+        switch (settings.policy()) {
+            case DELETE -> disconnect(consumer);
+            case FLOW -> blockProducers(newlySlow, lag, consumer);
+            case CYCLE, NOTIFY -> {}
+        }
+    }
+
+    private Action actionOn(QueueConsumer consumer) {
+        return switch (settings.policy()) {
+            case DELETE ->
+                kind == SubscriptionKind.DURABLE && !settings.deletesDurable()
+                        ? Action.DISCONNECT_AND_KEEP
+                        : Action.DISCONNECT;
+            case FLOW -> Action.BLOCK;
+            case CYCLE, NOTIFY -> Action.NONE;
+        };
+    }
+
+    private void disconnect(QueueConsumer consumer) {
+        progress(consumer).disconnecting = true;
+        ConsumerTarget sink = consumer.sink();
+        ConsumerTarget.DisconnectScope scope = settings.disconnectScope();
+        // Deferred, because on the same loop it would remove the consumer in the middle of the check.
+        loop.execute(() -> loop.send(consumer.clientLoop(), () -> sink.disconnectSlowConsumer(scope)));
+    }
+
+    /** Caps the queue at its current length, and halves the cap while the oldest message is too old. */
+    private void blockProducers(boolean newlySlow, LagMeasurement lag, QueueConsumer consumer) {
+        long used = Math.max(1, account.usedMessages());
+        boolean tooOld =
+                settings.maxAgeMillis() != SlowConsumerSettings.NONE && lag.oldestMillis() > settings.maxAgeMillis();
+        if (newlySlow && !limits.isBlocking()) {
+            limits.block(used, blockedReason(consumer));
+        } else if (tooOld) {
+            limits.block(Math.max(1, used / 2), blockedReason(consumer));
+        }
+    }
+
+    private void unblockIfCaughtUp() {
+        if (!limits.isBlocking()) {
+            return;
+        }
+        for (QueueConsumer consumer : consumers.all()) {
+            if (progress(consumer) != null && progress(consumer).slow) {
+                limits.blockReason(blockedReason(consumer)); // a different consumer may be the cause now
+                return;
+            }
+        }
+        if (offline.isTooSlow()) {
+            limits.blockReason(offline.blockedReason());
+        } else {
+            limits.unblock();
+        }
+    }
+
+    /** Returns a noun phrase for the cause of blocking. */
+    private String blockedReason(QueueConsumer consumer) {
+        return "consumer '" + consumer.spec().tag() + "' of " + consumer.client() + ", slow since "
+                + OldestMessageAge.toInstant(progress(consumer).slowSinceNanos, loop) + " with "
+                + progress(consumer).exceededThresholds
+                + " (policy flow)";
+    }
+
+    private SlowConsumerEvent event(
+            QueueConsumer consumer, LagMeasurement lag, List<String> exceeded, long sinceNanos) {
+        int others = consumers.size() - (consumer.hasEnded() ? 0 : 1);
+        return new SlowConsumerEvent(
+                queue.name(), account.virtualHost(), consumer.client(), consumer.spec().tag(), settings, lag, exceeded,
+                TimeUnit.NANOSECONDS.toMillis(loop.nanoTime() - sinceNanos), others);
+    }
+
+    private void applyOfflinePolicy() {
+        Action action = switch (settings.policy()) {
+            case DELETE ->
+                !deletesQueue() ? Action.KEEP : queue.owner() != null ? Action.KEEP_FOR_OWNER : Action.DELETE;
+            case FLOW -> Action.BLOCK;
+            case CYCLE, NOTIFY -> Action.NONE;
+        };
+        offline.report(settings, action);
+        switch (action) {
+            case DELETE -> queue.remove();
+            case BLOCK -> limits.block(Math.max(1, account.usedMessages()), offline.blockedReason());
+            case DISCONNECT, DISCONNECT_AND_KEEP, KEEP, KEEP_FOR_OWNER, NONE -> {}
+        }
+    }
+
+    /** Must precede a series of {@link #currentLag} calls. */
+    public void prepareSampling() {
+        if (settings != null) {
+            findOldest();
+        }
+    }
+
+    /** Returns a consumer's current lag; null if detection is disabled. */
+    public LagMeasurement currentLag(QueueConsumer consumer) {
+        if (progress(consumer) == null || settings == null) {
+            return null;
+        }
+        ConsumerProgress progress = progress(consumer);
+        LagMeasurement now = measure(consumer, false);
+        long sinceNanos = Math.max(1, loop.nanoTime() - checkedNanos);
+        return new LagMeasurement(
+                now.messages(), now.bytes(), now.oldestMillis(),
+                progress.started ? progress.processedInPeriod() * 1e9 / sinceNanos : -1);
+    }
+
+    /** Returns how long a consumer has been slow; negative if it is not. */
+    public long slowMillis(QueueConsumer consumer) {
+        return progress(consumer) == null || !progress(consumer).slow
+                ? -1
+                : TimeUnit.NANOSECONDS.toMillis(loop.nanoTime() - progress(consumer).slowSinceNanos);
+    }
+
+    /** Returns null while detection is disabled. Only this class sets a consumer's listener. */
+    private static ConsumerProgress progress(QueueConsumer consumer) {
+        return (ConsumerProgress) consumer.listener;
+    }
+}

@@ -1,0 +1,52 @@
+package io.sluicemq.broker.queue.slowconsumer;
+
+import io.sluicemq.broker.flow.SlowConsumerSettings;
+import java.util.List;
+
+/**
+ * Describes a consumer or offline subscription that has become slow or is no longer slow.
+ *
+ * @param client the identity of the connection; null for an offline subscription
+ * @param tag the consumer tag; empty for an offline subscription
+ * @param exceeded descriptions of the exceeded thresholds; empty if it is no longer slow
+ * @param sinceMillis how long it has been slow
+ * @param others the number of other consumers of the queue
+ */
+public record SlowConsumerEvent(
+        String queue, String virtualHost, Object client, String tag, SlowConsumerSettings settings, LagMeasurement lag,
+        List<String> exceeded, long sinceMillis, int others) {
+
+    /**
+     * A consumer's backlog of ready and unsettled messages, and its processing rate.
+     *
+     * @param oldestMillis age of the oldest message; 0 if there is no age threshold
+     * @param perSecond messages processed per second since the last check; negative if unknown
+     */
+    public record LagMeasurement(long messages, long bytes, long oldestMillis, double perSecond) {}
+
+    /** The action taken. The constant names are exported as metric labels. */
+    public enum Action {
+        /** The consumer is only reported. */
+        NONE,
+        DISCONNECT,
+        /** The durable subscription is kept because {@code delete-persistent} is not set. */
+        DISCONNECT_AND_KEEP,
+        /** The queue's producers are blocked. */
+        BLOCK,
+        /** The offline subscription is deleted. */
+        DELETE,
+        /** The offline subscription is kept because {@code delete-persistent} is not set. */
+        KEEP,
+        /** The offline subscription is kept because its owner is connected. */
+        KEEP_FOR_OWNER
+    }
+
+    /** The reason a consumer or subscription is no longer slow. */
+    public enum EndReason {
+        /** It caught up or was stopped by its client. */
+        RECOVERED,
+        REMOVED,
+        CONSUMER_ATTACHED,
+        SETTINGS_CHANGED
+    }
+}

@@ -1,0 +1,28 @@
+package io.sluicemq.architecture;
+
+import static com.tngtech.archunit.base.DescribedPredicate.describe;
+import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
+import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
+
+import org.junit.jupiter.api.Test;
+
+/** The parts of a queue are public only to cross its subpackages; the rest of the broker goes through Queue. */
+class QueueEncapsulationTest {
+    private static final String QUEUE = "io.sluicemq.broker.queue";
+
+    @Test
+    void shouldUseQueuePartsOnlyThroughTheQueue() {
+        classes().that()
+                .resideInAnyPackage(QUEUE + ".enqueue", QUEUE + ".dispatch", QUEUE + ".expiry", QUEUE + ".consumer")
+                .should().onlyHaveDependentClassesThat().resideInAPackage(QUEUE + "..")
+                .check(ProductionCode.CLASSES);
+    }
+
+    @Test
+    void shouldAccessEntryFieldsOnlyInsideTheQueue() {
+        noClasses().that().resideOutsideOfPackage(QUEUE + "..")
+                .should().accessFieldWhere(describe("the field belongs to a queue entry or consumer",
+                        access -> access.getTargetOwner().getPackageName().equals(QUEUE + ".entry")))
+                .check(ProductionCode.CLASSES);
+    }
+}
