@@ -5,6 +5,7 @@ import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.SluiceMQBuilder;
+import io.sluicemq.server.config.StorageConfigKeys;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -40,6 +41,11 @@ public final class EmbeddedBroker implements BrokerUnderTest {
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
+    }
+
+    /** Uses 4 MiB journal segments, so that a short-lived broker does not zero-fill 128 MiB at startup. */
+    public static EmbeddedBroker startSmall(UnaryOperator<SluiceMQBuilder> settings) {
+        return start(builder -> settings.apply(builder.storage(StorageConfigKeys.SEGMENT_SIZE, 4L << 20)));
     }
 
     public BrokerCounters counters() {

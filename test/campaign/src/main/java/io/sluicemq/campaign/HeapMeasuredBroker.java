@@ -67,7 +67,12 @@ public final class HeapMeasuredBroker implements AutoCloseable {
     }
 
     private static HeapMeasuredBroker start(List<String> arguments) throws IOException {
-        ProcessBuilder builder = ChildJvm.builder(List.of("-Xmx1g", LOGGING), HeapMeasuredBroker.class, arguments);
+        List<String> options = new ArrayList<>(List.of("-Xmx1g", LOGGING));
+        // Inherit the JIT level: tests favour startup time, full campaigns peak speed.
+        if (ManagementFactory.getRuntimeMXBean().getInputArguments().contains(ChildJvm.QUICK_JIT)) {
+            options.add(ChildJvm.QUICK_JIT);
+        }
+        ProcessBuilder builder = ChildJvm.builder(options, HeapMeasuredBroker.class, arguments);
         return new HeapMeasuredBroker(
                 builder.redirectError(ProcessBuilder.Redirect.INHERIT).start(),
                 arguments.contains(HTTP));

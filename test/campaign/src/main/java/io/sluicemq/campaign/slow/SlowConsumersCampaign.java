@@ -88,7 +88,7 @@ public final class SlowConsumersCampaign implements Callable<Integer> {
         for (SlowConsumerPolicy policy : policies) {
             SlowConsumerOptions setting = SlowConsumerOptions.policy(policy).messageCount(messageCount)
                     .checkPeriod(Duration.ofMillis(checkPeriodMillis));
-            try (EmbeddedBroker broker = EmbeddedBroker.start(
+            try (EmbeddedBroker broker = EmbeddedBroker.startSmall(
                     builder -> builder.anonymousLogin(true).topic(PATTERN, setting))) {
                 new PolicyRun(broker, policy, failures).run();
             }

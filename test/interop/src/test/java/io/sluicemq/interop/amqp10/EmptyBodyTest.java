@@ -62,7 +62,7 @@ class EmptyBodyTest {
     @BugReport("QPID-6404 (Broker-J)")
     void shouldBeDeliveredAsSentAfterARestart(@TempDir Path data) throws Exception {
         byte[] durable = Amqp10TestFrames.encode(new Header().setDurable(true));
-        try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")))) {
+        try (EmbeddedBroker broker = EmbeddedBroker.startSmall(builder -> builder.data(data.resolve("data")))) {
             Amqp10HostileClient peer = Amqp10HostileClient.open(broker.port(), 0).attachSender(0, "orders");
             for (int i = 0; i < 2 * BODIES.size(); i++) {
                 byte[] message = Amqp10TestFrames.join(durable, encoded(BODIES.get(i % BODIES.size())));
@@ -71,7 +71,7 @@ class EmptyBodyTest {
             }
             peer.closeGracefully();
         }
-        try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")))) {
+        try (EmbeddedBroker broker = EmbeddedBroker.startSmall(builder -> builder.data(data.resolve("data")))) {
             Amqp10HostileClient peer = Amqp10HostileClient.open(broker.port(), 0);
             peer.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.receiver(0, "orders")),
                     Amqp10TestFrames.frame(0, Amqp10HostileClient.credit(0, BODIES.size())));

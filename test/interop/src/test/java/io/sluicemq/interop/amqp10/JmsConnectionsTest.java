@@ -258,7 +258,7 @@ class JmsConnectionsTest {
     void shouldNotifyListenerOfShutdown(@TempDir Path data) throws Exception {
         Connection connection;
         BlockingQueue<JMSException> problems;
-        try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")))) {
+        try (EmbeddedBroker broker = EmbeddedBroker.startSmall(builder -> builder.data(data.resolve("data")))) {
             connection = QpidJmsClient.connect(InteropFixture.at(broker));
             problems = QpidJmsClient.problems(connection);
             connection.createSession().createConsumer(new JmsQueue("orders"));
@@ -297,7 +297,7 @@ class JmsConnectionsTest {
     @Spec({"1.0 §2.8.16", "1.0 §2.4.3"})
     void shouldSupportFailover(@TempDir Path data) throws Exception {
         Queue queue = new JmsQueue("orders");
-        EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")));
+        EmbeddedBroker broker = EmbeddedBroker.startSmall(builder -> builder.data(data.resolve("data")));
         int port = broker.port();
         try {
             var factory = new JmsConnectionFactory("guest", "guest", "failover:(amqp://127.0.0.1:" + port
@@ -315,7 +315,7 @@ class JmsConnectionsTest {
                 Message first = receive(consumer);
                 assertThat(text(first)).isEqualTo("1");
                 broker.close();
-                broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")).port(port));
+                broker = EmbeddedBroker.startSmall(builder -> builder.data(data.resolve("data")).port(port));
                 producer.send(session.createTextMessage("3"));
                 List<String> again = texts(consumer, 3);
                 assertThat(again).containsExactly("1", "2", "3");

@@ -35,7 +35,7 @@ class JmsDeadLettersTest {
 
     @BeforeEach
     void start() throws Exception {
-        broker = EmbeddedBroker.start(builder -> builder.addressSettings(
+        broker = EmbeddedBroker.startSmall(builder -> builder.addressSettings(
                 AddressOptions.match("#").maxDeliveryAttempts(ATTEMPTS).deadLetterAddress("DLQ"),
                 AddressOptions.match("orders").expiryAddress("stale")));
         connection = QpidJmsClient.connect(InteropFixture.at(broker));
@@ -116,7 +116,7 @@ class JmsDeadLettersTest {
     @Test
     void shouldNotAutoCreateWhenDisabled() throws Exception {
         try (EmbeddedBroker strict =
-                EmbeddedBroker.start(builder -> builder.amqp10(Amqp10ConfigKeys.AUTO_CREATE_QUEUES, false));
+                EmbeddedBroker.startSmall(builder -> builder.amqp10(Amqp10ConfigKeys.AUTO_CREATE_QUEUES, false));
                 Connection other = QpidJmsClient.connect(InteropFixture.at(strict))) {
             Session session = other.createSession();
             assertThatThrownBy(() -> session.createProducer(new JmsQueue("orders")))

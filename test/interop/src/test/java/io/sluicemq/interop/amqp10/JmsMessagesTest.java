@@ -113,7 +113,7 @@ class JmsMessagesTest {
     void shouldKeepMessagesOfAllTypes(int deliveryMode, boolean restarts, @TempDir Path data) throws Exception {
         Queue queue = new JmsQueue("orders");
         List<Message> sent = new ArrayList<>();
-        EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")));
+        EmbeddedBroker broker = EmbeddedBroker.startSmall(builder -> builder.data(data.resolve("data")));
         InteropFixture lab = InteropFixture.at(broker);
         try {
             Session session = QpidJmsClient.connect(lab).createSession();
@@ -148,7 +148,7 @@ class JmsMessagesTest {
             }
             if (restarts) {
                 broker.close();
-                broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")));
+                broker = EmbeddedBroker.startSmall(builder -> builder.data(data.resolve("data")));
                 lab = InteropFixture.at(broker);
             }
             lab.deleteAfterTest("orders");
@@ -375,7 +375,7 @@ class JmsMessagesTest {
     void shouldReadMessagesWithoutABody(@TempDir Path data) throws Exception {
         Queue queue = new JmsQueue("orders");
         List<Message> sent = new ArrayList<>();
-        try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")))) {
+        try (EmbeddedBroker broker = EmbeddedBroker.startSmall(builder -> builder.data(data.resolve("data")))) {
             InteropFixture lab = InteropFixture.at(broker);
             Session session = QpidJmsClient.connect(lab).createSession();
             MessageProducer producer = session.createProducer(queue);
@@ -387,7 +387,7 @@ class JmsMessagesTest {
             }
             lab.send("orders", new BasicProperties.Builder().deliveryMode(2).build(), "");
         }
-        try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")))) {
+        try (EmbeddedBroker broker = EmbeddedBroker.startSmall(builder -> builder.data(data.resolve("data")))) {
             InteropFixture lab = InteropFixture.at(broker);
             lab.deleteAfterTest("orders");
             MessageConsumer consumer = QpidJmsClient.connect(lab).createSession().createConsumer(queue);

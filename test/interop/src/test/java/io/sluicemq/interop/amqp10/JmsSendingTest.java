@@ -222,11 +222,11 @@ class JmsSendingTest {
     @BugReport("ARTEMIS-5032")
     void shouldRememberPrioritiesOverARestart(@TempDir Path data) throws Exception {
         Queue queue = new JmsQueue("orders");
-        try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")))) {
+        try (EmbeddedBroker broker = EmbeddedBroker.startSmall(builder -> builder.data(data.resolve("data")))) {
             InteropFixture lab = InteropFixture.at(broker);
             sendPriorities(QpidJmsClient.connect(lab).createSession(), queue);
         }
-        try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")))) {
+        try (EmbeddedBroker broker = EmbeddedBroker.startSmall(builder -> builder.data(data.resolve("data")))) {
             InteropFixture lab = InteropFixture.at(broker);
             lab.deleteAfterTest("orders");
             shouldReceiveByPriority(QpidJmsClient.connect(lab).createSession().createConsumer(queue));

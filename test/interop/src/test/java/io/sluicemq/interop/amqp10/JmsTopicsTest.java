@@ -357,7 +357,7 @@ class JmsTopicsTest {
     @Spec({"1.0 §3.5.3", "1.0 §3.5.6"})
     void shouldKeepDurableSubscriptionsOverARestart(@TempDir Path data) throws Exception {
         Topic topic = new JmsTopic("prices");
-        try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")))) {
+        try (EmbeddedBroker broker = EmbeddedBroker.startSmall(builder -> builder.data(data.resolve("data")))) {
             InteropFixture lab = InteropFixture.at(broker);
             Connection connection = QpidJmsClient.open(lab, "client");
             Session session = connection.createSession();
@@ -366,7 +366,7 @@ class JmsTopicsTest {
             sendWith(session, topic, 1, "1");
             sendWith(session, topic, 2, "2");
         }
-        try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")))) {
+        try (EmbeddedBroker broker = EmbeddedBroker.startSmall(builder -> builder.data(data.resolve("data")))) {
             InteropFixture lab = InteropFixture.at(broker);
             Connection connection = QpidJmsClient.open(lab, "client");
             connection.start();

@@ -115,7 +115,7 @@ class ProtonConnectionsTest {
                 limits:
                   heartbeat: 4s
                 """);
-        try (EmbeddedBroker broker = EmbeddedBroker.start(
+        try (EmbeddedBroker broker = EmbeddedBroker.startSmall(
                 builder -> builder.config(config).data(directory.resolve("data")))) {
             InteropFixture lab = InteropFixture.at(broker);
             BlockingQueue<String> ends = new LinkedBlockingQueue<>();
@@ -144,7 +144,7 @@ class ProtonConnectionsTest {
         Delivery first;
         int port;
         try (Client client = Client.create()) {
-            try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")))) {
+            try (EmbeddedBroker broker = EmbeddedBroker.startSmall(builder -> builder.data(data.resolve("data")))) {
                 port = broker.port();
                 ConnectionOptions options = ProtonClient.options(InteropFixture.at(broker)).reconnectEnabled(true)
                         .reconnectedHandler((it, event) -> reconnections.add(event.host()));
@@ -162,7 +162,7 @@ class ProtonConnectionsTest {
             }
             int same = port;
             try (EmbeddedBroker broker =
-                    EmbeddedBroker.start(builder -> builder.data(data.resolve("data")).port(same))) {
+                    EmbeddedBroker.startSmall(builder -> builder.data(data.resolve("data")).port(same))) {
                 assertThat(reconnections.poll(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)).isEqualTo("127.0.0.1");
                 send(sender, "after");
                 assertThat(text(receive(receiver))).isEqualTo("after");
@@ -183,7 +183,7 @@ class ProtonConnectionsTest {
     void shouldPersistAcksReceivedJustBeforeShutdown(@TempDir Path data) throws Exception {
         try (Client client = Client.create()) {
             for (int round = 0; round < 8; round++) {
-                try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")))) {
+                try (EmbeddedBroker broker = EmbeddedBroker.startSmall(builder -> builder.data(data.resolve("data")))) {
                     assertThat(broker.counters().readyMessages()).as("redelivered messages, round " + round).isZero();
                     Connection connection =
                             client.connect("127.0.0.1", broker.port(), ProtonClient.options(InteropFixture.at(broker)));
@@ -200,7 +200,7 @@ class ProtonConnectionsTest {
     void shouldReportShutdownReason(@TempDir Path data) throws Exception {
         BlockingQueue<String> ends = new LinkedBlockingQueue<>();
         try (Client client = Client.create()) {
-            try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")))) {
+            try (EmbeddedBroker broker = EmbeddedBroker.startSmall(builder -> builder.data(data.resolve("data")))) {
                 Connection connection = client.connect("127.0.0.1", broker.port(),
                         ProtonClient.options(InteropFixture.at(broker))
                                 .disconnectedHandler((it, event) -> ends.add(event.failureCause().toString())));

@@ -24,11 +24,11 @@ enum ClientKind {
         return modes;
     }
 
-    /** @param cut the configured disconnect scope, which determines the expected notification */
-    TestTopicSubscriber subscribe(InteropFixture lab, String topic, Mode mode, boolean durable, DisconnectScope cut)
+    /** @param scope the configured disconnect scope, which determines the expected notification */
+    TestTopicSubscriber subscribe(InteropFixture lab, String topic, Mode mode, boolean durable, DisconnectScope scope)
             throws Exception {
         return switch (this) {
-            case RABBITMQ -> new RabbitMqSubscriber(lab, topic, mode, durable, cut);
+            case RABBITMQ -> new RabbitMqSubscriber(lab, topic, mode, durable, scope);
             case QPID_0_9_1 -> new QpidSubscriber(lab, topic, mode, durable);
             case QPID_1_0 -> new JmsSubscriber(lab, topic, mode, durable);
         };

@@ -23,7 +23,7 @@ final class RabbitMqSubscriber implements TestTopicSubscriber {
 
     private final InteropFixture lab;
     private final Mode mode;
-    private final DisconnectScope cut;
+    private final DisconnectScope scope;
     private final String queue;
     private final Connection connection;
     private final Channel channel;
@@ -31,11 +31,11 @@ final class RabbitMqSubscriber implements TestTopicSubscriber {
     private final CompletableFuture<ShutdownSignalException> reported = new CompletableFuture<>();
     private long held;
 
-    RabbitMqSubscriber(InteropFixture lab, String topic, Mode mode, boolean durable, DisconnectScope cut)
+    RabbitMqSubscriber(InteropFixture lab, String topic, Mode mode, boolean durable, DisconnectScope scope)
             throws Exception {
         this.lab = lab;
         this.mode = mode;
-        this.cut = cut;
+        this.scope = scope;
         connection = lab.connect();
         channel = connection.createChannel();
         channel.addShutdownListener(reported::complete);
@@ -76,7 +76,7 @@ final class RabbitMqSubscriber implements TestTopicSubscriber {
 
     @Override
     public void shouldBeDisconnected() throws Exception {
-        if (cut == DisconnectScope.CONSUMER) {
+        if (scope == DisconnectScope.CONSUMER) {
             mailbox.shouldBeCancelled();
             // The channel stays open, and acknowledging the revoked deliveries is not an error.
             if (mode == Mode.TRANSACTED) {

@@ -49,10 +49,10 @@ class SlowConsumerDisconnectScopeTest {
     private EmbeddedBroker broker;
     private InteropFixture lab;
 
-    private static SlowConsumerOptions setting(DisconnectScope cut) {
+    private static SlowConsumerOptions setting(DisconnectScope scope) {
         return SlowConsumerOptions.policy(SlowConsumerPolicy.DELETE).messageCount(10)
                 .checkPeriod(Duration.ofMillis(100))
-                .disconnectScope(cut);
+                .disconnectScope(scope);
     }
 
     @BeforeEach
@@ -89,11 +89,11 @@ class SlowConsumerDisconnectScopeTest {
         String other = lab.queue();
         Channel going = connection.createChannel();
         DeliveryRecorder mailbox = InteropFixture.consume(going, other, false);
-        Channel cut = connection.createChannel();
-        cut.basicQos(5);
+        Channel scope = connection.createChannel();
+        scope.basicQos(5);
         String slow = slowQueue("channel");
 
-        AmqpCloseReason.of(cut, () -> InteropFixture.consume(cut, slow, false))
+        AmqpCloseReason.of(scope, () -> InteropFixture.consume(scope, slow, false))
                 .shouldBe(AmqpCloseReason.channel(506, "Consuming too slow.", "0.0"));
 
         lab.send(other, "m");

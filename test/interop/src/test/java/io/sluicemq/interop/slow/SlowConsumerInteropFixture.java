@@ -27,7 +27,7 @@ final class SlowConsumerInteropFixture {
     }
 
     static SlowConsumerInteropFixture start(UnaryOperator<SluiceMQBuilder> settings) {
-        return new SlowConsumerInteropFixture(EmbeddedBroker.start(settings));
+        return new SlowConsumerInteropFixture(EmbeddedBroker.startSmall(settings));
     }
 
     /** Starts a broker with only the sentinel rule. */

@@ -37,7 +37,7 @@ class SlowConsumerInteropTest {
     private static final Duration SOON = Duration.ofSeconds(15);
 
     private static EmbeddedBroker start(SlowConsumerOptions setting) {
-        return EmbeddedBroker.start(
+        return EmbeddedBroker.startSmall(
                 builder -> builder.topic("stocks.#", setting.messageCount(COUNT).checkPeriod(Duration.ofMillis(300))));
     }
 

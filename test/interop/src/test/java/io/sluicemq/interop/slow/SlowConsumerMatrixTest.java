@@ -69,9 +69,9 @@ class SlowConsumerMatrixTest {
         fixture.leave();
     }
 
-    private static Stream<Arguments> matrix(DisconnectScope cut) {
+    private static Stream<Arguments> matrix(DisconnectScope scope) {
         return Stream.of(ClientKind.values()).flatMap(client -> client.modes().stream().flatMap(mode -> Stream.of(false,
-                true).map(durable -> Arguments.of(client, mode, durable, cut))));
+                true).map(durable -> Arguments.of(client, mode, durable, scope))));
     }
 
     static Stream<Arguments> all() {
@@ -79,30 +79,30 @@ class SlowConsumerMatrixTest {
     }
 
     /** The disconnect scope affects only one client. */
-    static Stream<Arguments> cuts() {
+    static Stream<Arguments> scopes() {
         return Stream.concat(matrix(DisconnectScope.CHANNEL),
                 matrix(DisconnectScope.CONSUMER).filter(each -> each.get()[0]
                         == ClientKind.RABBITMQ));
     }
 
     private TestTopicSubscriber subscribe(ClientKind client, String topic, Mode mode, boolean durable,
-            DisconnectScope cut)
+            DisconnectScope scope)
             throws Exception {
-        TestTopicSubscriber subscriber = client.subscribe(lab, topic, mode, durable, cut);
+        TestTopicSubscriber subscriber = client.subscribe(lab, topic, mode, durable, scope);
         lab.closing(subscriber::close);
         return subscriber;
     }
 
     // ---- delete
 
-    @ParameterizedTest(name = "{0} {1} durable={2} cut={3}")
-    @MethodSource("cuts")
+    @ParameterizedTest(name = "{0} {1} durable={2} scope={3}")
+    @MethodSource("scopes")
     @Spec({"0-9-1 channel.close 506", "1.0 §2.6.4", "1.0 §2.8.15", "1.0 §4.3", "RabbitMQ consumer_cancel_notify"})
-    void shouldDisconnectOnlySlowSubscriber(ClientKind client, Mode mode, boolean durable, DisconnectScope cut)
+    void shouldDisconnectOnlySlowSubscriber(ClientKind client, Mode mode, boolean durable, DisconnectScope scope)
             throws Exception {
-        String topic = lab.name(cut == DisconnectScope.CHANNEL ? "delete.channel.t" : "delete.consumer.t");
+        String topic = lab.name(scope == DisconnectScope.CHANNEL ? "delete.channel.t" : "delete.consumer.t");
         TopicMessageFeed feed = new TopicMessageFeed(lab, topic);
-        TestTopicSubscriber slow = subscribe(client, topic, mode, durable, cut);
+        TestTopicSubscriber slow = subscribe(client, topic, mode, durable, scope);
         feed.step(2);
         assertThat(slow.take(1)).containsExactly(0);
         assertThat(slow.hold(1)).containsExactly(1);
@@ -120,7 +120,7 @@ class SlowConsumerMatrixTest {
             List<Integer> left = lab.drain(slow.queue()).stream().map(Integer::valueOf).toList();
             assertThat(left).containsExactlyElementsOf(numbers(left.getFirst(), feed.published()));
             assertThat(left.getFirst()).as("the first that %s %s has not dealt with", client, mode)
-                    .isIn(firstLeft(client, mode, cut));
+                    .isIn(firstLeft(client, mode, scope));
             slow.unsubscribe();
         } else {
             InteropFixture.until("its queue is deleted, and the memory of its messages free", () -> {
@@ -131,7 +131,7 @@ class SlowConsumerMatrixTest {
     }
 
     /** Returns the possible first remaining messages after one was acknowledged and another received. */
-    private static List<Integer> firstLeft(ClientKind client, Mode mode, DisconnectScope cut) {
+    private static List<Integer> firstLeft(ClientKind client, Mode mode, DisconnectScope scope) {
         return switch (mode) {
             case AUTO -> List.of(2);
             case DUPS_OK -> List.of(0, 1, 2);
@@ -140,7 +140,7 @@ class SlowConsumerMatrixTest {
             case INDIVIDUAL -> List.of(1);
             // The transaction can still commit only if the channel stays open.
             case TRANSACTED ->
-                client == ClientKind.QPID_1_0 ? List.of(1, 2) : List.of(cut == DisconnectScope.CONSUMER ? 2 : 1);
+                client == ClientKind.QPID_1_0 ? List.of(1, 2) : List.of(scope == DisconnectScope.CONSUMER ? 2 : 1);
         };
     }
 
