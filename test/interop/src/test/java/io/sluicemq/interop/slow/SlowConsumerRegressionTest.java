@@ -206,7 +206,8 @@ class SlowConsumerRegressionTest {
             String line =
                     log.messages(Level.WARN).stream().filter(each -> each.contains(queue)).findFirst().orElseThrow();
             int port = ((com.rabbitmq.client.impl.AMQConnection) connection).getLocalPort();
-            assertThat(line).startsWith("consumer '" + mailbox.tag() + "' of queue '" + queue + "' in vhost '/', of ")
+            assertThat(line).startsWith("Slow consumer detected: consumer '" + mailbox.tag() + "' of queue '" + queue
+                    + "' in vhost '/' on connection ")
                     .contains("127.0.0.1:" + port + " -> ").contains("message-count 20 > 10").contains(" ms: ");
 
             lab.dropSocket(connection);
