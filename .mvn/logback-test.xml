@@ -1,4 +1,4 @@
-<!-- What the tests of every module print: warnings and worse. -->
+<!-- Tests log at WARN and above. -->
 <configuration>
   <appender name="console" class="ch.qos.logback.core.ConsoleAppender">
     <target>System.err</target>

@@ -10,7 +10,7 @@
     <relativePath>../pom.xml</relativePath>
   </parent>
   <artifactId>sluicemq-dist</artifactId>
-  <description>The command line, and the archive that people download.</description>
+  <description>The launcher, the archive and the Debian package.</description>
   <dependencies>
     <dependency>
       <groupId>io.sluicemq</groupId>
@@ -44,7 +44,7 @@
           <archive>
             <manifest>
               <mainClass>io.sluicemq.dist.Main</mainClass>
-              <!-- `java -jar` finds the rest beside this file, wherever the folder is and whatever it is called. -->
+              <!-- Lets `java -jar` find the libraries in the same directory. -->
               <addClasspath>true</addClasspath>
               <useUniqueVersions>false</useUniqueVersions>
             </manifest>

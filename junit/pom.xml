@@ -10,7 +10,7 @@
     <relativePath>../pom.xml</relativePath>
   </parent>
   <artifactId>sluicemq-junit</artifactId>
-  <description>A broker for the tests of an application, on JUnit 5 and 6.</description>
+  <description>A JUnit 5 and 6 extension that starts an embedded broker.</description>
   <properties>
     <!-- Compiled and tested with JUnit 5, and tested with JUnit 6 by test/embedding. -->
     <junit.version>5.13.4</junit.version>
@@ -20,7 +20,7 @@
       <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-server</artifactId>
     </dependency>
-    <!-- Whoever writes tests has chosen a JUnit already. -->
+    <!-- The application chooses its JUnit version. -->
     <dependency>
       <groupId>org.junit.jupiter</groupId>
       <artifactId>junit-jupiter-api</artifactId>

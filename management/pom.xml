@@ -10,7 +10,7 @@
     <relativePath>../pom.xml</relativePath>
   </parent>
   <artifactId>sluicemq-management</artifactId>
-  <description>How a running broker is asked and told from outside.</description>
+  <description>The HTTP API, metrics, console and admin socket.</description>
   <dependencies>
     <dependency>
       <groupId>io.sluicemq</groupId>

@@ -33,7 +33,7 @@
   <build>
     <plugins>
       <plugin>
-        <!-- The simulated disk and workers are for the simulation of the whole broker, too. -->
+        <!-- The broker simulation reuses the simulated disk and workers. -->
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-jar-plugin</artifactId>
         <executions>

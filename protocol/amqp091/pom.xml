@@ -29,7 +29,7 @@
   <build>
     <plugins>
       <plugin>
-        <!-- RawFrames and its kin, for frame-level tests of other modules. -->
+        <!-- Frame builders for the tests of other modules. -->
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-jar-plugin</artifactId>
         <executions>

@@ -30,7 +30,7 @@
       <scope>test</scope>
     </dependency>
     <dependency>
-      <!-- Conversion there and back. -->
+      <!-- For round-trip conversion tests. -->
       <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-protocol-amqp091</artifactId>
       <scope>test</scope>
@@ -46,7 +46,7 @@
   <build>
     <plugins>
       <plugin>
-        <!-- Frames and the fuzz of sessions, for other modules. -->
+        <!-- Frame builders and the session fuzzer, for other modules. -->
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-jar-plugin</artifactId>
         <executions>

@@ -9,9 +9,9 @@
     <version>0.1.0-SNAPSHOT</version>
   </parent>
   <artifactId>sluicemq-test-bench</artifactId>
-  <description>Runs the load tool against SluiceMQ and other brokers in turn: what test/run compare starts. And the log alone: test/run store-bench.</description>
+  <description>Broker comparisons and journal benchmarks.</description>
   <properties>
-    <!-- Of the broker that is measured: its distribution has the classes that the load runs with. -->
+    <!-- The measured Artemis distribution provides the client classes at run time. -->
     <artemis.version>2.40.0</artemis.version>
   </properties>
   <dependencies>
@@ -58,7 +58,7 @@
         </exclusion>
       </exclusions>
     </dependency>
-    <!-- The client library wants a log; without one it says so on each start. -->
+    <!-- Suppresses the SLF4J warning about a missing provider. -->
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-nop</artifactId>
@@ -85,7 +85,7 @@
   <build>
     <plugins>
       <plugin>
-        <!-- Tests have the log of all modules. -->
+        <!-- Tests log through Logback, as in the other modules. -->
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-failsafe-plugin</artifactId>
         <configuration>

@@ -9,8 +9,7 @@
     <version>0.1.0-SNAPSHOT</version>
   </parent>
   <artifactId>sluicemq-test-campaign</artifactId>
-  <name>SluiceMQ test: campaigns</name>
-  <description>Long-running checks of a whole broker, started from bin, and what they share with the tests.</description>
+  <description>Long-running load campaigns against a complete broker.</description>
   <dependencies>
     <dependency>
       <groupId>io.sluicemq</groupId>

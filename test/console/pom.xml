@@ -9,11 +9,10 @@
     <version>0.1.0-SNAPSHOT</version>
   </parent>
   <artifactId>sluicemq-test-console</artifactId>
-  <name>SluiceMQ test: console</name>
   <description>The web console in a browser, against a whole broker with real clients.</description>
   <properties>
     <axe-core.version>4.11.1</axe-core.version>
-    <!-- Where screenshots go, if set. -->
+    <!-- Optional output directory for screenshots. -->
     <console.shots/>
   </properties>
   <dependencies>

@@ -9,8 +9,7 @@
     <version>0.1.0-SNAPSHOT</version>
   </parent>
   <artifactId>sluicemq-test-crash</artifactId>
-  <name>SluiceMQ test: crashes</name>
-  <description>Kills brokers in processes of their own and checks what they have kept; what test/run crash runs.</description>
+  <description>Kills broker processes and verifies recovery.</description>
   <dependencies>
     <dependency>
       <groupId>io.sluicemq</groupId>

@@ -9,8 +9,7 @@
     <version>0.1.0-SNAPSHOT</version>
   </parent>
   <artifactId>sluicemq-test-hostile</artifactId>
-  <name>SluiceMQ test: hostile</name>
-  <description>Broken and malicious peers against a whole broker, over real sockets; what test/run fuzz runs.</description>
+  <description>Tests and fuzzers that send malformed and malicious input over sockets.</description>
   <dependencies>
     <dependency>
       <groupId>io.sluicemq</groupId>
@@ -29,7 +28,7 @@
       <classifier>tests</classifier>
     </dependency>
     <dependency>
-      <!-- What the sessions of the fuzz run on. -->
+      <!-- Provides the event loop for the session fuzzer. -->
       <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-testkit</artifactId>
       <scope>compile</scope>

@@ -9,8 +9,7 @@
     <version>0.1.0-SNAPSHOT</version>
   </parent>
   <artifactId>sluicemq-test-interop</artifactId>
-  <name>SluiceMQ test: interop</name>
-  <description>Clients that applications use, over real sockets, against a whole broker.</description>
+  <description>Interoperability tests with real clients.</description>
   <properties>
     <qpid-client.version>6.4.0</qpid-client.version>
     <geronimo-jms.version>1.1.1</geronimo-jms.version>
@@ -57,7 +56,7 @@
       <scope>test</scope>
     </dependency>
     <dependency>
-      <!-- A client that writes any frames. -->
+      <!-- Provides a client that sends arbitrary frames. -->
       <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-test-hostile</artifactId>
       <version>${project.version}</version>

@@ -9,8 +9,7 @@
     <version>0.1.0-SNAPSHOT</version>
   </parent>
   <artifactId>sluicemq-test-simulation</artifactId>
-  <name>SluiceMQ test: simulation</name>
-  <description>The broker core and its log on simulated loops, clock and disk, by seeds; what test/run simulate runs.</description>
+  <description>Deterministic simulation of the broker core and journal.</description>
   <dependencies>
     <dependency>
       <groupId>io.sluicemq</groupId>
@@ -36,7 +35,7 @@
   <build>
     <plugins>
       <plugin>
-        <!-- Faults are what these tests are about: hundreds of them, each with its lines. -->
+        <!-- Suppresses the log lines of injected faults. -->
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-failsafe-plugin</artifactId>
         <configuration>

@@ -53,6 +53,15 @@ class ArchiveIT {
     }
 
     @Test
+    void shouldListEveryLibraryInTheThirdPartyNotices() throws IOException {
+        String notices = Files.readString(home.resolve("THIRD-PARTY-NOTICES.md"));
+        try (Stream<Path> files = Files.list(home.resolve("lib"))) {
+            assertThat(files.map(file -> file.getFileName().toString().split("-")[0]))
+                    .allMatch(prefix -> prefix.equals("sluicemq") || notices.contains("`" + prefix + "`"));
+        }
+    }
+
+    @Test
     void shouldRunFromAnyDirectoryWithoutJvmWarnings() throws Exception {
         assertPrintsVersion(ScriptRunner.run(elsewhere, Map.of("JAVA_HOME", JAVA), script(), "--version"));
     }

@@ -29,7 +29,7 @@ import tools.jackson.databind.json.JsonMapper;
 class DocLintTest {
 
     private static final List<DocPage> PAGES = DocPage.all();
-    private static final Set<String> LANGUAGES = Set.of("sh", "text", "yaml", "java", "python", "json", "xml");
+    private static final Set<String> LANGUAGES = Set.of("sh", "text", "yaml", "java", "python", "json", "xml", "mermaid");
 
     /** Pages whose Java blocks another test compares with compiled code. */
     private static final Map<String, String> COMPILED = Map.of(
@@ -40,7 +40,7 @@ class DocLintTest {
 
     private static final Pattern CODE = Pattern.compile("`([^`]+)`");
 
-    private static final Pattern LINK = Pattern.compile("(?<!!)\\[[^\\]]*\\]\\(([^)\\s]+)\\)");
+    private static final Pattern LINK = Pattern.compile("\\[[^\\]]*\\]\\(([^)\\s]+)\\)");
     private static final CommandLine COMMANDS = Main.commandLine(Main.commands());
 
     private final List<String> problems = new ArrayList<>();

@@ -25,7 +25,8 @@ record DocPage(String name, List<Block> blocks, List<String> prose) {
     private static final Pattern COMMENT = Pattern.compile("<!-- (.*?)( -->)?");
 
     /** Pages outside {@code docs}. */
-    private static final List<String> OUTSIDE = List.of("README.md", "CONTRIBUTING.md", "CHANGELOG.md");
+    private static final List<String> OUTSIDE = List.of(
+            "README.md", "CONTRIBUTING.md", "CHANGELOG.md", "SECURITY.md", "THIRD-PARTY-NOTICES.md");
 
     /** A marker comment that applies to the next block. */
     enum Mark {
@@ -62,7 +63,7 @@ record DocPage(String name, List<Block> blocks, List<String> prose) {
     record Block(int line, String language, Mark mark, String detail, String text) {}
 
     static List<DocPage> all() {
-        return Stream.concat(OUTSIDE.stream().map(DocPage::read), in("docs")).toList();
+        return Stream.concat(OUTSIDE.stream().map(DocPage::read), Stream.concat(in("docs"), in("docs/internals"))).toList();
     }
 
     static Stream<DocPage> in(String dir) {

@@ -1,4 +1,4 @@
-<!-- What campaigns print of the broker's log: warnings and worse, beside what they print themselves. -->
+<!-- Campaigns print the broker log at WARN and above. -->
 <configuration>
   <appender name="console" class="ch.qos.logback.core.ConsoleAppender">
     <target>System.err</target>

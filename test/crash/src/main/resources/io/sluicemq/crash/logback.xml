@@ -1,4 +1,4 @@
-<!-- What the campaign's own process logs (its AMQP client, above all): the broker is another process, with a log of its own. -->
+<!-- Logging of the campaign process. The broker process has its own log. -->
 <configuration>
   <appender name="console" class="ch.qos.logback.core.ConsoleAppender">
     <target>System.err</target>

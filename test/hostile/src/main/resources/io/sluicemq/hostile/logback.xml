@@ -1,4 +1,4 @@
-<!-- What a hosted broker and the fuzz print: all that an operator would see, on standard error. -->
+<!-- Broker processes and the fuzzer log to standard error. -->
 <configuration>
   <appender name="console" class="ch.qos.logback.core.ConsoleAppender">
     <target>System.err</target>

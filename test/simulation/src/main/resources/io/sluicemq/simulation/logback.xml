@@ -5,7 +5,7 @@
       <pattern>%-5level %logger{0} %msg%n</pattern>
     </encoder>
   </appender>
-  <!-- Faults are what the simulation is about: what the broker says of them is for looking at one seed. -->
+  <!-- Injected faults log many errors; enable logging only to debug one seed. -->
   <root level="${simulation.log:-OFF}">
     <appender-ref ref="STDERR"/>
   </root>
