@@ -1,9 +1,9 @@
 package io.sluicemq.api.admin;
 
-import io.sluicemq.api.BrokerSession.BindingSpec;
-import io.sluicemq.api.BrokerSession.ExchangeSpec;
-import io.sluicemq.api.BrokerSession.QueueSpec;
-import io.sluicemq.api.BrokerSession.QueueStatus;
+import io.sluicemq.api.TopologyOperations.BindingSpec;
+import io.sluicemq.api.TopologyOperations.ExchangeSpec;
+import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.TopologyOperations.QueueStatus;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;

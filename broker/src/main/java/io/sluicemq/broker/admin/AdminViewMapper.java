@@ -1,7 +1,7 @@
 package io.sluicemq.broker.admin;
 
-import io.sluicemq.api.BrokerSession.BindingSpec;
-import io.sluicemq.api.BrokerSession.ExchangeSpec;
+import io.sluicemq.api.TopologyOperations.BindingSpec;
+import io.sluicemq.api.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.admin.ConsumerView;
 import io.sluicemq.api.admin.ExchangeView;

@@ -2,10 +2,10 @@ package io.sluicemq.broker.admin;
 
 import io.sluicemq.api.Broker;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession.BindingSpec;
-import io.sluicemq.api.BrokerSession.ExchangeSpec;
-import io.sluicemq.api.BrokerSession.QueueSpec;
-import io.sluicemq.api.BrokerSession.QueueStatus;
+import io.sluicemq.api.TopologyOperations.BindingSpec;
+import io.sluicemq.api.TopologyOperations.ExchangeSpec;
+import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.TopologyOperations.QueueStatus;
 import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.AdminPublishRequest;

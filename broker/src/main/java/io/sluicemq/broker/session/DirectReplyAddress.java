@@ -1,7 +1,7 @@
 package io.sluicemq.broker.session;
 
-import io.sluicemq.api.BrokerSession.ReplyAddress;
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.ConsumerOperations.ReplyAddress;
 import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;

@@ -2,7 +2,7 @@ package io.sluicemq.broker.vhost;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
-import io.sluicemq.api.BrokerSession.QueueSpec;
+import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.routing.RoutingArguments;
 import java.util.Map;
 import java.util.TreeSet;

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession.QueueSpec;
 import io.sluicemq.api.Message;
+import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.admin.AddressView;

@@ -3,10 +3,10 @@ package io.sluicemq.broker.engine;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession.BindingStatus;
-import io.sluicemq.api.BrokerSession.ExchangeSpec;
-import io.sluicemq.api.BrokerSession.QueueSpec;
-import io.sluicemq.api.BrokerSession.QueueStatus;
+import io.sluicemq.api.TopologyOperations.BindingStatus;
+import io.sluicemq.api.TopologyOperations.ExchangeSpec;
+import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.TopologyOperations.QueueStatus;
 import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;

@@ -1,11 +1,11 @@
 package io.sluicemq.broker.engine;
 
 import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.BrokerSession.QueueSpec;
 import io.sluicemq.api.ConsumerSpec;
 import io.sluicemq.api.ConsumerTarget.DisconnectScope;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;

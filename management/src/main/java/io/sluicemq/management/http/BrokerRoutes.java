@@ -1,6 +1,6 @@
 package io.sluicemq.management.http;
 
-import io.sluicemq.api.BrokerSession.BindingSpec;
+import io.sluicemq.api.TopologyOperations.BindingSpec;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerOverview;
 import io.sluicemq.api.admin.ExchangeView;

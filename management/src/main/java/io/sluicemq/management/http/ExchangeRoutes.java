@@ -1,7 +1,7 @@
 package io.sluicemq.management.http;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession.ExchangeSpec;
+import io.sluicemq.api.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ExchangeView;
 import io.sluicemq.api.users.AdminRole;

@@ -1,7 +1,7 @@
 package io.sluicemq.management.http;
 
-import io.sluicemq.api.BrokerSession.BindingSpec;
 import io.sluicemq.api.ConnectionDetails;
+import io.sluicemq.api.TopologyOperations.BindingSpec;
 import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ConnectionView;

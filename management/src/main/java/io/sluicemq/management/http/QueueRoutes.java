@@ -1,7 +1,7 @@
 package io.sluicemq.management.http;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession.QueueSpec;
+import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerAdmin.GetMode;
 import io.sluicemq.api.admin.MessageMoveResult;

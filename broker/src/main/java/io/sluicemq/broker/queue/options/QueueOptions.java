@@ -2,10 +2,10 @@ package io.sluicemq.broker.queue.options;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
-import io.sluicemq.api.BrokerSession.QueueSpec;
 import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.TopologyOperations.QueueSpec;
 import java.util.Map;
 import java.util.function.Function;
 

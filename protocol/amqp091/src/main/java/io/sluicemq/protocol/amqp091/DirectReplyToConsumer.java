@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.amqp091;
 
-import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.ConsumerOperations;
 import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.connection.OutputFlushListener;
@@ -17,7 +17,7 @@ final class DirectReplyToConsumer implements ConsumerTarget, OutputFlushListener
 
     private final ChannelConsumeHandler consumeHandler;
     private final ShortString tag;
-    private final BrokerSession.ReplyAddress address;
+    private final ConsumerOperations.ReplyAddress address;
     private boolean closed;
     /** Replies received while the connection was unwritable; bounded by the broker. */
     private final ArrayDeque<Delivery> waiting = new ArrayDeque<>(0);
@@ -25,7 +25,7 @@ final class DirectReplyToConsumer implements ConsumerTarget, OutputFlushListener
     private boolean awaitsWritable;
     private long bufferedBytes;
 
-    DirectReplyToConsumer(ChannelConsumeHandler consumeHandler, BrokerSession session, ShortString tag) {
+    DirectReplyToConsumer(ChannelConsumeHandler consumeHandler, ConsumerOperations session, ShortString tag) {
         this.consumeHandler = consumeHandler;
         this.tag = tag;
         this.address = session.openReplyAddress(this);

@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.amqp091;
 
-import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.ProducerOperations;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp091.ConnectionBlockedNotifier.Cause;
 import io.sluicemq.protocol.amqp091.ReadPauseTracker.Reason;
@@ -31,7 +31,7 @@ final class PublisherBackpressure {
     }
 
     /** Called after each batch of input; pauses reading if its publishes have congested other event loops. */
-    void check(BrokerSession session) {
+    void check(ProducerOperations session) {
         if (publishedSinceCheck && !congested) {
             publishedSinceCheck = false;
             if (session.congested(caughtUp)) {

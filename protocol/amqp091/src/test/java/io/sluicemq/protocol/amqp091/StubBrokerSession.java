@@ -9,6 +9,7 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.ConsumerHandle;
 import io.sluicemq.api.ConsumerSpec;
 import io.sluicemq.api.ConsumerTarget;
+import io.sluicemq.api.DeadLetterSettings;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.Producer;
@@ -315,6 +316,39 @@ final class StubBrokerSession implements Broker, BrokerSession {
     }
 
     @Override
+    public BrokerError openChannel() {
+        onChannelsChanged(1);
+        return null;
+    }
+
+    @Override
+    public DeadLetterSettings deadLetterSettings(String address) {
+        return DeadLetterSettings.NONE;
+    }
+
+    @Override
+    public long maxMessageBytes() {
+        return Long.MAX_VALUE;
+    }
+
+    @Override
+    public void onMessageTooLarge() {}
+
+    @Override
+    public BrokerError checkPublishAccess(String exchange, String routingKey) {
+        return null;
+    }
+
+    @Override
+    public void addBufferedBytes(long deltaBytes) {}
+
+    @Override
+    public Reservation reserve(long bytes, Runnable granted) {
+        granted.run();
+        return () -> {};
+    }
+
+    @Override
     public long fairShareBytes() {
         return fairShareBytes;
     }
@@ -363,6 +397,11 @@ final class StubBrokerSession implements Broker, BrokerSession {
         public int publish(Message message) {
             messages.add(message);
             return queues;
+        }
+
+        @Override
+        public int publish(Message message, Producer producer) {
+            return publish(message);
         }
 
         @Override

@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.amqp10;
 
-import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.ProducerOperations;
 import io.sluicemq.base.LoopOwned;
 
 /** Pauses reading from a connection while the event loops it publishes to are overloaded. */
@@ -20,7 +20,7 @@ final class CrossLoopReadThrottle {
     }
 
     /** Called after each batch of input. */
-    void check(BrokerSession client) {
+    void check(ProducerOperations client) {
         if (!published || paused) {
             return;
         }

@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
-import io.sluicemq.api.BrokerSession.ReplyAddress;
+import io.sluicemq.api.ConsumerOperations.ReplyAddress;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayList;
 import java.util.EnumMap;

@@ -2,7 +2,7 @@ package io.sluicemq.protocol.amqp10.terminus;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.BrokerSession.ReplyAddress;
+import io.sluicemq.api.ConsumerOperations.ReplyAddress;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.terminus.PublishDestination.UnroutableOutcome;
 import org.apache.qpid.protonj2.types.transport.AmqpError;

@@ -1,9 +1,9 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.BrokerSession.QueueSpec;
+import io.sluicemq.api.TopologyOperations;
 import io.sluicemq.api.DeadLetterSettings;
+import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import java.util.HashMap;
 import java.util.Iterator;
@@ -23,9 +23,9 @@ final class QueueAutoCreator {
 
     private static final String DEFAULT_EXCHANGE = "";
 
-    private final BrokerSession client;
+    private final TopologyOperations client;
 
-    QueueAutoCreator(BrokerSession client) {
+    QueueAutoCreator(TopologyOperations client) {
         this.client = client;
     }
 

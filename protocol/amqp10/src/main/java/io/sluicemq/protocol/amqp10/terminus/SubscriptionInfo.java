@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
-import io.sluicemq.api.BrokerSession.QueueSpec;
+import io.sluicemq.api.TopologyOperations.QueueSpec;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;

@@ -1,9 +1,9 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.BrokerSession.ExchangeSpec;
-import io.sluicemq.api.BrokerSession.QueueSpec;
+import io.sluicemq.api.TopologyOperations;
+import io.sluicemq.api.TopologyOperations.ExchangeSpec;
+import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.terminus.TemporaryDestination.Lifetime;
 import io.sluicemq.protocol.amqp10.terminus.TemporaryDestination.LinkKey;
@@ -28,11 +28,11 @@ final class TemporaryDestinationRegistry {
 
     static final Symbol LIFETIME_POLICY = Symbol.valueOf("lifetime-policy");
 
-    private final BrokerSession client;
+    private final TopologyOperations client;
     private final Supplier<String> names;
     private final Map<String, TemporaryDestination> nodes = new HashMap<>();
 
-    TemporaryDestinationRegistry(BrokerSession client, Supplier<String> names) {
+    TemporaryDestinationRegistry(TopologyOperations client, Supplier<String> names) {
         this.client = client;
         this.names = names;
     }
@@ -47,7 +47,7 @@ final class TemporaryDestinationRegistry {
             return;
         }
         if (kind.isTopic()) {
-            String name = BrokerSession.TEMPORARY_TOPIC_PREFIX + names.get();
+            String name = TopologyOperations.TEMPORARY_TOPIC_PREFIX + names.get();
             client.declareExchange(
                     new ExchangeSpec(name, "fanout", false, false, false, Map.of()),
                     BrokerCallbackAdapter.chain(callback, declared -> callback

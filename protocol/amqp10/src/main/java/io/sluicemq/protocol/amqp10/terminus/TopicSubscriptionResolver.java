@@ -1,9 +1,9 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.BrokerSession.ExchangeSpec;
-import io.sluicemq.api.BrokerSession.QueueSpec;
+import io.sluicemq.api.TopologyOperations;
+import io.sluicemq.api.TopologyOperations.ExchangeSpec;
+import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.terminus.ResolvedSource.QueueLifetime;
 import java.util.ArrayList;
@@ -39,7 +39,7 @@ final class TopicSubscriptionResolver {
     /** 100 years, which is within the range of the queue expiry timer. */
     private static final long MAX_TIMEOUT_SECONDS = 3_155_760_000L;
 
-    private final BrokerSession client;
+    private final TopologyOperations client;
     private final String container;
     private final DestinationResolver destinations;
     private final QueueAutoCreator queueCreator;
@@ -56,7 +56,7 @@ final class TopicSubscriptionResolver {
             Binding binding,
             boolean global) {}
 
-    TopicSubscriptionResolver(BrokerSession client, String container, DestinationResolver destinations,
+    TopicSubscriptionResolver(TopologyOperations client, String container, DestinationResolver destinations,
             QueueAutoCreator queueCreator) {
         this.client = client;
         this.container = container;

@@ -1,0 +1,40 @@
+package io.sluicemq.api;
+
+import io.sluicemq.base.LoopOwned;
+import org.jspecify.annotations.Nullable;
+
+/** The part of a {@link BrokerSession} that receives messages. */
+@LoopOwned
+public interface ConsumerOperations {
+
+    void subscribe(ConsumerSpec spec, ConsumerTarget target, Callback<ConsumerHandle> callback);
+
+    /**
+     * Fetches the message at the head of a queue; the result is null if none is ready.
+     *
+     * @param settled whether the message is acknowledged automatically
+     */
+    void get(String queue, boolean settled, Callback<@Nullable Delivery> callback);
+
+    /**
+     * Opens a direct reply-to address. Messages published to its name through the default exchange go straight to
+     * {@code target}, pre-settled and without a queue.
+     */
+    ReplyAddress openReplyAddress(ConsumerTarget target);
+
+    /** Checks whether any client has this reply address open. */
+    void findReplyAddress(String name, Callback<Boolean> callback);
+
+    /** A direct reply-to address, owned by the client's event loop. */
+    interface ReplyAddress {
+
+        String PREFIX = "amq.rabbitmq.reply-to.";
+
+        String name();
+
+        /** See {@link ConsumerHandle#written}. Replies beyond a fixed limit of unwritten bytes are dropped and counted. */
+        void written(long bytes);
+
+        void close();
+    }
+}
