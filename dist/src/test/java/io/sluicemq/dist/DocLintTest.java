@@ -157,7 +157,7 @@ class DocLintTest {
                 check(at.getCommandSpec().findOption(word) != null, page, line,
                         "'" + command + "': " + at.getCommandSpec().qualifiedName() + " has no option " + word);
             } else if (!at.getSubcommands().isEmpty() && word.matches("[a-z-]+")) {
-                check(false, page, line, "'" + command + "': there is no command " + word);
+                check(false, page, line, "'" + command + "': unknown command " + word);
                 return 1;
             }
         }
@@ -225,7 +225,7 @@ class DocLintTest {
                     check(!name.matches("(conf|extras|docs)/[\\w./-]+")
                             || Files.exists(DocPage.ROOT.resolve(name))
                             || Files.exists(DocPage.ROOT.resolve("dist/src/main").resolve(name)),
-                            page, i + 1, "there is no " + name);
+                            page, i + 1, "not found: " + name);
                 }
             }
         }
@@ -257,10 +257,10 @@ class DocLintTest {
         String anchor = link.contains("#") ? link.substring(link.indexOf('#') + 1) : "";
         Path target = path.isEmpty() ? file : file.resolveSibling(path).normalize();
         boolean there = Files.exists(target);
-        check(there, page, line, "there is no " + link);
+        check(there, page, line, "not found: " + link);
         if (there && !anchor.isEmpty()) {
             check(anchors.computeIfAbsent(target, DocLintTest::anchors).contains(anchor), page, line,
-                    "there is no heading for " + link);
+                    "missing heading for " + link);
         }
     }
 

@@ -98,13 +98,13 @@ class ServeIT {
 
     @Test
     void shouldExitWithTwoForInvalidConfiguration() throws Exception {
-        Path file = Files.writeString(temp.resolve("wrong.yaml"), "lops: 4\n");
+        Path file = Files.writeString(temp.resolve("wrong.yaml"), "io-treads: 4\n");
 
         ScriptRunner.Result result = run("serve", "--config", file.toString());
 
         assertThat(result.exitCode()).isEqualTo(2);
         assertThat(result.out()).isEmpty();
-        assertThat(result.err()).containsExactly(file + ":1:1: unknown key 'lops': did you mean 'io-threads'?");
+        assertThat(result.err()).containsExactly(file + ":1:1: unknown key 'io-treads': did you mean 'io-threads'?");
     }
 
     @Test

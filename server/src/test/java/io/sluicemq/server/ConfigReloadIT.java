@@ -133,14 +133,14 @@ class ConfigReloadIT {
             broker.addressSettings(List.of());
             assertThatThrownBy(() -> broker.addressSettings(List.of(one, one)))
                     .isInstanceOf(IllegalArgumentException.class)
-                    .hasMessage("the call: address-settings has 'a.#' twice");
+                    .hasMessage("the call: address-settings contains 'a.#' twice");
             assertThatThrownBy(() -> broker.addressSettings(List.of(AddressOptions.match("a").maxSizeMessages(0))))
                     .isInstanceOf(IllegalArgumentException.class)
                     .hasMessage("the call: max-size-messages of 'a' is '0': expected a whole number, or none, at least 1");
         }
         assertThatThrownBy(() -> SluiceMQ.builder().addressSettings(one, one).start())
                 .isInstanceOf(StartupException.class)
-                .hasMessage("the builder: address-settings has 'a.#' twice");
+                .hasMessage("the builder: address-settings contains 'a.#' twice");
     }
 
     @Test

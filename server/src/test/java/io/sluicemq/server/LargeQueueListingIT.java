@@ -130,7 +130,7 @@ class LargeQueueListingIT {
     private static BrokerAdmin counted(BrokerAdmin operations) {
         return (BrokerAdmin) Proxy.newProxyInstance(
                 BrokerAdmin.class.getClassLoader(), new Class<?>[] {BrokerAdmin.class}, (proxy, method, arguments) -> {
-                    if (method.getName().equals("look")) {
+                    if (method.getName().equals("describeQueues")) {
                         int count = ((java.util.Collection<?>) arguments[0]).size();
                         SCANNED.addAndGet(count);
                         MAX_BATCH.accumulateAndGet(count, Math::max);
@@ -145,7 +145,7 @@ class LargeQueueListingIT {
                 "users", Proxy.newProxyInstance(
                         UserDirectory.class.getClassLoader(), new Class<?>[] {UserDirectory.class},
                         (proxy, method, arguments) -> {
-                            throw new AssertionError("not to be asked: " + method);
+                            throw new AssertionError("unexpected call: " + method);
                         }),
                 "login", CompletableFuture.completedFuture(new AdminLogin(ANN.user(), Optional.of(AdminRole.MONITOR))));
         return (ServerAdmin) Proxy.newProxyInstance(

@@ -114,7 +114,7 @@ class HttpAdminActionsIT {
         assertThat(http.put("/api/vhost-limits/nowhere/max-queues", "{\"value\":1}").status()).isEqualTo(404);
         HttpTestClient.Response later = http.put("/api/vhost-limits/%2F/max-size-messages", "{\"value\":1}");
         assertThat(later.status()).isEqualTo(409);
-        assertThat(later.reason()).contains("start it again");
+        assertThat(later.reason()).contains("restart the broker");
         assertThat(http.get("/api/vhost-limits").http().body()).isEqualTo("[]");
     }
 
@@ -391,7 +391,7 @@ class HttpAdminActionsIT {
 
         channel.waitForConfirmsOrDie(10_000);
         assertThat(http.get("/api/why").json().path("addresses")).isEmpty();
-        assertThat(http.put("/api/address-settings/a", "{\"max-massages\":1}").reason())
+        assertThat(http.put("/api/address-settings/a", "{\"max-size-massages\":1}").reason())
                 .contains("did you mean 'max-size-messages'?");
         assertThat(http.put("/api/address-settings/a", "{}").status()).isEqualTo(400);
         assertThat(http.put("/api/address-settings/a..%23x", "{\"max-size-messages\":1}").status()).isEqualTo(400);

@@ -124,7 +124,7 @@ record PrometheusScrape(Map<String, String> types, Map<String, Double> samples) 
         String key = name + (labels.length == 0 ? "" : "{" + String.join(",", labels) + "}");
         Double found = samples.get(key);
         if (found == null) {
-            throw new AssertionError("there is no " + key + "; of that name there are "
+            throw new AssertionError("not found: " + key + "; of that name there are "
                     + samples.keySet().stream().filter(each -> each.startsWith(name)).toList());
         }
         return found;
