@@ -181,7 +181,7 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
             CompletableFuture<Optional<User>> future = new CompletableFuture<>();
             boolean submitted = hashExecutor.tryRun(() -> {
                 try {
-                    ((AuthenticationResult.Deferred) result).verification().get();
+                    var _ = ((AuthenticationResult.Deferred) result).verification().get(); // throws on a mismatch
                     throttle.onSuccess(peer, name);
                     future.complete(Optional.ofNullable(all.find(name)));
                 } catch (AuthenticationException e) {

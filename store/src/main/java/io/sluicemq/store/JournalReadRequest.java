@@ -56,6 +56,7 @@ final class JournalReadRequest implements Runnable {
         ends[read++] = size;
     }
 
+    @SuppressWarnings("MustBeClosedChecker") // the arena is closed by the next growth or after the callback
     private void grow(int capacity) {
         Arena before = arena;
         ByteBuffer larger;

@@ -22,7 +22,7 @@ import java.util.function.Supplier;
  * @param participant delays responses in addition to the journal; may be null
  * @param addressSettings the initial address settings
  * @param virtualHostLimits size limits by virtual host name; absent hosts are unlimited
- * @param filters parses selectors on any loop (see {@link io.sluicemq.broker.queue.QueueOptions#parse}); null if
+ * @param filters parses selectors on any loop (see {@link io.sluicemq.broker.queue.options.QueueOptions#parse}); null if
  *     selectors are unsupported
  */
 public record BrokerConfig(

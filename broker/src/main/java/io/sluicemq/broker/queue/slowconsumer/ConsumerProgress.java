@@ -60,7 +60,7 @@ final class ConsumerProgress implements ConsumerActivityListener {
     }
 
     long messages() {
-        return consumer.unsettled() + (countsReady ? ready.size() : 0);
+        return (long) consumer.unsettled() + (countsReady ? ready.size() : 0);
     }
 
     long bytes() {
