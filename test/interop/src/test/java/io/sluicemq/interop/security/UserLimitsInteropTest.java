@@ -152,10 +152,10 @@ class UserLimitsInteropTest {
         try {
             producer.send(bytes(session, 2_001));
         } catch (JMSException e) {
-            assertThat(e).as("what a client that waits would get").hasMessageContaining("more than 1000 bytes");
+            assertThat(e).as("what a client that waits would get").hasMessageContaining("exceeds the size limit of 1000 bytes");
         }
         assertThatThrownBy(session::commit).isInstanceOf(TransactionRolledBackException.class)
-                .hasMessageContaining("more than 1000 bytes");
+                .hasMessageContaining("exceeds the size limit of 1000 bytes");
         assertThat(jms.createSession().createConsumer(queue).receiveNoWait()).isNull();
         jms.close();
     }
