@@ -74,6 +74,8 @@ final class SecuredBroker implements AutoCloseable {
         factory.setPort(broker.amqpPort());
         factory.setUsername(user);
         factory.setPassword(password);
+        // The client allows half of this per step, and password hashing is slow on a busy machine.
+        factory.setHandshakeTimeout(30_000);
         factory.setAutomaticRecoveryEnabled(false);
         return factory;
     }
