@@ -17,7 +17,7 @@ public final class Histogram {
     public Histogram(long... bounds) {
         for (int i = 1; i < bounds.length; i++) {
             if (bounds[i] <= bounds[i - 1]) {
-                throw new IllegalArgumentException("bounds must ascend: " + bounds[i - 1] + ", " + bounds[i]);
+                throw new IllegalArgumentException("unsorted histogram bounds: " + bounds[i - 1] + ", " + bounds[i]);
             }
         }
         this.bounds = bounds.clone();

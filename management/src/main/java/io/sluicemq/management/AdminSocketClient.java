@@ -41,13 +41,13 @@ public final class AdminSocketClient {
         try {
             response = JSON.readTree(line);
         } catch (JacksonException e) {
-            throw new AdminSocketUnreachableException("incomplete response from " + file, e);
+            throw new AdminSocketUnreachableException("incomplete response from admin socket " + file, e);
         }
         if (response.hasNonNull("error")) {
             throw new AdminRequestFailedException(response.get("error").asString());
         }
         if (!response.hasNonNull("answer")) {
-            throw new AdminSocketUnreachableException("incomplete response from " + file, null);
+            throw new AdminSocketUnreachableException("incomplete response from admin socket " + file, null);
         }
         return response.get("answer");
     }
@@ -73,8 +73,8 @@ public final class AdminSocketClient {
             });
             return response.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
         } catch (TimeoutException e) {
-            throw new AdminSocketUnreachableException("response timeout after " + timeout.toSeconds() + " s on " + file,
-                    e);
+            throw new AdminSocketUnreachableException(
+                    "admin socket response timeout after " + timeout.toSeconds() + " s on " + file, e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new AdminSocketUnreachableException("interrupted while waiting for the broker's response", e);

@@ -168,7 +168,7 @@ final class SelectorParser {
         int escape = takeKeyword("ESCAPE") ? takeEscape() : -1;
         LikePattern pattern = LikePattern.of(text, escape);
         if (pattern == null) {
-            throw new InvalidSelectorException("the pattern ends with its escape character", position);
+            throw new InvalidSelectorException("the LIKE pattern ends with its escape character", position);
         }
         return new LikeExpression(identifier, negated, pattern);
     }

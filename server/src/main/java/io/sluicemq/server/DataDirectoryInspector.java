@@ -71,7 +71,7 @@ public final class DataDirectoryInspector {
     private static boolean locateAndScan(Path dir, JournalScan scan, PrintWriter out)
             throws IOException, DataDirectoryException {
         if (!Files.isDirectory(dir)) {
-            throw new IOException("no such directory: " + dir);
+            throw new IOException("no such data directory: " + dir);
         }
         if (DataDirectoryReadLock.isDataDirectory(dir)) {
             return scanLocked(dir, Path.of(JOURNAL_DIRECTORY), scan, out);

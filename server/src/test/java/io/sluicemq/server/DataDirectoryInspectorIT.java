@@ -146,7 +146,7 @@ class DataDirectoryInspectorIT {
 
         assertThat(err.toString().lines())
                 .containsExactly(
-                        "sluicemq: no such directory: " + none,
+                        "sluicemq: no such data directory: " + none,
                         "sluicemq: no journal in " + empty + ": found no directory 'log' and no .log file",
                         "sluicemq: no journal in " + fresh + ": found no directory 'log' and no .log file",
                         "sluicemq: no journal in " + begun.resolve("log") + ": no .log file found",

@@ -13,7 +13,7 @@ public record ConfigSection(String key, String doc, List<ConfigEntry> entries) i
         Set<String> keys = new HashSet<>();
         for (ConfigEntry entry : entries) {
             if (!keys.add(entry.key())) {
-                throw new IllegalArgumentException("section " + key + " declares " + entry.key() + " twice");
+                throw new IllegalArgumentException("config section " + key + " declares " + entry.key() + " twice");
             }
         }
     }

@@ -6,7 +6,7 @@ public record ConfigSectionList(String key, String doc, Option<String> identity,
 
     public ConfigSectionList {
         if (!item.entries().contains(identity)) {
-            throw new IllegalArgumentException("the items of " + key + " have no " + identity.key());
+            throw new IllegalArgumentException("items of config list " + key + " have no " + identity.key());
         }
     }
 }

@@ -129,7 +129,7 @@ public final class ConfigValues {
 
     private void requireDeclared(ConfigEntry entry) {
         if (section.entries().stream().noneMatch(own -> own == entry)) {
-            throw new IllegalArgumentException("section " + section.key() + " has no " + entry.key());
+            throw new IllegalArgumentException("config section " + section.key() + " has no " + entry.key());
         }
     }
 }

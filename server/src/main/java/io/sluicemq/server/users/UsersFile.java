@@ -182,7 +182,7 @@ public final class UsersFile {
                 UsersFileContents before = exists() ? read() : UsersFileContents.empty();
                 UsersFileContents after = change.apply(before);
                 if (!lock.isValid()) {
-                    throw new IOException("the lock on " + target + " was lost");
+                    throw new IOException("the lock on users file " + target + " was lost");
                 }
                 if (!after.equals(before) || !exists()) {
                     replace(target, text(after));
