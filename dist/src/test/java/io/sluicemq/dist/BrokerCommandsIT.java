@@ -499,7 +499,7 @@ class BrokerCommandsIT {
         JsonNode limits = shell.runOk("get", "queue", "narrow", "-o", "json").json().path("limits");
         assertThat(limits.path("max_messages").asInt()).isEqualTo(5);
         assertThat(limits.path("policy").asString()).isEqualTo("block");
-        InProcessCli.Result wrong = shell.run("limit", "narrow", "max-massages=1");
+        InProcessCli.Result wrong = shell.run("limit", "narrow", "max-size-massages=1");
         assertThat(wrong.code()).isEqualTo(1);
         assertThat(wrong.err()).contains("did you mean 'max-size-messages'?");
         assertThat(shell.run("limit", "narrow").code()).isEqualTo(2);

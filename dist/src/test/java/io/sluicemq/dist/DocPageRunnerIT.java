@@ -96,9 +96,9 @@ class DocPageRunnerIT {
     void shouldReportInvalidConfiguration() throws Exception {
         assertThat(problems("""
                 ```yaml
-                lops: 4
+                io-treads: 4
                 ```
-                """)).singleElement().asString().contains("page.md:1: ", "unknown key 'lops': did you mean 'io-threads'?");
+                """)).singleElement().asString().contains("page.md:1: ", "unknown key 'io-treads': did you mean 'io-threads'?");
     }
 
     private List<String> problems(String text) throws Exception {

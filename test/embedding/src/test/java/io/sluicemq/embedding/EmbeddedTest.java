@@ -18,7 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 class EmbeddedTest {
 
     @TempDir
-    Path folder;
+    Path dir;
 
     @Test
     void shouldRunInsideAnApplication() throws Exception {
@@ -49,7 +49,7 @@ class EmbeddedTest {
     void shouldApplyOptions() throws Exception {
         SluiceMQ broker = SluiceMQ.builder()
                 .port(0)
-                .data(folder.resolve("broker"))
+                .data(dir.resolve("broker"))
                 .virtualHosts("/", "orders")
                 .user("ann", "a good password")
                 .user("shop", "another one", Set.of("orders"))
@@ -60,7 +60,7 @@ class EmbeddedTest {
         shop.order("one tea");
         broker.stop();
 
-        assertThat(folder.resolve("broker/sluicemq.format")).exists();
+        assertThat(dir.resolve("broker/sluicemq.format")).exists();
         assertThatThrownBy(() -> shop.order("another")).isInstanceOf(java.io.IOException.class);
         assertThatThrownBy(() -> SluiceMQ.builder().port(-1).start()).isInstanceOf(StartupException.class);
     }
