@@ -12,7 +12,8 @@
   <description>The web console in a browser, against a whole broker with real clients.</description>
   <properties>
     <axe-core.version>4.11.1</axe-core.version>
-    <!-- Optional output directory for screenshots. -->
+    <selenium.version>4.53.0</selenium.version>
+    <!-- Optional directory for screenshots. -->
     <console.shots/>
   </properties>
   <dependencies>
@@ -43,7 +44,13 @@
       <scope>test</scope>
     </dependency>
     <dependency>
-      <!-- Only for the script in it, axe.min.js. -->
+      <groupId>org.seleniumhq.selenium</groupId>
+      <artifactId>selenium-chrome-driver</artifactId>
+      <version>${selenium.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <!-- Provides axe.min.js. -->
       <groupId>com.deque.html.axe-core</groupId>
       <artifactId>selenium</artifactId>
       <version>${axe-core.version}</version>

@@ -22,7 +22,7 @@ public final class ConsoleRoutes {
             "dom.js",
             "format.js",
             "icon.svg",
-            "pages/acts.js",
+            "pages/actions.js",
             "pages/addresses.js",
             "pages/connections.js",
             "pages/events.js",
@@ -33,7 +33,7 @@ public final class ConsoleRoutes {
             "pages/queues.js",
             "pages/settings.js",
             "pages/why.js",
-            "parts.js",
+            "components.js",
             "poll.js");
 
     static final String INDEX = "index.html";

@@ -1,10 +1,9 @@
-// Talks to the broker's HTTP API. The user's name and password are kept for this tab only (sessionStorage), and go nowhere but into the
-// header Authorization: not into a URL, a cookie or a form.
+// HTTP API client. Credentials are kept in sessionStorage and sent only in the Authorization header.
 
 const KEY = 'sluicemq.authorization';
 
-/** The API has answered with an error; 0 for no answer at all. */
-export class ApiFailure extends Error {
+/** An HTTP error; status 0 means no response. */
+export class ApiError extends Error {
     constructor(status, error, reason) {
         super(reason);
         this.status = status;
@@ -15,28 +14,28 @@ export class ApiFailure extends Error {
 export const isLoggedIn = () => sessionStorage.getItem(KEY) !== null;
 
 export function logIn(name, password) {
-    const both = new TextEncoder().encode(name + ':' + password);
-    sessionStorage.setItem(KEY, 'Basic ' + btoa(String.fromCharCode(...both)));
+    const credentials = new TextEncoder().encode(name + ':' + password);
+    sessionStorage.setItem(KEY, 'Basic ' + btoa(String.fromCharCode(...credentials)));
 }
 
 export function logOut() {
     sessionStorage.removeItem(KEY);
 }
 
-let whenLoggedOut = () => {};
+let logoutHandler = () => {};
 
-/** What is to be done when the broker doesn't take the login. */
+/** Registers the handler for rejected credentials. */
 export function onLoggedOut(action) {
-    whenLoggedOut = action;
+    logoutHandler = action;
 }
 
-/** A path of segments, each of which may hold anything; the default exchange has a name there. */
+/** Builds an API path, URL-encoding each segment. */
 export const path = (...segments) =>
     '/api/' + segments.map(each => encodeURIComponent(String(each).toWellFormed())).join('/');
 
 export const exchangePath = (vhost, name, ...more) => path('exchanges', vhost, name === '' ? 'amq.default' : name, ...more);
 
-/** A query, without what is empty. */
+/** Builds a query string, omitting empty values. */
 export function query(parameters) {
     const pairs = Object.entries(parameters).filter(([, value]) => value !== undefined && value !== null && value !== '');
     return pairs.length === 0 ? '' : '?' + new URLSearchParams(pairs);
@@ -45,7 +44,7 @@ export function query(parameters) {
 async function request(method, url, {body, headers, signal} = {}) {
     const authorization = sessionStorage.getItem(KEY);
     if (authorization === null) {
-        throw new ApiFailure(401, 'not_authorised', 'not logged in');
+        throw new ApiError(401, 'not_authorised', 'not logged in');
     }
     let response;
     let text;
@@ -58,34 +57,34 @@ async function request(method, url, {body, headers, signal} = {}) {
                 ...headers,
             },
             body: body === undefined ? undefined : JSON.stringify(body),
-            // The browser adds no login of its own, and asks for none.
+            // Suppresses the browser's cached credentials and login prompt.
             credentials: 'omit',
             cache: 'no-store',
             signal: signal ? AbortSignal.any([signal, AbortSignal.timeout(40_000)]) : AbortSignal.timeout(40_000),
         });
-        text = await response.text(); // the connection may end within it
+        text = await response.text(); // the connection may fail while reading the body
     } catch (e) {
         if (e.name === 'AbortError') {
             throw e;
         }
-        throw new ApiFailure(0, 'unreachable', e.name === 'TimeoutError' ? 'no answer in 40 s' : 'the broker is not reachable');
+        throw new ApiError(0, 'unreachable', e.name === 'TimeoutError' ? 'request timed out after 40 s' : 'the broker is not reachable');
     }
     let json = null;
     if (text !== '') {
         try {
             json = JSON.parse(text);
         } catch (e) {
-            throw new ApiFailure(response.status, 'unreadable', 'the answer can\'t be read: ' + e.message);
+            throw new ApiError(response.status, 'unreadable', 'invalid JSON response: ' + e.message);
         }
     }
     if (response.ok) {
         return json;
     }
-    const failure = new ApiFailure(
+    const failure = new ApiError(
         response.status, json?.error ?? 'failed', json?.reason ?? response.status + ' ' + response.statusText);
     if (response.status === 401 && sessionStorage.getItem(KEY) === authorization) {
         logOut();
-        whenLoggedOut(failure);
+        logoutHandler(failure);
     }
     throw failure;
 }

@@ -1,9 +1,9 @@
-// The console: who is logged in, which page is shown, and how it is kept up to date.
+// Application shell: login, routing, polling and rendering.
 
-import {h, patch, say, sayNowAndThen} from './dom.js';
+import {h, patch, announce, announceThrottled} from './dom.js';
 import * as api from './api.js';
 import * as f from './format.js';
-import {chip, closeDialog, link, onLateRefusal, refusal, title} from './parts.js';
+import {chip, closeDialog, link, onLateError, errorText, title} from './components.js';
 import {poll} from './poll.js';
 import {overview} from './pages/overview.js';
 import {flow} from './pages/flow.js';
@@ -15,11 +15,11 @@ import {connection, connections} from './pages/connections.js';
 import {events} from './pages/events.js';
 import {settings} from './pages/settings.js';
 
-const EVERY_MS = 2000;
-const REMEMBERED_MS = 10 * 60_000;
+const POLL_INTERVAL_MS = 2000;
+const HISTORY_MS = 10 * 60_000;
 const THEME = 'sluicemq.theme';
 
-/** Pages by their first segment, and by how many segments follow. */
+/** Pages by first path segment, then by the number of remaining segments. */
 const PAGES = {
     '': {0: overview},
     flow: {0: flow, 1: flow, 3: flow},
@@ -36,245 +36,245 @@ const MENU = [
     ['connections', 'Connections'], ['events', 'Events'], ['settings', 'Settings'],
 ];
 
-const now = {
+const model = {
     me: null, // {name, role}
     hosts: [],
-    samples: [], // what the overview said, with `at`; the latest last
+    samples: [], // timestamped overview responses, oldest first
     route: null,
     data: null,
-    failure: null, // of the page: what is asked for isn't there, or isn't allowed
-    notice: null, // what an act has come to
+    failure: null, // a 4xx response to the page's request
+    notice: null, // the result of the last action
     menuOpen: false,
     loginError: '',
     loggingIn: false,
-    opening: false, // whether a login that the tab remembers is being proved
-    troubles: new Map(), // who can't reach the broker → {since, every}
-    defects: new Map(), // what fails by a fault of the console's own: the page's load or view, … → the error
+    restoring: false, // true while stored credentials are being verified
+    pollFailures: new Map(), // failing poller → {since, waitMs, reason, status}
+    internalErrors: new Map(), // console bugs: stage (load, view, …) → error
 };
 
-// ---- where
+// ---- routing
 
-const NOWHERE = {title: () => 'Not found', view: () => [title('Not found'), h('p', null, 'There is no such page.')]};
+const NOT_FOUND = {title: () => 'Not found', view: () => [title('Not found'), h('p', null, 'This page does not exist.')]};
 
 function decode(segment) {
     try {
         return decodeURIComponent(segment);
     } catch (e) {
-        return segment; // typed by hand, with a % that means itself
+        return segment; // a hand-typed URL with a literal %
     }
 }
 
-/** Where the address points, with nothing kept of it yet: what a page keeps while it is shown is in `state`. */
-function read() {
+/** Parses the URL fragment. A page may keep data in `state` while it is shown. */
+function parseRoute() {
     const [path, search] = location.hash.replace(/^#\/?/, '').split('?', 2);
     const segments = path === '' ? [''] : path.split('/').map(decode);
     const [first, ...rest] = segments;
     const page = Object.hasOwn(PAGES, first) ? PAGES[first][rest.length] : undefined;
-    return {first, rest, page: page || NOWHERE, at: new URLSearchParams(search || ''), path, state: {}};
+    return {first, rest, page: page || NOT_FOUND, params: new URLSearchParams(search || ''), path, state: {}};
 }
 
-/** Changes what the address says behind its question mark; an empty value goes. */
-function go(changes, instead = false) {
-    const at = new URLSearchParams(now.route.at);
+/** Updates query parameters; an empty value removes the parameter. */
+function setParams(changes, replace = false) {
+    const params = new URLSearchParams(model.route.params);
     for (const [name, value] of Object.entries(changes)) {
         if (value === '' || value === null) {
-            at.delete(name);
+            params.delete(name);
         } else {
-            at.set(name, value);
+            params.set(name, value);
         }
     }
-    const hash = '#/' + now.route.path + (at.size === 0 ? '' : '?' + at);
+    const hash = '#/' + model.route.path + (params.size === 0 ? '' : '?' + params);
     if (hash === location.hash) {
         return;
     }
-    if (instead) {
+    if (replace) {
         history.replaceState(null, '', hash);
-        moved();
+        onNavigate();
     } else {
         location.hash = hash;
     }
 }
 
-function moved() {
-    const before = now.route;
-    now.route = read();
-    const another = before.path !== now.route.path;
+function onNavigate() {
+    const before = model.route;
+    model.route = parseRoute();
+    const pageChanged = before.path !== model.route.path;
     closeDialog();
-    if (another) {
-        now.data = null;
-        now.notice = now.notice?.stays ? {...now.notice, stays: false} : null;
-        now.menuOpen = false;
-        now.defects.clear();
+    if (pageChanged) {
+        model.data = null;
+        model.notice = model.notice?.survivesNavigation ? {...model.notice, survivesNavigation: false} : null;
+        model.menuOpen = false;
+        model.internalErrors.clear();
     } else {
-        now.route.state = before.state;
+        model.route.state = before.state;
     }
-    now.failure = null;
-    document.title = now.route.page.title(now.route) + ' · SluiceMQ';
-    draw();
-    if (another) {
+    model.failure = null;
+    document.title = model.route.page.title(model.route) + ' · SluiceMQ';
+    render();
+    if (pageChanged) {
         scrollTo(0, 0);
         document.querySelector('h1')?.focus({preventScroll: true});
     }
     pagePoll.now();
 }
 
-// ---- up to date
+// ---- polling
 
 function context() {
-    const {route} = now;
-    const isShown = () => now.route.path === route.path;
+    const {route} = model;
+    const isShown = () => model.route.path === route.path;
     return {
         route,
-        at: route.at,
+        params: route.params,
         state: route.state,
-        samples: now.samples,
-        overview: now.samples.at(-1),
-        hosts: now.hosts,
-        me: now.me,
-        mayAct: now.me.role === 'operator' || now.me.role === 'administrator',
-        // Who has gone to another page meanwhile is left there.
-        go: (changes, instead) => isShown() && go(changes, instead),
-        draw,
+        samples: model.samples,
+        overview: model.samples.at(-1),
+        hosts: model.hosts,
+        me: model.me,
+        canOperate: model.me.role === 'operator' || model.me.role === 'administrator',
+        // Ignore late callbacks after the user has navigated away.
+        setParams: (changes, replace) => isShown() && setParams(changes, replace),
+        render,
         refresh: () => pagePoll.now(),
         done: (text, hash) => done(text, isShown() ? hash : undefined),
     };
 }
 
-/** Something was done. If what the page shows went with it, another page is shown. */
+/** Reports a successful action and navigates to `hash`, if given. */
 function done(text, hash) {
-    now.notice = {text, mood: 'good', stays: hash !== undefined};
-    say(text);
+    model.notice = {text, severity: 'good', survivesNavigation: hash !== undefined};
+    announce(text);
     if (hash !== undefined) {
         location.hash = hash;
         return;
     }
-    draw();
+    render();
     pagePoll.now();
 }
 
-/** Something was not done, and nobody looks at the dialog any more that would say so. */
-onLateRefusal(text => {
-    now.notice = {text, mood: 'bad', stays: false};
-    say(text);
-    draw();
+/** Reports an action that failed after its dialog was closed. */
+onLateError(text => {
+    model.notice = {text, severity: 'bad', survivesNavigation: false};
+    announce(text);
+    render();
 });
 
-/** An error that is no answer of the broker's. It is said on the page, and to whoever looks into the browser's own console. */
-function defect(where, error) {
-    if (now.defects.get(where)?.stack !== error.stack) {
+/** Reports a console bug on the page and in the browser's developer console. */
+function reportBug(stage, error) {
+    if (model.internalErrors.get(stage)?.stack !== error.stack) {
         console.error(error);
-        say(DEFECT);
+        announce(BUG_NOTICE);
     }
-    now.defects.set(where, error);
+    model.internalErrors.set(stage, error);
 }
 
-const DEFECT = 'This is a defect of the console, not of the broker';
+const BUG_NOTICE = 'This is a bug in the console, not in the broker';
 
-/** What to ask: an error of the console's own in it is told as that, and asking goes on at its pace. */
-function sound(where, ask) {
+/** Wraps a poll task so that console bugs are not treated as connection failures. */
+function catchingBugs(stage, task) {
     return async signal => {
         try {
-            await ask(signal);
+            await task(signal);
             if (!signal.aborted) {
-                now.defects.delete(where);
+                model.internalErrors.delete(stage);
             }
         } catch (e) {
-            if (e instanceof api.ApiFailure || signal.aborted) {
+            if (e instanceof api.ApiError || signal.aborted) {
                 throw e;
             }
-            defect(where, e);
-            draw();
+            reportBug(stage, e);
+            render();
         }
     };
 }
 
-const pagePoll = poll(EVERY_MS, sound('load', async signal => {
-    const {route} = now;
-    if (!now.me || !route.page.load) {
+const pagePoll = poll(POLL_INTERVAL_MS, catchingBugs('load', async signal => {
+    const {route} = model;
+    if (!model.me || !route.page.load) {
         return;
     }
     try {
         const data = await route.page.load(context(), signal);
-        if (now.route === route) {
-            now.data = data;
-            now.failure = null;
-            now.defects.delete('load');
-            draw();
+        if (model.route === route) {
+            model.data = data;
+            model.failure = null;
+            model.internalErrors.delete('load');
+            render();
         }
     } catch (e) {
-        if (e instanceof api.ApiFailure && e.status >= 400 && e.status < 500 && e.status !== 401) {
-            if (now.route === route) {
-                now.failure = e;
-                draw();
+        if (e instanceof api.ApiError && e.status >= 400 && e.status < 500 && e.status !== 401) {
+            if (model.route === route) {
+                model.failure = e;
+                render();
             }
             return;
         }
         throw e;
     }
-}), trouble('page'));
+}), connectivityListener('page'));
 
-const overviewPoll = poll(EVERY_MS, sound('overview', async signal => {
-    if (!now.me) {
+const overviewPoll = poll(POLL_INTERVAL_MS, catchingBugs('overview', async signal => {
+    if (!model.me) {
         return;
     }
     const sample = await api.get('/api/overview', signal);
-    const last = now.samples.at(-1);
+    const last = model.samples.at(-1);
     sample.at = Date.now();
     sample.gap = last !== undefined && sample.at - last.at > 15_000;
     if (last && last.started !== sample.started) {
-        sample.gap = true; // another broker, or the same begun anew
+        sample.gap = true; // the broker was restarted or replaced
     }
-    now.samples = now.samples.filter(each => each.at > sample.at - REMEMBERED_MS);
-    now.samples.push(sample);
-    tell(last, sample);
-    draw();
-}), trouble('overview'));
+    model.samples = model.samples.filter(each => each.at > sample.at - HISTORY_MS);
+    model.samples.push(sample);
+    announceChanges(last, sample);
+    render();
+}), connectivityListener('overview'));
 
-const hostsPoll = poll(60_000, sound('hosts', async signal => {
-    if (now.me) {
-        now.hosts = (await api.get('/api/vhosts', signal)).map(each => each.name);
-        draw();
+const hostsPoll = poll(60_000, catchingBugs('hosts', async signal => {
+    if (model.me) {
+        model.hosts = (await api.get('/api/vhosts', signal)).map(each => each.name);
+        render();
     }
-}), trouble('hosts'));
+}), connectivityListener('hosts'));
 
 const polls = [pagePoll, overviewPoll, hostsPoll];
 
-/** What to do when a poll can't reach the broker, and when it can again. */
-function trouble(who) {
+/** Returns poll callbacks that track whether the broker is reachable. */
+function connectivityListener(poller) {
     return {
         failed(error, waitMs) {
             if (error.status === 401) {
                 return;
             }
-            const first = now.troubles.size === 0;
-            now.troubles.set(who, {
-                since: now.troubles.get(who)?.since ?? Date.now(), waitMs, reason: error.message, status: error.status,
+            const first = model.pollFailures.size === 0;
+            model.pollFailures.set(poller, {
+                since: model.pollFailures.get(poller)?.since ?? Date.now(), waitMs, reason: error.message, status: error.status,
             });
             if (first) {
-                say('The broker is not reachable.');
+                announce('The broker is not reachable.');
             }
-            draw();
+            render();
         },
-        worked() {
-            if (now.troubles.delete(who) && now.troubles.size === 0) {
-                say('The broker is reachable again.');
+        succeeded() {
+            if (model.pollFailures.delete(poller) && model.pollFailures.size === 0) {
+                announce('The broker is reachable again.');
                 polls.forEach(each => each.now());
-                draw();
+                render();
             }
         },
     };
 }
 
-/** Says what has changed that somebody who only listens must know. */
-function tell(before, after) {
+/** Announces flow-control changes to screen readers. */
+function announceChanges(before, after) {
     if (!before) {
         return;
     }
     const wait = sample => sample.counters.parkedMessages > 0;
     if (Boolean(after.shortage) !== Boolean(before.shortage)) {
-        say(after.shortage ? 'All publishers wait: ' + after.shortage.reason : 'Publishers need not wait any more.');
+        announce(after.shortage ? 'All producers are blocked: ' + after.shortage.reason : 'The resource alarm has cleared.');
     } else if (wait(after) !== wait(before)) {
-        sayNowAndThen(wait(after) ? 'Producers wait for room.' : 'No message waits for room any more.');
+        announceThrottled(wait(after) ? 'Producers are blocked.' : 'Producers are no longer blocked.');
     }
 }
 
@@ -282,54 +282,54 @@ document.addEventListener('visibilitychange', () => {
     polls.forEach(each => document.hidden ? each.stop() : each.now());
 });
 
-// ---- who
+// ---- authentication
 
 api.onLoggedOut(() => {
-    if (now.me) {
-        forget();
-        now.loginError = 'The broker does not take this login any more.';
+    if (model.me) {
+        clearSession();
+        model.loginError = 'Your credentials are no longer valid.';
     }
-    draw();
+    render();
 });
 
-function forget() {
+function clearSession() {
     polls.forEach(each => each.stop());
     closeDialog();
-    Object.assign(now, {me: null, samples: [], data: null, failure: null, notice: null, hosts: [], route: read()});
-    now.troubles.clear();
-    now.defects.clear();
+    Object.assign(model, {me: null, samples: [], data: null, failure: null, notice: null, hosts: [], route: parseRoute()});
+    model.pollFailures.clear();
+    model.internalErrors.clear();
 }
 
-async function enter() {
-    now.loggingIn = true;
-    draw();
+async function authenticate() {
+    model.loggingIn = true;
+    render();
     try {
         const me = await api.get('/api/whoami');
-        now.me = {name: me.name, role: me.tags[0] || 'none'};
-        now.loginError = '';
-        moved();
+        model.me = {name: me.name, role: me.tags[0] || 'none'};
+        model.loginError = '';
+        onNavigate();
         document.querySelector('h1')?.focus({preventScroll: true});
         overviewPoll.now();
         hostsPoll.now();
     } catch (e) {
         api.logOut();
-        now.loginError = e.status === 401 ? 'The name or the password is not right.' : refusal(e);
+        model.loginError = e.status === 401 ? 'Incorrect username or password.' : errorText(e);
     } finally {
-        now.loggingIn = false;
-        now.opening = false;
-        draw();
+        model.loggingIn = false;
+        model.restoring = false;
+        render();
     }
 }
 
-function leave() {
+function logOut() {
     api.logOut();
-    forget();
-    now.loginError = '';
-    draw();
+    clearSession();
+    model.loginError = '';
+    render();
     document.querySelector('input')?.focus();
 }
 
-function login() {
+function loginForm() {
     return h('main', {class: 'login', key: 'login'},
         h('form', {
             onsubmit: event => {
@@ -337,28 +337,28 @@ function login() {
                 const {name, password} = event.target.elements;
                 api.logIn(name.value, password.value);
                 password.value = '';
-                enter();
+                authenticate();
             },
         },
             h('h1', null, h('img', {src: 'console/icon.svg', alt: '', width: '36', height: '36'}), 'SluiceMQ'),
-            h('label', {class: 'field'}, h('span', null, 'Name'), h('input', {
+            h('label', {class: 'field'}, h('span', null, 'Username'), h('input', {
                 name: 'name', autocomplete: 'username', required: true, autocapitalize: 'none', spellcheck: 'false', autofocus: true,
             })),
             h('label', {class: 'field'}, h('span', null, 'Password'), h('input', {
                 name: 'password', type: 'password', autocomplete: 'current-password', required: true,
             })),
-            h('p', {class: 'error', role: 'alert'}, now.loginError),
-            h('button', {type: 'submit', class: 'primary', disabled: now.loggingIn}, now.loggingIn ? 'Logging in…' : 'Log in'),
-            h('p', {class: 'quiet'}, 'A user of the broker. The password stays in this tab until it is closed or you log out.')));
+            h('p', {class: 'error', role: 'alert'}, model.loginError),
+            h('button', {type: 'submit', class: 'primary', disabled: model.loggingIn}, model.loggingIn ? 'Logging in…' : 'Log in'),
+            h('p', {class: 'muted'}, 'Log in as a broker user. Credentials are kept until you log out or close this tab.')));
 }
 
-// ---- light and dark
+// ---- theme
 
-const THEMES = {auto: 'as the system', light: 'light', dark: 'dark'};
+const THEMES = {auto: 'system', light: 'light', dark: 'dark'};
 
 function theme() {
-    const kept = localStorage.getItem(THEME);
-    return Object.hasOwn(THEMES, kept) ? kept : 'auto';
+    const stored = localStorage.getItem(THEME);
+    return Object.hasOwn(THEMES, stored) ? stored : 'auto';
 }
 
 function setTheme(name) {
@@ -368,137 +368,137 @@ function setTheme(name) {
         localStorage.setItem(THEME, name);
     }
     document.documentElement.dataset.theme = name;
-    draw();
+    render();
 }
 
-// ---- the page
+// ---- rendering
 
 function shell() {
-    const {page} = now.route;
+    const {page} = model.route;
     return [
         h('a', {
             class: 'skip', href: '#main', key: 'skip', onclick: event => {
                 event.preventDefault();
                 document.getElementById('main').focus();
             },
-        }, 'Skip to the content'),
+        }, 'Skip to content'),
         h('header', {class: 'top', key: 'top'},
             h('a', {class: 'brand', href: '#/'}, h('img', {src: 'console/icon.svg', alt: '', width: '26', height: '26'}), 'SluiceMQ'),
-            h('span', {class: 'node wide'}, now.samples.at(-1)?.node || ''),
+            h('span', {class: 'node wide'}, model.samples.at(-1)?.node || ''),
             h('span', {class: 'health'}, health()),
             h('button', {
-                type: 'button', class: 'menu-button', 'aria-expanded': String(now.menuOpen), 'aria-controls': 'menu',
+                type: 'button', class: 'menu-button', 'aria-expanded': String(model.menuOpen), 'aria-controls': 'menu',
                 onclick: () => {
-                    now.menuOpen = !now.menuOpen;
-                    draw();
+                    model.menuOpen = !model.menuOpen;
+                    render();
                 },
             }, 'Menu')),
-        h('div', {class: 'side' + (now.menuOpen ? ' open' : ''), id: 'menu', key: 'menu'},
+        h('div', {class: 'side' + (model.menuOpen ? ' open' : ''), id: 'menu', key: 'menu'},
             h('nav', {'aria-label': 'Console'}, h('ul', null, MENU.map(([first, text]) => h('li', {key: first},
                 h('a', {
                     href: first === '' ? '#/' : link(first),
-                    'aria-current': first === now.route.first ? 'page' : null,
+                    'aria-current': first === model.route.first ? 'page' : null,
                     onclick: () => {
-                        now.menuOpen = false;
-                        draw();
+                        model.menuOpen = false;
+                        render();
                     },
                 }, text))))),
-            h('section', {class: 'user', 'aria-label': 'User and colours'},
-                h('label', null, h('span', null, 'Colours'), h('select', {
+            h('section', {class: 'user', 'aria-label': 'User and theme'},
+                h('label', null, h('span', null, 'Theme'), h('select', {
                     name: 'theme', value: theme(), onchange: event => setTheme(event.target.value),
                 }, Object.entries(THEMES).map(([name, text]) => h('option', {value: name, key: name}, text)))),
-                h('p', null, 'Logged in as ', h('b', null, now.me.name), h('br'), h('span', {class: 'quiet'}, now.me.role)),
-                h('button', {type: 'button', onclick: leave}, 'Log out'))),
-        h('main', {id: 'main', tabindex: '-1', key: now.route.path}, unreachable(), notice(), ...content(page)),
+                h('p', null, 'Logged in as ', h('b', null, model.me.name), h('br'), h('span', {class: 'muted'}, model.me.role)),
+                h('button', {type: 'button', onclick: logOut}, 'Log out'))),
+        h('main', {id: 'main', tabindex: '-1', key: model.route.path}, unreachable(), notice(), ...content(page)),
     ];
 }
 
 function health() {
-    const last = now.samples.at(-1);
-    if (now.troubles.size > 0) {
+    const last = model.samples.at(-1);
+    if (model.pollFailures.size > 0) {
         return chip('bad', 'not reachable');
     }
     if (!last) {
         return null;
     }
     if (last.shortage) {
-        return chip('bad', 'all publishers wait');
+        return chip('bad', 'all producers blocked');
     }
-    return last.counters.parkedMessages > 0 ? chip('warn', 'producers wait') : chip('good', 'healthy');
+    return last.counters.parkedMessages > 0 ? chip('warn', 'producers blocked') : chip('good', 'healthy');
 }
 
 function unreachable() {
-    if (now.troubles.size === 0) {
+    if (model.pollFailures.size === 0) {
         return null;
     }
-    const all = [...now.troubles.values()];
+    const all = [...model.pollFailures.values()];
     const since = Math.min(...all.map(each => each.since));
     const wait = Math.min(...all.map(each => each.waitMs));
     const {status, reason} = all[0];
     return h('p', {class: 'banner bad', key: 'trouble'},
-        status === 0 ? 'Not reachable since ' + f.clock(since) : 'Answers ' + status + ' since ' + f.clock(since),
-        ': ' + reason + '. What is shown is from before. The next try is in ' + f.duration(wait) + '.');
+        status === 0 ? 'Not reachable since ' + f.clock(since) : 'HTTP ' + status + ' since ' + f.clock(since),
+        ': ' + reason + '. The data shown is stale. Retrying in ' + f.duration(wait) + '.');
 }
 
 function notice() {
-    return now.notice && h('p', {class: 'banner ' + now.notice.mood, key: 'notice'}, now.notice.text, ' ',
+    return model.notice && h('p', {class: 'banner ' + model.notice.severity, key: 'notice'}, model.notice.text, ' ',
         h('button', {
             type: 'button', class: 'plain', 'aria-label': 'Dismiss', onclick: () => {
-                now.notice = null;
-                draw();
+                model.notice = null;
+                render();
             },
         }, '✕'));
 }
 
 function content(page) {
-    if (now.failure) {
-        return [h('div', {key: 'content'}, title(now.failure.status === 404 ? 'Not there' : 'Refused'),
-            h('p', null, refusal(now.failure)))];
+    if (model.failure) {
+        return [h('div', {key: 'content'}, title(model.failure.status === 404 ? 'Resource not found' : 'Request rejected'),
+            h('p', null, errorText(model.failure)))];
     }
-    if (page.load && now.data === null) {
-        return [defects(), h('div', {key: 'content'}, title(page.title(now.route)),
-            now.defects.has('load') ? null : h('p', {class: 'quiet'}, 'Loading…'))];
+    if (page.load && model.data === null) {
+        return [internalErrors(), h('div', {key: 'content'}, title(page.title(model.route)),
+            model.internalErrors.has('load') ? null : h('p', {class: 'muted'}, 'Loading…'))];
     }
     let view;
     try {
-        view = page.view(now.data, context());
-        now.defects.delete('view');
+        view = page.view(model.data, context());
+        model.internalErrors.delete('view');
     } catch (e) {
-        defect('view', e);
-        view = title(page.title(now.route));
+        reportBug('view', e);
+        view = title(page.title(model.route));
     }
-    return [defects(), h('div', {key: 'content', class: 'content'}, view)];
+    return [internalErrors(), h('div', {key: 'content', class: 'content'}, view)];
 }
 
-function defects() {
-    const [error] = now.defects.values();
+function internalErrors() {
+    const [error] = model.internalErrors.values();
     return error && h('p', {class: 'banner bad', key: 'defect'},
-        'This page can\'t be shown as it is now: ' + error.message + '. ' + DEFECT + '; please report it.');
+        'Failed to display this page: ' + error.message + '. ' + BUG_NOTICE + '; please report it.');
 }
 
-function draw() {
+function render() {
     const app = document.getElementById('app');
     try {
-        patch(app, now.me ? shell() : now.opening
-            ? h('main', {class: 'login', key: 'opening'}, h('p', {class: 'quiet'}, 'Opening the console…')) : login());
-        now.defects.delete('frame');
+        patch(app, model.me ? shell() : model.restoring
+            ? h('main', {class: 'login', key: 'opening'}, h('p', {class: 'muted'}, 'Opening the console…')) : loginForm());
+        model.internalErrors.delete('frame');
     } catch (e) {
-        defect('frame', e);
-        app.replaceChildren(); // it may be half of one and half of the other
-        patch(app, h('main', {key: 'defect'}, title('SluiceMQ'), defects()));
+        reportBug('frame', e);
+        app.replaceChildren(); // discard the partially patched DOM
+        patch(app, h('main', {key: 'defect'}, title('SluiceMQ'), internalErrors()));
     }
 }
 
 document.documentElement.dataset.theme = theme();
-now.route = read();
+model.route = parseRoute();
 addEventListener('hashchange', () => {
-    if (now.me) {
-        moved();
+    if (model.me) {
+        onNavigate();
     }
 });
 if (api.isLoggedIn()) {
-    now.opening = true;
-    enter();
+    model.restoring = true;
+    authenticate();
 } else {
-    draw();
+    render();
 }

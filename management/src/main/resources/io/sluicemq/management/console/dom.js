@@ -1,10 +1,9 @@
-// Builds and updates the page. A view is a plain description of what should be there (h); patch makes the document so, and leaves alone
-// what is so already: what has the focus, what was scrolled or typed stays. Text becomes text nodes and nothing else, so no name of a queue,
-// header of a message or anything else that clients choose can become markup.
+// A minimal virtual DOM. Patching reuses nodes, which preserves focus, scroll position and typed input. Strings always
+// become text nodes, so client-supplied names and headers cannot inject markup.
 
 const SVG = 'http://www.w3.org/2000/svg';
 
-/** An element: its tag, attributes (and onX handlers, and `key` among its siblings), children. */
+/** Creates a virtual element. Attributes may include onX handlers and a `key` that is unique among siblings. */
 export function h(tag, attributes, ...children) {
     return {tag, attributes: attributes || {}, children: flat(children, [])};
 }
@@ -20,7 +19,7 @@ function flat(children, into) {
     return into;
 }
 
-/** Makes the children of an element what they should be. */
+/** Updates the children of `parent` to match the virtual nodes. */
 export function patch(parent, children) {
     const focused = document.activeElement;
     reconcile(parent, flat([children], []));
@@ -29,17 +28,17 @@ export function patch(parent, children) {
     }
 }
 
-const kind = node => node.nodeType === Node.TEXT_NODE ? '#text' : node.made ? node.made.tag : node.nodeName;
+const kind = node => node.nodeType === Node.TEXT_NODE ? '#text' : node.vnode ? node.vnode.tag : node.nodeName;
 
 function reconcile(parent, wanted) {
     const keyed = new Map();
-    const loose = [];
+    const unkeyed = [];
     for (const node of parent.childNodes) {
-        const key = node.made && node.made.attributes.key;
+        const key = node.vnode && node.vnode.attributes.key;
         if (key !== undefined) {
             keyed.set(key, node);
         } else {
-            loose.push(node);
+            unkeyed.push(node);
         }
     }
     const chosen = wanted.map(each => {
@@ -53,8 +52,8 @@ function reconcile(parent, wanted) {
             }
             return null;
         }
-        const at = loose.findIndex(node => kind(node) === tag);
-        return at < 0 ? null : loose.splice(0, at + 1)[at];
+        const at = unkeyed.findIndex(node => kind(node) === tag);
+        return at < 0 ? null : unkeyed.splice(0, at + 1)[at];
     });
     const kept = new Set(chosen);
     for (const node of [...parent.childNodes]) {
@@ -80,7 +79,7 @@ function create(each, parent) {
     }
     const inSvg = each.tag === 'svg' || parent.namespaceURI === SVG;
     const node = inSvg ? document.createElementNS(SVG, each.tag) : document.createElement(each.tag);
-    node.made = {tag: each.tag, attributes: {}};
+    node.vnode = {tag: each.tag, attributes: {}};
     return node;
 }
 
@@ -91,19 +90,19 @@ function update(node, each) {
         }
         return;
     }
-    const before = node.made.attributes;
+    const before = node.vnode.attributes;
     for (const name in before) {
         if (!(name in each.attributes)) {
             set(node, name, null, before[name]);
         }
     }
     if (!each.attributes.opaque) {
-        reconcile(node, each.children); // before the value of a select, which needs its options
+        reconcile(node, each.children); // a select needs its options before its value is set
     }
     for (const name in each.attributes) {
         set(node, name, each.attributes[name], before[name]);
     }
-    node.made = each;
+    node.vnode = each;
 }
 
 function set(node, name, value, before) {
@@ -113,7 +112,7 @@ function set(node, name, value, before) {
     if (name.startsWith('on')) {
         node[name] = value || null;
     } else if (name === 'value' || name === 'checked') {
-        if (value !== before) { // what was typed since is not undone
+        if (value !== before) { // preserve user input
             node[name] = value === null ? '' : value;
         }
     } else if (name === 'style') {
@@ -134,19 +133,19 @@ function set(node, name, value, before) {
     }
 }
 
-let saidAt = 0;
+let announcedAt = 0;
 
-/** Has a screen reader say something when it is idle. */
-export function say(text) {
-    saidAt = Date.now();
-    const place = document.getElementById('said');
-    place.textContent = '';
-    requestAnimationFrame(() => { place.textContent = text; });
+/** Announces text to screen readers. */
+export function announce(text) {
+    announcedAt = Date.now();
+    const region = document.getElementById('announcer');
+    region.textContent = '';
+    requestAnimationFrame(() => { region.textContent = text; });
 }
 
-/** The same of something that changes by itself: at most every so many seconds, the rest is dropped. */
-export function sayNowAndThen(text, seconds = 15) {
-    if (Date.now() - saidAt > seconds * 1000) {
-        say(text);
+/** Like announce, but drops the text if another announcement was made recently. */
+export function announceThrottled(text, seconds = 15) {
+    if (Date.now() - announcedAt > seconds * 1000) {
+        announce(text);
     }
 }

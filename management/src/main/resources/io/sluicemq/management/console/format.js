@@ -1,12 +1,12 @@
-// Numbers as people read them. All take what the API may leave out (null), and show a dash for it.
+// Display formatting. Missing values are shown as a dash.
 
-const whole = new Intl.NumberFormat('en-GB');
+const integerFormat = new Intl.NumberFormat('en-GB');
 const NONE = '–';
 
 /** 1234567 → 1,234,567 */
-export const count = n => n === null || n === undefined ? NONE : whole.format(n);
+export const count = n => n === null || n === undefined ? NONE : integerFormat.format(n);
 
-/** The same where there is little room: 1234567 → 1.23M */
+/** 1234567 → 1.23M */
 export function short(n) {
     if (n === null || n === undefined) {
         return NONE;
@@ -16,10 +16,10 @@ export function short(n) {
             return digits(n / (unit === 'k' ? 1e3 : size)) + unit;
         }
     }
-    return whole.format(Math.round(n));
+    return integerFormat.format(Math.round(n));
 }
 
-/** One that is round, where there is least room: 2500000 → 2.5M */
+/** For axis labels: 2500000 → 2.5M */
 export function round(n) {
     const [unit, size] = [['G', 1e9], ['M', 1e6], ['k', 1e3]].find(([, each]) => n >= each) || ['', 1];
     return Number((n / size).toPrecision(3)) + unit;
@@ -27,7 +27,7 @@ export function round(n) {
 
 const digits = n => n >= 100 ? n.toFixed(0) : n >= 10 ? n.toFixed(1) : n.toFixed(2);
 
-/** Messages a second. */
+/** Messages per second. */
 export function rate(n) {
     if (n === null || n === undefined) {
         return NONE;
@@ -49,7 +49,7 @@ export function bytes(n) {
     return digits(size) + ' TiB';
 }
 
-/** How long, from milliseconds: 340 ms, 12 s, 3 min 5 s, 2 h 10 min, 4 d 3 h */
+/** Formats milliseconds: 340 ms, 12 s, 3 min 5 s, 2 h 10 min, 4 d 3 h */
 export function duration(ms) {
     if (ms === null || ms === undefined || ms < 0) {
         return NONE;
@@ -78,8 +78,8 @@ export function clock(ms) {
     return pad(d.getHours()) + ':' + pad(d.getMinutes()) + ':' + pad(d.getSeconds());
 }
 
-/** With the day, unless that is today. */
-export function moment(ms) {
+/** Includes the date unless it is today. */
+export function dateTime(ms) {
     const d = new Date(ms);
     const today = new Date().toDateString() === d.toDateString();
     return (today ? '' : d.getFullYear() + '-' + pad(d.getMonth() + 1) + '-' + pad(d.getDate()) + ' ') + clock(ms);
@@ -87,13 +87,12 @@ export function moment(ms) {
 
 export const percent = share => Math.floor(share * 100) + ' %';
 
-/** How many wait for room. */
-export const producersWait = n => plural(n, 'producer waits', 'producers wait');
+export const blockedProducers = n => plural(n, 'producer blocked', 'producers blocked');
 
 export const plural = (n, one, many = one + 's') => count(n) + ' ' + (n === 1 ? one : many);
 
-export const cut = (text, most) => text.length <= most ? text : text.slice(0, most - 1) + '…';
+export const truncate = (text, max) => text.length <= max ? text : text.slice(0, max - 1) + '…';
 
-/** The same for names of which the end tells most. */
-export const cutMiddle = (text, most) =>
-    text.length <= most ? text : text.slice(0, Math.ceil(most / 2) - 1) + '…' + text.slice(-Math.floor(most / 2));
+/** Keeps both ends of the text. */
+export const truncateMiddle = (text, max) =>
+    text.length <= max ? text : text.slice(0, Math.ceil(max / 2) - 1) + '…' + text.slice(-Math.floor(max / 2));

@@ -1,42 +1,41 @@
-// Asks again and again, at a modest rate: not while the page is hidden, not more often than every so many times that an answer takes,
-// and ever more seldom while there is none.
+// Polling with exponential backoff. The delay grows with the response time, and polling stops while the tab is hidden.
 
-const MOST_WAIT_MS = 30_000;
-const SHARE = 4;
+const MAX_BACKOFF_MS = 30_000;
+const LATENCY_FACTOR = 4;
 
 /**
- * @param everyMs between an answer and the next question
- * @param ask(signal) asks once
- * @param told {failed(error, waitMs), worked()}
- * @return {now(), stop()}: asks at once, whatever was asked before is forgotten; asks no more
+ * @param intervalMs the minimum delay between a response and the next request
+ * @param task(signal) performs one request
+ * @param listener {failed(error, waitMs), worked()}
+ * @return {now(), stop()}: now() cancels any request in flight and polls immediately
  */
-export function poll(everyMs, ask, told) {
+export function poll(intervalMs, task, listener) {
     let timer = null;
     let running = null;
     let failures = 0;
 
     async function once() {
-        const mine = new AbortController();
-        running = mine;
+        const controller = new AbortController();
+        running = controller;
         const began = performance.now();
         let waitMs;
         try {
-            await ask(mine.signal);
-            if (running !== mine) {
+            await task(controller.signal);
+            if (running !== controller) {
                 return;
             }
             failures = 0;
-            waitMs = Math.max(everyMs, SHARE * (performance.now() - began));
-            told.worked();
+            waitMs = Math.max(intervalMs, LATENCY_FACTOR * (performance.now() - began));
+            listener.succeeded();
         } catch (e) {
-            if (running !== mine) {
+            if (running !== controller) {
                 return;
             }
             failures++;
-            waitMs = Math.min(MOST_WAIT_MS, Math.max(everyMs, 1000 * 2 ** failures));
-            told.failed(e, waitMs);
+            waitMs = Math.min(MAX_BACKOFF_MS, Math.max(intervalMs, 1000 * 2 ** failures));
+            listener.failed(e, waitMs);
         }
-        if (running === mine) {
+        if (running === controller) {
             timer = setTimeout(once, waitMs);
         }
     }

@@ -1,76 +1,76 @@
-// One queue: what it is and holds, who takes from it, who waits for it, and what can be done.
+// Queue details and actions.
 
-import {h, say} from '../dom.js';
+import {h, announce} from '../dom.js';
 import * as api from '../api.js';
 import * as f from '../format.js';
 import {
-    argumentsOf, ask, chip, exchangeLink, exchangeName, facts, fillMeter, isLimited, limitsInWords, link, mayOnlyLook, messages,
-    ownLimits, panel, state, table, title, troubles,
-} from '../parts.js';
-import {ACTS, getFields, getMessages} from './acts.js';
-import {reason} from './why.js';
+    argumentsOf, showDialog, chip, exchangeLink, exchangeName, detailList, usageMeter, isLimited, describeLimits, link, readOnlyHint, messages,
+    declaredLimits, panel, state, table, title, queueWarnings,
+} from '../components.js';
+import {ACTIONS, getFields, getMessages} from './actions.js';
+import {explainBlocking} from './why.js';
 
 export const queue = {
     title: ({rest}) => 'Queue ' + rest[1],
 
     async load({route}, signal) {
         const [vhost, name] = route.rest;
-        const [about, bindings, addresses] = await Promise.all([
+        const [info, bindings, addresses] = await Promise.all([
             api.get(api.path('queues', vhost, name), signal),
             api.get(api.path('queues', vhost, name, 'bindings'), signal),
             api.get(api.path('addresses', vhost, name), signal),
         ]);
-        return {about, bindings, address: addresses.find(each => each.kind === 'queue')};
+        return {info, bindings, address: addresses.find(each => each.kind === 'queue')};
     },
 
-    view({about, bindings, address}, context) {
-        const rates = about.message_stats;
+    view({info, bindings, address}, context) {
+        const rates = info.message_stats;
         return [
-            title(['Queue ', h('span', {class: 'name'}, about.name)], state(about.state), troubles(about)),
-            acts(about, context),
-            address && address.waiting.length > 0 && panel('Producers that wait', reason(address)),
+            title(['Queue ', h('span', {class: 'name'}, info.name)], state(info.state), queueWarnings(info)),
+            actions(info, context),
+            address && address.waiting.length > 0 && panel('Blocked producers', explainBlocking(address)),
             h('ul', {class: 'tiles'},
-                tile('Ready', f.short(about.messages_ready), f.bytes(about.message_bytes_ready)),
-                tile('Unacknowledged', f.short(about.messages_unacknowledged), f.bytes(about.message_bytes_unacknowledged)),
-                tile('In', f.rate(rates.publish_details.rate), f.short(rates.publish) + ' arrived in all'),
-                tile('Out', f.rate(rates.deliver_get_details.rate), f.short(rates.deliver_get) + ' in all'),
-                tile('Acknowledged', f.rate(rates.ack_details.rate), f.short(rates.ack) + ' in all'),
-                tile('Oldest', f.duration(about.oldest_message_age_ms), about.messages_ready === 0 ? 'no ready message'
-                    : about.oldest_message_age_ms === null ? 'waits in the log, not read yet' : 'ready message')),
+                tile('Ready', f.short(info.messages_ready), f.bytes(info.message_bytes_ready)),
+                tile('Unacknowledged', f.short(info.messages_unacknowledged), f.bytes(info.message_bytes_unacknowledged)),
+                tile('In', f.rate(rates.publish_details.rate), f.short(rates.publish) + ' enqueued total'),
+                tile('Out', f.rate(rates.deliver_get_details.rate), f.short(rates.deliver_get) + ' total'),
+                tile('Acknowledged', f.rate(rates.ack_details.rate), f.short(rates.ack) + ' total'),
+                tile('Oldest', f.duration(info.oldest_message_age_ms), info.messages_ready === 0 ? 'no ready message'
+                    : info.oldest_message_age_ms === null ? 'paged out, age unknown' : 'ready message')),
             h('div', {class: 'two'},
-                panel('Limits', facts([
-                    ['Fill', fillMeter(about)],
-                    ['Limits', limitsInWords(about.limits)],
-                    ownLimits(about.arguments) && ['As declared', ownLimits(about.arguments)],
-                    ['Used', f.bytes(about.used_bytes) + ', ' + f.plural(about.used_messages, 'message')],
-                    address && ['Lent as credit', f.bytes(address.credit_bytes) + ', ' + f.plural(address.credit_messages, 'message')],
-                    address && isLimited(about.limits) && ['Most at a time', f.bytes(address.highest_bytes)],
-                    ['Dropped', f.count(about.dropped_messages)],
-                    ['Refused', f.count(about.refused_messages)],
-                    ['Producers that wait', f.count(about.waiting_producers)],
-                    rule(address) && ['A consumer is too slow', rule(address)],
+                panel('Limits', detailList([
+                    ['Usage', usageMeter(info)],
+                    ['Limits', describeLimits(info.limits)],
+                    declaredLimits(info.arguments) && ['Declared limits', declaredLimits(info.arguments)],
+                    ['Used', f.bytes(info.used_bytes) + ', ' + f.plural(info.used_messages, 'message')],
+                    address && ['Reserved as credit', f.bytes(address.credit_bytes) + ', ' + f.plural(address.credit_messages, 'message')],
+                    address && isLimited(info.limits) && ['Peak usage', f.bytes(address.highest_bytes)],
+                    ['Dropped', f.count(info.dropped_messages)],
+                    ['Rejected', f.count(info.refused_messages)],
+                    ['Blocked producers', f.count(info.waiting_producers)],
+                    rule(address) && ['Slow-consumer policy', rule(address)],
                 ])),
-                panel('Facts', facts([
-                    ['Virtual host', about.vhost],
-                    ['Kept', about.durable ? 'durable' : 'until the broker ends'],
-                    about.auto_delete && ['Deleted', 'when its last consumer goes'],
-                    about.exclusive && ['Exclusive', 'to one connection'],
-                    about.owner && ['Owner', about.owner],
-                    ['Arguments', argumentsOf(about.arguments)],
-                    ['In memory', f.plural(about.messages_ram, 'message') + ', ' + f.bytes(about.memory)],
-                    ['In the log only', f.plural(about.messages_in_log_only, 'message')],
-                    ['Delayed', f.count(about.messages_delayed)],
+                panel('Details', detailList([
+                    ['Virtual host', info.vhost],
+                    ['Durability', info.durable ? 'durable' : 'transient'],
+                    info.auto_delete && ['Auto-delete', 'when the last consumer is cancelled'],
+                    info.exclusive && ['Exclusive', 'to one connection'],
+                    info.owner && ['Owner', info.owner],
+                    ['Arguments', argumentsOf(info.arguments)],
+                    ['In memory', f.plural(info.messages_ram, 'message') + ', ' + f.bytes(info.memory)],
+                    ['Paged out', f.plural(info.messages_in_log_only, 'message')],
+                    ['Delayed', f.count(info.messages_delayed)],
                 ]))),
-            found(context),
+            messagePanel(context),
             panel('Consumers', table({
-                caption: 'Consumers', rows: about.consumer_details, empty: 'Nobody takes its messages.',
+                caption: 'Consumers', rows: info.consumer_details, empty: 'No consumers.',
                 key: each => each.channel_details.connection_name + ' ' + each.consumer_tag,
                 columns: [
                     {name: 'Consumer', cell: each => each.consumer_tag || '(no name)'},
-                    {name: 'Pace', cell: each => each.slow ? chip('bad', 'too slow for ' + f.duration(each.slow_ms))
-                        : each.browses ? chip('calm', 'only looks')
+                    {name: 'State', cell: each => each.slow ? chip('bad', 'too slow for ' + f.duration(each.slow_ms))
+                        : each.browses ? chip('neutral', 'browsing')
                             : each.prefetch_count > 0 && each.messages_unacknowledged >= each.prefetch_count
-                                ? chip('warn', 'must acknowledge to get more') : chip('good', 'may get more')},
+                                ? chip('warn', 'prefetch limit reached') : chip('good', 'ready')},
                     {name: 'Connection', cell: each => h('a', {href: link('connections', each.channel_details.connection_name)},
                         each.channel_details.connection_name)},
                     {name: 'User', wide: true, cell: each => each.channel_details.user},
@@ -91,73 +91,73 @@ export const queue = {
     },
 };
 
-const TOO_SLOW = {
-    delete: 'it is cut', cycle: 'the oldest messages make room for new ones', flow: 'producers wait', notify: 'it is told of',
+const SLOW_CONSUMER_POLICIES = {
+    delete: 'disconnect the consumer', cycle: 'drop the oldest messages', flow: 'block producers', notify: 'notify only',
 };
 
-/** When a consumer is too slow, and what happens then; null without a rule. */
+/** Describes the slow-consumer thresholds and policy, if any. */
 function rule(address) {
-    const of = address?.queues[0]?.slow_consumer_rule;
-    return of && [
-        of.message_count !== null && 'with more than ' + f.plural(of.message_count, 'message'),
-        of.depth_bytes !== null && 'with more than ' + f.bytes(of.depth_bytes),
-        of.message_age_ms !== null && 'with a message older than ' + f.duration(of.message_age_ms),
-        of.messages_per_second !== null && 'below ' + f.rate(of.messages_per_second),
-    ].filter(Boolean).join(', or ') + '; then ' + (TOO_SLOW[of.policy] || of.policy);
+    const settings = address?.queues[0]?.slow_consumer_rule;
+    return settings && [
+        settings.message_count !== null && 'more than ' + f.plural(settings.message_count, 'message'),
+        settings.depth_bytes !== null && 'more than ' + f.bytes(settings.depth_bytes),
+        settings.message_age_ms !== null && 'a message older than ' + f.duration(settings.message_age_ms),
+        settings.messages_per_second !== null && 'below ' + f.rate(settings.messages_per_second),
+    ].filter(Boolean).join(', or ') + '; then ' + (SLOW_CONSUMER_POLICIES[settings.policy] || settings.policy);
 }
 
 const tile = (name, value, more) => h('li', null,
-    h('span', {class: 'name'}, name), h('b', null, value), h('span', {class: 'quiet'}, more));
+    h('span', {class: 'name'}, name), h('b', null, value), h('span', {class: 'muted'}, more));
 
-function acts(about, context) {
-    const map = h('a', {class: 'button', href: link('flow', 'queue', about.vhost, about.name)}, 'On the flow map');
-    if (!context.mayAct) {
-        return h('div', {class: 'acts'}, map, mayOnlyLook());
+function actions(info, context) {
+    const map = h('a', {class: 'button', href: link('flow', 'queue', info.vhost, info.name)}, 'Show in flow map');
+    if (!context.canOperate) {
+        return h('div', {class: 'actions'}, map, readOnlyHint());
     }
-    const act = (name, text, danger) => h('button', {
+    const action = (name, text, danger) => h('button', {
         type: 'button', class: danger ? 'danger' : null,
-        onclick: () => ask({
-            ...ACTS[name](about),
-            done: said => context.done(said, name === 'delete' ? '#/queues' : undefined),
+        onclick: () => showDialog({
+            ...ACTIONS[name](info),
+            done: message => context.done(message, name === 'delete' ? '#/queues' : undefined),
         }),
     }, text);
-    return h('div', {class: 'acts', role: 'group', 'aria-label': 'Actions'}, map,
-        act('publish', 'Publish…'),
-        h('button', {type: 'button', onclick: () => look(about, context)}, 'Look at messages…'),
-        act('move', 'Move…'),
-        act('pause', about.paused ? 'Resume…' : 'Pause…'),
-        act('purge', 'Purge…', true),
-        act('delete', 'Delete…', true));
+    return h('div', {class: 'actions', role: 'group', 'aria-label': 'Actions'}, map,
+        action('publish', 'Publish…'),
+        h('button', {type: 'button', onclick: () => showGetDialog(info, context)}, 'Get messages…'),
+        action('move', 'Move…'),
+        action('pause', info.paused ? 'Resume…' : 'Pause…'),
+        action('purge', 'Purge…', true),
+        action('delete', 'Delete…', true));
 }
 
-function look(about, context) {
-    ask({
-        heading: 'Messages of ' + about.name, button: 'Show', fields: getFields,
-        act: async values => {
-            const list = await getMessages(about, values);
+function showGetDialog(info, context) {
+    showDialog({
+        heading: 'Messages in ' + info.name, button: 'Show', fields: getFields,
+        action: async values => {
+            const list = await getMessages(info, values);
             context.state.messages = {list, mode: values.mode, at: Date.now()};
-            return list.length === 0 ? 'There is no ready message.' : 'Shows ' + f.plural(list.length, 'message') + '.';
+            return list.length === 0 ? 'No ready messages.' : 'Showing ' + f.plural(list.length, 'message') + '.';
         },
-        done: said => {
-            context.done(said);
+        done: message => {
+            context.done(message);
             document.getElementById('found')?.focus();
         },
     });
 }
 
-function found({state: kept, draw}) {
-    if (!kept.messages) {
+function messagePanel({state: pageState, render}) {
+    if (!pageState.messages) {
         return null;
     }
-    const {list, at} = kept.messages;
+    const {list, at} = pageState.messages;
     return h('section', {class: 'panel', id: 'found', tabindex: '-1', key: 'found', 'aria-label': 'Messages'},
         h('h2', null, f.plural(list.length, 'message') + ' at ' + f.clock(at)),
         messages(list),
         h('button', {
             type: 'button', onclick: () => {
-                kept.messages = null;
-                say('Messages closed.');
-                draw();
+                pageState.messages = null;
+                announce('Messages closed.');
+                render();
             },
         }, 'Close'));
 }

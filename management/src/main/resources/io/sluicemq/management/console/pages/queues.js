@@ -1,9 +1,9 @@
-// The list of queues; the server pages, filters and sorts it.
+// The queue list, paginated, filtered and sorted by the server.
 
 import {h} from '../dom.js';
 import * as api from '../api.js';
 import * as f from '../format.js';
-import {fillMeter, filters, link, listOrder, listQuery, pager, panel, state, table, title, troubles} from '../parts.js';
+import {usageMeter, filters, link, listOrder, listQuery, pager, panel, state, table, title, queueWarnings} from '../components.js';
 
 const ORDER = {sort: 'name', reverse: false};
 const COLUMNS = [
@@ -17,24 +17,24 @@ const rates = each => each.message_stats;
 export const queues = {
     title: () => 'Queues',
 
-    load({at}, signal) {
-        const vhost = at.get('vhost');
+    load({params}, signal) {
+        const vhost = params.get('vhost');
         return api.get((vhost ? api.path('queues', vhost) : '/api/queues')
-            + api.query({...listQuery(at, ORDER), columns: COLUMNS}), signal);
+            + api.query({...listQuery(params, ORDER), columns: COLUMNS}), signal);
     },
 
-    view: (data, {at, go, hosts}) => [
+    view: (data, {params, setParams, hosts}) => [
         title('Queues'),
-        filters(at, go, hosts, 'Name'),
+        filters(params, setParams, hosts, 'Name'),
         panel('All queues', table({
             caption: 'Queues', rows: data.items, key: each => each.vhost + ' ' + each.name,
-            empty: at.get('name') ? 'No queue has that in its name.' : 'No queue yet.',
-            order: listOrder(at, go, ORDER, ['name', 'vhost', 'state']),
+            empty: params.get('name') ? 'No matching queues.' : 'No queues yet.',
+            order: listOrder(params, setParams, ORDER, ['name', 'vhost', 'state']),
             columns: [
                 {name: 'Name', sort: 'name', cell: each => h('a', {href: link('queues', each.vhost, each.name)}, each.name)},
                 {name: 'Virtual host', sort: 'vhost', wide: true, cell: each => each.vhost},
-                {name: 'State', sort: 'state', cell: each => [state(each.state), ' ', troubles(each)]},
-                {name: 'Fill of limit', cell: each => fillMeter(each, true)},
+                {name: 'State', sort: 'state', cell: each => [state(each.state), ' ', queueWarnings(each)]},
+                {name: 'Usage', cell: each => usageMeter(each, true)},
                 {name: 'Ready', sort: 'messages_ready', number: true, cell: each => f.count(each.messages_ready)},
                 {name: 'Unacked', sort: 'messages_unacknowledged', number: true, cell: each => f.count(each.messages_unacknowledged)},
                 {name: 'Bytes', sort: 'message_bytes', number: true, cell: each => f.bytes(each.message_bytes)},
@@ -46,6 +46,6 @@ export const queues = {
                 {name: 'Acked', sort: 'message_stats.ack_details.rate', number: true, wide: true,
                     cell: each => f.rate(rates(each).ack_details.rate)},
             ],
-        }), pager(data, go, 'queues')),
+        }), pager(data, setParams, 'queues')),
     ],
 };

@@ -24,18 +24,18 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.apache.qpid.jms.JmsConnectionFactory;
+import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.openqa.selenium.Keys;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -55,7 +55,7 @@ class ConsoleTest {
     private static final String CONTRAST = "['color-contrast']";
 
     private static SluiceMQ broker;
-    private static Browser browser;
+    private static ConsoleDriver browser;
     private static Connection blocked;
     private static Connection busy;
     private static jakarta.jms.Connection office;
@@ -64,9 +64,7 @@ class ConsoleTest {
 
     @BeforeAll
     static void start() throws Exception {
-        Optional<Path> program = Browser.program();
-        Assumptions.assumeTrue(
-                program.isPresent(), "the console is not tested: no chromium is installed (Debian's package chromium)");
+        browser = new ConsoleDriver();
         broker = SluiceMQ.builder()
                 .port(0)
                 .httpPort(0)
@@ -93,7 +91,6 @@ class ConsoleTest {
         try (InputStream in = ConsoleTest.class.getResourceAsStream("/axe.min.js")) {
             axe = new String(in.readAllBytes(), StandardCharsets.UTF_8);
         }
-        browser = Browser.start(program.get());
     }
 
     /** Starts a stalled consumer with two unacknowledged messages, and a blocked producer. */
@@ -152,18 +149,14 @@ class ConsoleTest {
 
     @AfterAll
     static void stop() throws Exception {
-        if (broker == null) {
-            return;
-        }
-        try {
-            clock.shutdown();
-            clock.awaitTermination(10, TimeUnit.SECONDS);
-            blocked.abort(1000); // reads are paused, so close() would hang
-            busy.close();
-            office.close();
-        } finally {
-            broker.close();
-            browser.close();
+        try (ConsoleDriver _ = browser; SluiceMQ _ = broker) {
+            if (broker != null) {
+                clock.shutdown();
+                clock.awaitTermination(10, TimeUnit.SECONDS);
+                blocked.abort(1000); // reads are paused, so close() would hang
+                busy.close();
+                office.close();
+            }
         }
     }
 
@@ -193,17 +186,21 @@ class ConsoleTest {
         browser.type(name);
         browser.eval("document.querySelector('[name=password]').focus()");
         browser.type(password);
-        browser.press("Enter");
+        browser.type(Keys.ENTER);
     }
 
     // ---- page helpers
+
+    private static ConditionFactory eventually() {
+        return await().atMost(TIMEOUT).pollDelay(Duration.ZERO);
+    }
 
     private static boolean is(String condition) {
         return browser.eval("Boolean(" + condition + ")").asBoolean();
     }
 
     private static void until(String condition) {
-        await().atMost(TIMEOUT).until(() -> is(condition));
+        eventually().until(() -> is(condition));
     }
 
     private static void awaitElement(String selector) {
@@ -211,7 +208,7 @@ class ConsoleTest {
     }
 
     private static void awaitText(String text) {
-        await().atMost(TIMEOUT).untilAsserted(() -> assertThat(browser.text()).contains(text));
+        eventually().untilAsserted(() -> assertThat(browser.text()).contains(text));
     }
 
     private static String quoted(String text) {
@@ -220,7 +217,9 @@ class ConsoleTest {
 
     /** Navigates to a page and waits for its data. */
     private static void go(String page) {
-        browser.eval("location.hash = " + quoted("#/" + page));
+        // hashchange is asynchronous; without waiting for it, the previous page would satisfy the condition below.
+        browser.eval("new Promise(done => { const before = location.hash; location.hash = " + quoted("#/" + page)
+                + "; location.hash === before ? done() : addEventListener('hashchange', () => done()); })");
         until("document.querySelector('main h1') && !document.querySelector('main').innerText.includes('Loading…')");
     }
 
@@ -240,7 +239,7 @@ class ConsoleTest {
 
     /** Waits for an error in the open dialog. */
     private static void awaitDialogError(String text) {
-        await().atMost(TIMEOUT).untilAsserted(() -> assertThat(
+        eventually().untilAsserted(() -> assertThat(
                 browser.eval("document.querySelector('dialog[open] .error')?.textContent").asString())
                 .isEqualTo(text));
     }
@@ -255,7 +254,7 @@ class ConsoleTest {
     void shouldRejectAWrongPasswordWithoutStoringIt() {
         click("Log out");
         logIn("guest", "a-wrong-password");
-        awaitText("The name or the password is not right.");
+        awaitText("Incorrect username or password.");
 
         assertThat(browser.eval("sessionStorage.length + localStorage.length").asInt()).isZero();
         assertThat(browser.eval("document.cookie + location.href").asString()).doesNotContain("password");
@@ -303,9 +302,9 @@ class ConsoleTest {
     }
 
     private static void awaitPage(String page) {
-        await().atMost(TIMEOUT).untilAsserted(() -> {
+        eventually().untilAsserted(() -> {
             assertThat(browser.eval("document.querySelector('main:not(.login) h1')?.innerText").asString())
-                    .as(page).isNotBlank().isNotIn("Not there", "Refused");
+                    .as(page).isNotBlank().isNotIn("Resource not found", "Request rejected");
             assertThat(browser.text()).as(page).doesNotContain("Loading…").doesNotContain("not reachable");
             assertThat(browser.eval("[...document.querySelectorAll('.banner.bad')].map(each => each.innerText)"))
                     .as(page).isEmpty();
@@ -315,18 +314,18 @@ class ConsoleTest {
 
     @Test
     void shouldDistinguishConsoleBugsFromBrokerFailures() {
-        browser.eval("window.asIs = fetch; window.fetch = (url, how) => /^.api.(queues|flow)/.test(url)"
-                + " ? Promise.resolve(new Response('{}')) : asIs(url, how); true");
+        browser.execute("window.realFetch = fetch; window.fetch = (url, how) => /^.api.(queues|flow)/.test(url)"
+                + " ? Promise.resolve(new Response('{}')) : realFetch(url, how)");
         for (String page : List.of("queues", "flow")) { // one fails in view, the other in load
             go(page);
-            awaitText("This is a defect of the console, not of the broker");
-            assertThat(browser.text()).as(page).doesNotContainIgnoringCase("not reachable").doesNotContain("next try");
+            awaitText("This is a bug in the console, not in the broker");
+            assertThat(browser.text()).as(page).doesNotContainIgnoringCase("not reachable").doesNotContain("Retrying");
             assertThat(browser.drainErrors()).as(page).singleElement().asString().contains("TypeError");
         }
-        browser.eval("window.fetch = asIs; true");
+        browser.execute("window.fetch = realFetch");
         awaitElement(".map a");
 
-        assertThat(browser.eval("document.querySelector('main').innerText").asString()).doesNotContain("defect");
+        assertThat(browser.eval("document.querySelector('main').innerText").asString()).doesNotContain("bug");
     }
 
     @Test
@@ -345,7 +344,7 @@ class ConsoleTest {
 
     @Test
     void shouldShowMessageRates() {
-        await().atMost(TIMEOUT).untilAsserted(() -> assertThat(
+        eventually().untilAsserted(() -> assertThat(
                 Double.parseDouble(
                         browser.eval("document.querySelector('.tiles b').textContent").asString().replace("/s", "")))
                 .isBetween(20.0, 100.0));
@@ -355,33 +354,33 @@ class ConsoleTest {
                 + "[...each.querySelectorAll('.grid text')].map(text => parseFloat(text.textContent))"
                 + ".map((level, i, all) => level - (all[i - 1] ?? 2 * level - all[i + 1]))).size)").toString())
                 .as("how many different steps each chart has").isEqualTo("[1,1]");
-        awaitText("14 waiting");
+        awaitText("14 blocked");
     }
 
     @Test
     void shouldExplainBlockedProducersOnTheFlowMap() {
         go("flow");
 
-        awaitElement(".map a.held[aria-label^='Producer'][aria-label*='the shop']");
-        awaitElement(".map a.held[aria-label^='Queue orders']");
-        awaitElement(".map path.edge.held");
+        awaitElement(".map a.blocked[aria-label^='Producer'][aria-label*='the shop']");
+        awaitElement(".map a.blocked[aria-label^='Queue orders']");
+        awaitElement(".map path.edge.blocked");
         awaitElement(".map a[aria-label^='Exchange stocks']");
         awaitElement(".map a[aria-label^='Consumer'][aria-label*='the feed']");
         assertThat(browser.eval("document.querySelector('.reason').innerText").asString())
                 .contains("queue orders")
                 .contains("% of 19.5 KiB")
-                .containsPattern("the shop, channel 1, has waited .* for room \\(max-size-bytes 20000\\)")
+                .containsPattern("the shop, channel 1, blocked for .* by max-size-bytes 20000")
                 .contains("consumer the stuck one of")
-                .contains("must move first. It holds 2 messages and acknowledges none")
+                .contains("is stalled. It holds 2 messages and is not acknowledging")
                 .contains("sluicemq limit orders max-size-bytes=…");
         // The accessible table shows the same data.
         assertThat(browser.eval("[...document.querySelectorAll('tbody tr')].find(row => row.cells[0].innerText"
-                + ".startsWith('orders')).innerText").asString()).contains("the shop").contains("1 producer waits");
-        until("[...document.querySelectorAll('.map .flowing')].some(each => /^[1-9].*\\/s$/.test(each.textContent))");
+                + ".startsWith('orders')).innerText").asString()).contains("the shop").contains("1 producer blocked");
+        until("[...document.querySelectorAll('.map .rate')].some(each => /^[1-9].*\\/s$/.test(each.textContent))");
         // The rate of an auto-ack consumer is marked as an estimate.
-        until("[...document.querySelectorAll('.map .flowing')].some(each => /^≈ [1-9].*\\/s$/.test(each.textContent))");
+        until("[...document.querySelectorAll('.map .rate')].some(each => /^≈ [1-9].*\\/s$/.test(each.textContent))");
         assertThat(browser.eval("document.querySelector('.map a[aria-label^=Consumer][aria-label*=\"the feed\"]')"
-                + ".getAttribute('aria-label')").asString()).contains("≈ is an estimate: it acknowledges nothing");
+                + ".getAttribute('aria-label')").asString()).contains("≈ is an estimate for an auto-ack consumer");
         assertThat(browser.eval("document.querySelector('.key').innerText").asString()).contains("≈ estimated");
     }
 
@@ -397,14 +396,14 @@ class ConsoleTest {
         try {
             for (String page : List.of("queues/%2F/orders", "exchanges/%2F/stocks", connection.substring(2))) {
                 go(page);
-                awaitText("To act, an operator's role is needed.");
-                assertThat(browser.eval("document.querySelectorAll('.acts button').length").asInt()).as(page).isZero();
+                awaitText("Actions require the operator role.");
+                assertThat(browser.eval("document.querySelectorAll('.actions button').length").asInt()).as(page).isZero();
             }
-            assertThat(browser.text()).contains("has waited").contains("must move first");
+            assertThat(browser.text()).contains("blocked for").contains("is stalled");
             go("settings");
-            awaitText("They are shown to administrators; moni is monitor.");
+            awaitText("Settings require the administrator role; moni has the role monitor.");
             go("flow");
-            awaitElement(".map a.held");
+            awaitElement(".map a.blocked");
         } finally {
             click("Log out");
             awaitElement("[name=password]");
@@ -417,10 +416,10 @@ class ConsoleTest {
         awaitText("reports");
         go("queues/%2F/reports");
         awaitText("too slow for");
-        awaitText("a consumer is too slow");
-        awaitText("with more than 2 messages; then it is told of");
+        awaitText("▲ slow consumer");
+        awaitText("more than 2 messages; then notify only");
         go("queues");
-        awaitText("its own: 100 messages");
+        awaitText("queue limit: 100 messages");
         go("queues/%2F/archive");
         awaitText("x-max-length = 100");
     }
@@ -453,7 +452,7 @@ class ConsoleTest {
             until("document.querySelector('#left-out').innerText.includes('Not shown: 9,999 queues')");
             assertThat(browser.eval("document.querySelectorAll('.map a').length").asInt()).isLessThan(60);
         }
-        await().atMost(TIMEOUT).until(() -> broker.counters().queues() < 20);
+        eventually().until(() -> broker.counters().queues() < 20);
     }
 
     @Test
@@ -514,17 +513,17 @@ class ConsoleTest {
         click("Publish…");
         fill("payload", "a <b>test</b> message");
         submit();
-        awaitText("Published: 1 queue took it.");
-        click("Look at messages…");
+        awaitText("Published to 1 queue.");
+        click("Get messages…");
         submit();
         awaitText("a <b>test</b> message");
         assertThat(browser.text()).contains("1 message at");
         click("Purge…");
         submit();
-        awaitText("Purged: the ready messages of notes were dropped.");
-        click("Look at messages…");
+        awaitText("Purged notes.");
+        click("Get messages…");
         submit();
-        awaitText("There is no ready message.");
+        awaitText("No ready messages.");
     }
 
     @Test
@@ -535,20 +534,20 @@ class ConsoleTest {
         click("Publish…");
         fill("payload", "there is one to move");
         submit();
-        awaitText("Published: 1 queue took it.");
+        awaitText("Published to 1 queue.");
         click("Pause…");
         submit();
         awaitText("letters is paused.");
         until("document.querySelector('.title .chip').innerText.includes('paused')");
         click("Resume…");
         submit();
-        awaitText("letters goes on.");
+        awaitText("letters is resumed.");
         click("Move…");
         fill("to", "no such queue");
         browser.eval("document.querySelector('dialog [name=where]').value = 'queue'");
         submit();
         awaitDialogError(
-                "Refused: queue 'letters' in vhost '/': cannot move messages: the destination routes to no queue (400)");
+                "Rejected: queue 'letters' in vhost '/': cannot move messages: the destination routes to no queue (400)");
         browser.eval("document.querySelector('dialog')?.close()");
         browser.drainErrors(); // discard the expected HTTP 400
         channel.queueDelete("letters"); // other tests count the queues
@@ -563,25 +562,25 @@ class ConsoleTest {
                 "x-dead-letter-exchange", "", "x-dead-letter-routing-key", "dead"));
         channel.basicPublish("", "work", null, "to die".getBytes(StandardCharsets.UTF_8));
         go("queues/%2F/work");
-        click("Look at messages…");
+        click("Get messages…");
         fill("mode", "reject_requeue_false");
         submit();
-        awaitText("Shows 1 message.");
+        awaitText("Showing 1 message.");
         awaitText("to die");
-        await().atMost(TIMEOUT).until(() -> channel.messageCount("dead") == 1);
+        eventually().until(() -> channel.messageCount("dead") == 1);
 
         go("queues/%2F/dead");
         click("Move…");
-        fill("where", "died");
+        fill("where", "origin");
         submit();
         awaitText("Moved 1 message; 0 remain.");
         assertThat(channel.messageCount("work")).isEqualTo(1);
 
         go("queues/%2F/work");
-        click("Look at messages…");
+        click("Get messages…");
         fill("mode", "ack_requeue_false");
         submit();
-        awaitText("Shows 1 message.");
+        awaitText("Showing 1 message.");
         assertThat(channel.messageCount("work")).isZero();
         click("Delete…");
         fill("only", "if-empty");
@@ -610,7 +609,7 @@ class ConsoleTest {
         go("connections?name=victim");
         until("document.querySelector('tbody a')?.textContent.includes('the victim')");
         browser.eval("document.querySelector('tbody a').click()");
-        click("Close the connection…");
+        click("Close connection…");
         fill("reason", "too old a client");
         submit();
 
@@ -661,10 +660,10 @@ class ConsoleTest {
         go("queues/%2F/notes");
         awaitText("Publish…");
         browser.eval("[...document.querySelectorAll('button')].find(each => each.textContent === 'Publish…').focus()");
-        browser.press("Enter");
+        browser.type(Keys.ENTER);
         awaitElement("dialog[open]");
         assertThat(violations(ALL)).as("dialog").isEmpty();
-        browser.press("Escape");
+        browser.type(Keys.ESCAPE);
         until("!document.querySelector('dialog')");
         assertThat(browser.eval("document.activeElement.textContent").asString()).isEqualTo("Publish…");
         click("Log out");
@@ -675,7 +674,7 @@ class ConsoleTest {
     /** Returns the violations of the given axe rules. */
     private static List<String> violations(String rules) {
         if (!is("window.axe")) {
-            browser.eval(axe + "; true");
+            browser.execute(axe);
         }
         JsonNode found = browser.eval(
                 "axe.run(document, {runOnly: " + rules + "}).then(all => all.violations.map(each => each.id + ': '"
@@ -696,14 +695,14 @@ class ConsoleTest {
     @Test
     void shouldSupportKeyboardNavigation() {
         browser.eval("document.activeElement.blur()");
-        browser.press("Tab");
-        assertThat(browser.eval("document.activeElement.textContent").asString()).isEqualTo("Skip to the content");
-        browser.press("Enter");
+        browser.type(Keys.TAB);
+        assertThat(browser.eval("document.activeElement.textContent").asString()).isEqualTo("Skip to content");
+        browser.type(Keys.ENTER);
         until("document.activeElement.id === 'main'");
         for (int i = 0; i < 30 && !is("document.activeElement.textContent === 'queue orders'"); i++) {
-            browser.press("Tab");
+            browser.type(Keys.TAB);
         }
-        browser.press("Enter");
+        browser.type(Keys.ENTER);
         awaitText("Flow map of queue orders");
         until("document.activeElement.tagName === 'H1'");
     }
@@ -713,7 +712,7 @@ class ConsoleTest {
         go("queues/%2F/prices");
         browser.eval(
                 "[...document.querySelectorAll('summary, a, button')].find(each => each.textContent === 'Move…').focus()");
-        String sum = "document.querySelectorAll('.tiles .quiet')[2].textContent";
+        String sum = "document.querySelectorAll('.tiles .muted')[2].textContent";
         String before = browser.eval(sum).asString();
         until(sum + " !== " + quoted(before));
 
@@ -724,9 +723,9 @@ class ConsoleTest {
     void shouldReportAnUnreachableBrokerAndRecover() {
         browser.offline(true);
         awaitText("Not reachable since");
-        assertThat(browser.eval("document.getElementById('said').getAttribute('aria-live')").asString())
+        assertThat(browser.eval("document.getElementById('announcer').getAttribute('aria-live')").asString())
                 .isEqualTo("polite");
-        assertThat(browser.text()).contains("What is shown is from before");
+        assertThat(browser.text()).contains("The data shown is stale");
         browser.offline(false);
         until("!document.body.innerText.includes('Not reachable since')");
 
@@ -737,13 +736,13 @@ class ConsoleTest {
     void shouldSwitchThemes() {
         String background = "getComputedStyle(document.body).backgroundColor";
         String light = browser.eval(background).asString();
-        browser.eval(
+        browser.execute(
                 "const s = document.querySelector('[name=theme]'); s.value = 'dark'; s.dispatchEvent(new Event('change'))");
         assertThat(browser.eval(background).asString()).isNotEqualTo(light);
         browser.open(broker.httpUri().orElseThrow() + "/?kept");
         awaitText("Overview");
         assertThat(browser.eval(background).asString()).isNotEqualTo(light);
-        browser.eval(
+        browser.execute(
                 "const s = document.querySelector('[name=theme]'); s.value = 'auto'; s.dispatchEvent(new Event('change'))");
         assertThat(browser.eval(background).asString()).isEqualTo(light);
     }

@@ -1,0 +1,87 @@
+// Dialog definitions for queue and message actions.
+
+import * as api from '../api.js';
+import * as f from '../format.js';
+
+export const publishFields = key => [
+    {name: 'key', label: 'Routing key', value: key},
+    {name: 'payload', label: 'Body', rows: 5, value: 'A test message from the console.'},
+    {name: 'persistent', label: 'Delivery mode', options: [['2', 'persistent'], ['1', 'transient']]},
+];
+
+export async function publish(vhost, exchange, {key, payload, persistent}) {
+    const {queues} = await api.post(api.exchangePath(vhost, exchange, 'publish'), {
+        routing_key: key, payload, payload_encoding: 'string',
+        properties: {delivery_mode: Number(persistent), content_type: 'text/plain'},
+    });
+    return queues === 0 ? 'The message was unroutable and was dropped.' : 'Published to ' + f.plural(queues, 'queue') + '.';
+}
+
+/** Each entry maps a queue to the options for showDialog. */
+export const ACTIONS = {
+    publish: queue => ({
+        heading: 'Publish a test message', text: 'The message is routed to this queue through the default exchange.', button: 'Publish',
+        fields: publishFields(queue.name).filter(each => each.name !== 'key'),
+        action: values => publish(queue.vhost, '', {...values, key: queue.name}),
+    }),
+    purge: queue => ({
+        heading: 'Purge ' + queue.name, danger: true, button: 'Purge messages',
+        text: 'Deletes all ready messages (currently ' + f.count(queue.messages_ready)
+            + '). Unacknowledged messages are not affected. This cannot be undone.',
+        action: async () => {
+            await api.remove(api.path('queues', queue.vhost, queue.name, 'contents'));
+            return 'Purged ' + queue.name + '.';
+        },
+    }),
+    pause: queue => ({
+        heading: (queue.paused ? 'Resume ' : 'Pause ') + queue.name, button: queue.paused ? 'Resume' : 'Pause',
+        text: queue.paused ? 'Delivery to consumers resumes.'
+            : 'Delivery stops until the queue is resumed or the broker restarts. Producers can still publish.',
+        action: async () => {
+            await api.post(api.path('queues', queue.vhost, queue.name, queue.paused ? 'resume' : 'pause'));
+            return queue.name + (queue.paused ? ' is resumed.' : ' is paused.');
+        },
+    }),
+    move: queue => ({
+        heading: 'Move messages from ' + queue.name, button: 'Move',
+        text: 'Moves messages from the head of the queue in transactional batches, without loss or duplication.',
+        fields: [
+            {name: 'where', label: 'To', options: [['queue', 'the queue named below'], ['origin', 'their original queue (dead-lettered messages)']]},
+            {name: 'to', label: 'Queue'},
+            {name: 'count', label: 'Count', type: 'number', min: '1', hint: 'Leave empty to move all messages.'},
+        ],
+        action: async ({where, to, count}) => {
+            const body = {...(where === 'queue' ? {queue: to} : {}), ...(count ? {count: Number(count)} : {})};
+            const moved = await api.post(
+                api.path('queues', queue.vhost, queue.name, where === 'queue' ? 'move' : 'retry'), body);
+            return 'Moved ' + f.plural(moved.moved, 'message') + '; ' + f.count(moved.remaining) + ' remain.'
+                + (moved.stopped ? ' Stopped early: ' + moved.stopped : '');
+        },
+    }),
+    delete: queue => ({
+        heading: 'Delete ' + queue.name, danger: true, button: 'Delete queue',
+        text: 'Deletes the queue with its ' + f.plural(queue.messages, 'message') + ' and bindings, and cancels '
+            + f.plural(queue.consumers, 'consumer') + '. This cannot be undone.',
+        fields: [{name: 'only', label: 'Condition', options: [['', 'always'], ['if-empty', 'only if it is empty'],
+            ['if-unused', 'only if it has no consumer']]}],
+        action: async ({only}) => {
+            await api.remove(api.path('queues', queue.vhost, queue.name) + (only ? '?' + only + '=true' : ''));
+            return 'Deleted ' + queue.name + '.';
+        },
+    }),
+};
+
+export const getFields = [
+    {name: 'count', label: 'Count', type: 'number', min: '1', max: '100', value: '10', required: true},
+    {name: 'mode', label: 'Mode', options: [
+        ['browse', 'browse (leave in the queue)'],
+        ['ack_requeue_true', 'get and requeue (mark as redelivered)'],
+        ['ack_requeue_false', 'get and acknowledge (remove)'],
+        ['reject_requeue_false', 'get and reject (dead-letter)'],
+    ]},
+];
+
+export function getMessages(queue, {count, mode}) {
+    const at = api.path('queues', queue.vhost, queue.name, mode === 'browse' ? 'browse' : 'get');
+    return api.post(at, {count: Number(count), ...(mode === 'browse' ? {} : {ackmode: mode}), encoding: 'auto', truncate: 10_000});
+}

@@ -1,0 +1,121 @@
+package io.sluicemq.test.console;
+
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.io.File;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.openqa.selenium.OutputType;
+import org.openqa.selenium.chrome.ChromeDriver;
+import org.openqa.selenium.chrome.ChromeDriverService;
+import org.openqa.selenium.chrome.ChromeOptions;
+import org.openqa.selenium.interactions.Actions;
+import org.openqa.selenium.logging.LogEntry;
+import org.openqa.selenium.logging.LogType;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+
+/** A Selenium session on the installed Chromium, with shortcuts for the console tests. */
+final class ConsoleDriver implements AutoCloseable {
+
+    private static final JsonMapper JSON = new JsonMapper();
+
+    private final ChromeDriver driver;
+    private final List<String> requests = new ArrayList<>();
+
+    /** Skips the calling test if the browser or its driver is not installed. */
+    ConsoleDriver() {
+        ChromeOptions options = new ChromeOptions()
+                .setBinary(require("chromium", "chromium", "chromium-browser", "google-chrome"))
+                .addArguments("--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage",
+                        "--disable-component-update", "--hide-scrollbars");
+        options.setCapability("goog:loggingPrefs", Map.of(LogType.BROWSER, "WARNING", LogType.PERFORMANCE, "ALL"));
+        // An explicit path keeps Selenium from downloading a driver or browser.
+        File executable = require("chromium-driver", "chromedriver");
+        driver = new ChromeDriver(new ChromeDriverService.Builder().usingDriverExecutable(executable).build(), options);
+        open("about:blank");
+        driver.manage().logs().get(LogType.PERFORMANCE); // discard the start page's requests
+    }
+
+    private static File require(String debianPackage, String... names) {
+        Optional<File> program = Stream.of(System.getenv("PATH").split(File.pathSeparator))
+                .flatMap(directory -> Stream.of(names).map(name -> new File(directory, name)))
+                .filter(File::canExecute)
+                .findFirst();
+        assumeTrue(program.isPresent(),
+                "Missing prerequisite: " + names[0] + " (Debian package " + debianPackage + ")");
+        return program.get();
+    }
+
+    void open(String url) {
+        driver.get(url);
+    }
+
+    void execute(String statements) {
+        driver.executeScript(statements);
+    }
+
+    /** Evaluates an expression, awaiting it if it is a promise. Null and undefined yield a missing node. */
+    JsonNode eval(String expression) {
+        Object value = driver.executeScript("return (" + expression + ")");
+        return value == null ? JSON.missingNode() : JSON.valueToTree(value);
+    }
+
+    String text() {
+        return eval("document.body.innerText").asString();
+    }
+
+    /** Sends keys to the focused element. */
+    void type(CharSequence keys) {
+        new Actions(driver).sendKeys(keys).perform();
+    }
+
+    /** Sets the viewport in CSS pixels. */
+    void size(int width, int height) {
+        driver.executeCdpCommand("Emulation.setDeviceMetricsOverride",
+                Map.of("width", width, "height", height, "deviceScaleFactor", 1, "mobile", width < 500));
+    }
+
+    void dark(boolean dark) {
+        driver.executeCdpCommand("Emulation.setEmulatedMedia", Map.of("features", List.of(
+                Map.of("name", "prefers-color-scheme", "value", dark ? "dark" : "light"),
+                Map.of("name", "prefers-reduced-motion", "value", "reduce"))));
+    }
+
+    void offline(boolean offline) {
+        driver.executeCdpCommand("Network.emulateNetworkConditions",
+                Map.of("offline", offline, "latency", 0, "downloadThroughput", -1, "uploadThroughput", -1));
+    }
+
+    void screenshot(Path file) throws IOException {
+        Files.createDirectories(file.getParent());
+        Files.write(file, driver.getScreenshotAs(OutputType.BYTES));
+    }
+
+    /** Returns the errors, warnings and CSP violations logged since the previous call. */
+    List<String> drainErrors() {
+        return driver.manage().logs().get(LogType.BROWSER).getAll().stream().map(LogEntry::getMessage).toList();
+    }
+
+    /** Returns all URLs requested in this session. */
+    List<String> requests() {
+        for (LogEntry entry : driver.manage().logs().get(LogType.PERFORMANCE)) {
+            JsonNode event = JSON.readTree(entry.getMessage()).path("message");
+            if (event.path("method").asString().equals("Network.requestWillBeSent")) {
+                requests.add(event.at("/params/request/url").asString());
+            }
+        }
+        return List.copyOf(requests);
+    }
+
+    @Override
+    public void close() {
+        driver.quit();
+    }
+}
