@@ -39,7 +39,7 @@ class JournalFormatCompatibilityTest {
         journal.run();
         journal.advanceMillis(100);
         for (int i = 0; i < 15; i++) {
-            journal.appendSurely(2, i + ":" + "g".repeat(1000));
+            journal.appendWithRetry(2, i + ":" + "g".repeat(1000));
         }
         Checkpoint checkpoint = journal.journal.beginCheckpoint(journal.journal.end());
         checkpoint.append(ByteBuffer.wrap(SimulatedJournal.bytes("one")));

@@ -108,7 +108,7 @@ class JournalTest {
             assertThat(journal.recovered.payloads()).isEqualTo(expected);
             for (int i = 0; i < 100; i++) {
                 String payload = round + "/" + i + "x".repeat(random.nextInt(1500));
-                journal.appendSurely(1, payload);
+                journal.appendWithRetry(1, payload);
                 expected.add(payload);
             }
             journal.run();
@@ -126,9 +126,9 @@ class JournalTest {
     void shouldAcceptRecordsLargerThanABufferOrSegment() throws IOException {
         SimulatedJournal journal = SimulatedJournal.started(disk);
         journal.append(1, "before");
-        long inSegment = journal.appendSurely(2, "s".repeat(5000));
-        long ownSegment = journal.appendSurely(3, "l".repeat(40_000));
-        journal.appendSurely(1, "after");
+        long inSegment = journal.appendWithRetry(2, "s".repeat(5000));
+        long ownSegment = journal.appendWithRetry(3, "l".repeat(40_000));
+        journal.appendWithRetry(1, "after");
         journal.run();
         assertThat(read(journal, inSegment, ownSegment)).containsExactly("s".repeat(5000), "l".repeat(40_000));
         journal.crash(random, SimulatedDisk.Loss.ALL);
@@ -144,9 +144,9 @@ class JournalTest {
             claimed++;
         }
         assertThat(claimed).isEqualTo(8); // four buffers of 2048 bytes, two records each
-        assertThat(journal.roomEvents).isZero();
+        assertThat(journal.capacityEvents).isZero();
         journal.run();
-        assertThat(journal.roomEvents).isEqualTo(1);
+        assertThat(journal.capacityEvents).isEqualTo(1);
         assertThat(journal.append(1, "x".repeat(1000))).isPositive();
     }
 
@@ -197,7 +197,7 @@ class JournalTest {
         SimulatedJournal journal = SimulatedJournal.started(disk);
         long[] positions = new long[10];
         for (int i = 0; i < 10; i++) {
-            positions[i] = journal.appendSurely(1, i + "x".repeat(999));
+            positions[i] = journal.appendWithRetry(1, i + "x".repeat(999));
         }
         journal.run();
         List<String> seen = new ArrayList<>();
@@ -301,7 +301,7 @@ class JournalTest {
         assertThat(settled).isPositive();
         journal.run();
         assertThat(journal.journal.durable()).isGreaterThan(settled);
-        int rooms = journal.roomEvents;
+        int rooms = journal.capacityEvents;
         journal.advanceMillis(5000);
         assertThat(journal.journal.state().kind()).isEqualTo(JournalState.Kind.FULL);
         assertThat(disk.list()).noneMatch(each -> each.name().endsWith(".new"));
@@ -311,7 +311,7 @@ class JournalTest {
         assertThat(journal.journal.state().kind()).isEqualTo(JournalState.Kind.OPEN);
         assertThat(journal.states).extracting(JournalState::kind).containsExactly(JournalState.Kind.FULL,
                 JournalState.Kind.OPEN);
-        assertThat(journal.roomEvents).isGreaterThan(rooms);
+        assertThat(journal.capacityEvents).isGreaterThan(rooms);
         assertThat(journal.append(1, "admitted")).isPositive();
     }
 
@@ -441,7 +441,7 @@ class JournalTest {
     @Test
     void shouldNotCommitACheckpointThatReferencesUnsyncedRecords() throws IOException {
         SimulatedJournal journal = SimulatedJournal.started(disk);
-        journal.appendSurely(1, "before");
+        journal.appendWithRetry(1, "before");
         journal.run();
         Checkpoint checkpoint = journal.journal.beginCheckpoint(journal.journal.end());
         long later = journal.append(1, "later");
@@ -462,7 +462,7 @@ class JournalTest {
     @Test
     void shouldSyncARecordThatComesRightBeforeAMark() throws IOException {
         SimulatedJournal journal = SimulatedJournal.started(disk);
-        journal.appendSurely(1, "before");
+        journal.appendWithRetry(1, "before");
         journal.run();
         journal.loops.advance(25_000_000);
         List<Long> between = new ArrayList<>();

@@ -59,7 +59,7 @@ class SegmentReclamationTest {
         }
 
         long add(String payload) {
-            long position = journal.appendSurely(1, payload);
+            long position = journal.appendWithRetry(1, payload);
             records.put(position, payload);
             journal.journal.retain(position, payload.length(), 1);
             return position;
@@ -67,7 +67,7 @@ class SegmentReclamationTest {
 
         void remove(long position) {
             journal.journal.release(position, records.remove(position).length(), 1);
-            journal.appendSurely(2, Long.toString(position));
+            journal.appendWithRetry(2, Long.toString(position));
         }
 
         void checkpoint() {
@@ -218,7 +218,7 @@ class SegmentReclamationTest {
                 .containsExactly(JournalState.Kind.FULL, JournalState.Kind.OPEN);
         assertThat(segmentBytes()).isLessThan(FIVE_SEGMENTS);
         owner.add("admitted");
-        assertThat(owner.journal.roomEvents).isPositive();
+        assertThat(owner.journal.capacityEvents).isPositive();
         owner.journal.journal.close();
         assertThat(open(BUDGET).records.values()).containsExactly("admitted");
     }

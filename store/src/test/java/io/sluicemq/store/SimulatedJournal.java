@@ -37,7 +37,7 @@ final class SimulatedJournal {
     final Recovered recovered = new Recovered();
     final List<Long> durableEvents = new ArrayList<>();
     final List<JournalState> states = new ArrayList<>();
-    int roomEvents;
+    int capacityEvents;
     final Journal journal;
     final JournalClient client;
 
@@ -89,7 +89,7 @@ final class SimulatedJournal {
 
             @Override
             public void onCapacity() {
-                roomEvents++;
+                capacityEvents++;
             }
 
             @Override
@@ -140,14 +140,14 @@ final class SimulatedJournal {
     }
 
     /** Appends, running the workers if there is no capacity. */
-    long appendSurely(int type, String payload) {
+    long appendWithRetry(int type, String payload) {
         long position = append(type, payload);
         for (int i = 0; position == JournalClient.NO_CAPACITY && i < 10; i++) {
             run();
             position = append(type, payload);
         }
         if (position == JournalClient.NO_CAPACITY) {
-            throw new AssertionError("no room: " + journal.state());
+            throw new AssertionError("no capacity: " + journal.state());
         }
         return position;
     }

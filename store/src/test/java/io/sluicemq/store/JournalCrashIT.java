@@ -18,7 +18,7 @@ import net.jqwik.api.lifecycle.BeforeTry;
 /**
  * After seeded faults and crashes, recovery must yield a prefix of the appended records that includes all durable ones.
  */
-class JournalCrashProperties {
+class JournalCrashIT {
 
     private LogCapture capture;
 

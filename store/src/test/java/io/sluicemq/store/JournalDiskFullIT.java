@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Uses a small tmpfs as a real full disk. Tests that need it are skipped if mounting is not permitted. */
-class JournalDiskFullTest {
+class JournalDiskFullIT {
 
     private static final int MEBIBYTE = 1 << 20;
     private static final JournalOptions OPTIONS = JournalOptions.defaults()
@@ -83,7 +83,7 @@ class JournalDiskFullTest {
             long admitted = journal.append(1, 10);
             assertThat(admitted).isPositive();
             journal.awaitDurable(admitted);
-            assertThat(journal.roomEvents).isNotEmpty();
+            assertThat(journal.capacityEvents).isNotEmpty();
         }
         assertThat(recovered().payloads()).hasSameSizeAs(appended);
     }
@@ -153,13 +153,13 @@ class JournalDiskFullTest {
 
     private void mountSmallDisk(int mebibytes) throws Exception {
         Path point = Files.createDirectory(temp.resolve("small"));
-        String refusal;
+        String error;
         try {
-            refusal = command("mount", "-t", "tmpfs", "-o", "size=" + mebibytes + "m", "none", point.toString());
+            error = command("mount", "-t", "tmpfs", "-o", "size=" + mebibytes + "m", "none", point.toString());
         } catch (IOException e) {
-            refusal = e.getMessage();
+            error = e.getMessage();
         }
-        assumeTrue(refusal.isEmpty(), "a small file system can't be mounted here: " + refusal);
+        assumeTrue(error.isEmpty(), "Missing prerequisite: permission to mount a tmpfs (Debian package mount)");
         mounted = point;
         directory = Files.createDirectory(point.resolve("log"));
     }
@@ -167,8 +167,8 @@ class JournalDiskFullTest {
     /** Runs a command and returns its output, which is empty on success. */
     private static String command(String... words) throws IOException, InterruptedException {
         Process process = new ProcessBuilder(words).redirectErrorStream(true).start();
-        String said = new String(process.getInputStream().readAllBytes());
-        return process.waitFor() == 0 ? "" : "exit code " + process.exitValue() + ": " + said.strip();
+        String output = new String(process.getInputStream().readAllBytes());
+        return process.waitFor() == 0 ? "" : "exit code " + process.exitValue() + ": " + output.strip();
     }
 
     /** Writes a file of this size, or until the disk is full. */
@@ -180,7 +180,7 @@ class JournalDiskFullTest {
                 channel.write(chunk.clear(), at);
             }
         } catch (IOException e) {
-            assertThat(bytes).as("bytes to be written, and there was no room").isEqualTo(Long.MAX_VALUE);
+            assertThat(bytes).as("bytes to be written, and the disk was full").isEqualTo(Long.MAX_VALUE);
         }
     }
 
@@ -204,7 +204,7 @@ class JournalDiskFullTest {
         private final Journal journal;
         private final ThreadLoop loop = new ThreadLoop(0);
         private final JournalClient client;
-        private final Queue<String> roomEvents = new ConcurrentLinkedQueue<>();
+        private final Queue<String> capacityEvents = new ConcurrentLinkedQueue<>();
 
         Appender(JournalOptions options) throws IOException {
             journal = Journal.open(
@@ -265,7 +265,7 @@ class JournalDiskFullTest {
 
         @Override
         public void onCapacity() {
-            roomEvents.add("room");
+            capacityEvents.add("room");
         }
 
         @Override

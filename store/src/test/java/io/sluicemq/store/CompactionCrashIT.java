@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Test;
  * Runs seeded appends, removals, checkpoints, compaction, disk faults and crashes. The recovered state must match a
  * prefix of the operations that includes all durable ones, and every live record must be readable.
  */
-class CompactionCrashProperties {
+class CompactionCrashIT {
 
     private static final int LIVES = 6;
     private static final JournalOptions OPTIONS = SimulatedJournal.SMALL;
@@ -121,7 +121,7 @@ class CompactionCrashProperties {
             owner.recover();
             List<Long> gone = check(owner, confirmed);
             if (mode instanceof SyncMode.Always) {
-                assertThat(gone).as("given back too early").isEmpty();
+                assertThat(gone).as("deleted too early").isEmpty();
             }
             owner.start();
             owner.settle(gone);

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Timeout;
  * Truncates, zeroes or corrupts the journal's tail at every offset. All batches were synced, but no later record proves
  * this for the last one.
  */
-class JournalRecoveryProperties {
+class JournalRecoveryIT {
 
     private static final int SEGMENT_BYTES = 96 << 10;
     private static final JournalOptions OPTIONS =
@@ -121,7 +121,7 @@ class JournalRecoveryProperties {
             assertThat(journal.recovered.records).as("cut at %s", cut).isEqualTo(written.subList(0, intactBefore(cut)));
             journal.journal.start(null);
             journal.run();
-            journal.appendSurely(9, "after");
+            journal.appendWithRetry(9, "after");
             journal.run();
             List<String> payloads = new SimulatedJournal(copy, OPTIONS).recovered.payloads();
             assertThat(payloads).hasSize(intactBefore(cut) + 1).endsWith("after");
@@ -280,7 +280,7 @@ class JournalRecoveryProperties {
         SimulatedJournal journal = SimulatedJournal.started(long_);
         List<Long> positions = new ArrayList<>();
         for (int i = 0; i < 60; i++) {
-            positions.add(journal.appendSurely(1, "v".repeat(900)));
+            positions.add(journal.appendWithRetry(1, "v".repeat(900)));
         }
         journal.run();
         journal.crash(new Random(1), SimulatedDisk.Loss.ALL);
@@ -308,7 +308,7 @@ class JournalRecoveryProperties {
         SimulatedDisk copy = new SimulatedDisk();
         SimulatedJournal journal = SimulatedJournal.started(copy);
         while (journal.journal.end() < SegmentHeader.BYTES + (20 << 10)) {
-            journal.appendSurely(1, "v".repeat(900));
+            journal.appendWithRetry(1, "v".repeat(900));
         }
         journal.run();
         journal.crash(new Random(1), SimulatedDisk.Loss.ALL);

@@ -26,7 +26,7 @@ import net.jqwik.api.constraints.IntRange;
 import net.jqwik.api.constraints.Size;
 
 /** Valid records round-trip, and invalid ones fail only with {@link MalformedRecordException}. */
-class RecordCodecProperties {
+class RecordCodecIT {
 
     private static final CommitRecord.Visitor NOBODY = new CommitRecord.Visitor() {
         @Override

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
 /** Measures large tables by nodes visited and bytes allocated, which do not depend on machine load. */
-class RoutingScaleTest {
+class RoutingScaleIT {
 
     private static final int BINDINGS = 100_000;
     private static final int SMALL = 1_000;

@@ -21,7 +21,7 @@ import net.jqwik.api.RandomDistribution;
 import net.jqwik.api.Tuple;
 
 /** Compares the routing table with the reference router after random changes. */
-class RoutingProperties {
+class RoutingModelIT {
 
     /** A topology change. */
     sealed interface Action {
@@ -204,7 +204,7 @@ class RoutingProperties {
     /** Declares most exchanges and queues first, so that bindings usually succeed. */
     @Provide
     Arbitrary<List<Action>> actions() {
-        Arbitrary<Action> declare = Arbitraries.of(EXCHANGES).flatMap(RoutingProperties::declarations);
+        Arbitrary<Action> declare = Arbitraries.of(EXCHANGES).flatMap(RoutingModelIT::declarations);
         Arbitrary<Action> delete = Arbitraries.of(EXCHANGES).map(Action.Delete::new);
         Arbitrary<Action> addQueue = Arbitraries.of(QUEUES).map(Action.AddQueue::new);
         Arbitrary<Action> removeQueue = Arbitraries.of(QUEUES).map(Action.RemoveQueue::new);
