@@ -227,7 +227,7 @@ function render(graph) {
             // Place the label towards the queue or exchange, where fewer edges meet.
             const t = from.column === 0 ? 0.65 : 0.35;
             labels.push({id: each.from + '→' + each.to, blocked: each.blocked, ...pointAt(a, b, bend, t),
-                text: each.blocked ? '‖ blocked' + (each.rate > 0 ? ' · ' + rateText(each) : '') : rateText(each)});
+                text: each.blocked ? 'blocked' + (each.rate > 0 ? ' · ' + rateText(each) : '') : rateText(each)});
         }
         return h('path', {
             key: each.from + '→' + each.to,
@@ -270,7 +270,7 @@ function nodeText(each) {
             right: each.rate === null ? '' : rateText(each),
         };
     }
-    const mark = each.blocked ? '‖ ' + f.blockedProducers(each.info.waiting_producers)
+    const mark = each.blocked ? '‖ ' + f.count(each.info.waiting_producers) + ' blocked'
         : each.info.paused ? '○ paused' : each.stuck ? '▲ no consumer' : '';
     if (each.column === 1) {
         return {detail: each.info.type + (each.usage ? ' · ' + f.percent(each.usage.share) + ' full' : ''), mark, right: ''};
