@@ -92,7 +92,7 @@ public final class Queue implements QueueContext {
     private final AckHandler acks;
     private final Dispatcher dispatcher;
     private final OverflowPolicyHandler overflow;
-    private final EnqueueHandler enqueue;
+    private final EnqueueHandler enqueueHandler;
     private final PagedEntryMapper mapper;
     private final QueueExpiryTimer expiryTimer;
     private final SlowConsumerDetector slowConsumers;
@@ -147,7 +147,7 @@ public final class Queue implements QueueContext {
         this.overflow = new OverflowPolicyHandler(
                 this, new QueueLengthLimit(name, virtualHost, options), ready, pending, scheduled, dequeue, expiry,
                 dispatcher, slowConsumers);
-        this.enqueue = new EnqueueHandler(
+        this.enqueueHandler = new EnqueueHandler(
                 this, ready, pending, scheduled, overflow, dequeue, dispatcher, expiry, consumers, throttle, rates);
         this.expiryTimer = new QueueExpiryTimer(this, consumers);
         account.gate().setDeadlockBreaker(deadLetters::releaseDeadLetterCapacity);
@@ -238,7 +238,7 @@ public final class Queue implements QueueContext {
         acks.enablePaging(pager);
         dispatcher.enablePaging(pager);
         overflow.enablePaging(pager);
-        enqueue.enablePaging(pager);
+        enqueueHandler.enablePaging(pager);
     }
 
     /** Adds the recovered messages. Call before {@link #start}. */
@@ -390,7 +390,7 @@ public final class Queue implements QueueContext {
      */
     public BrokerError enqueue(Message message, long position, int share, boolean reserved, Producer producer) {
         assert loop.isCurrent();
-        return enqueue.enqueue(message, position, share, reserved, producer);
+        return enqueueHandler.enqueue(message, position, share, reserved, producer);
     }
 
     /** Releases a dead-lettered message from the account once it has been enqueued elsewhere or dropped. */
@@ -469,7 +469,7 @@ public final class Queue implements QueueContext {
     /** Adds a transaction's messages after a {@link #promise}; the parameters are those of {@link #enqueue}. */
     public void enqueuePromised(List<Message> messages, long[] positions, int[] shares, boolean reserved) {
         withdraw(messages);
-        enqueue.enqueuePromised(messages, positions, shares, reserved);
+        enqueueHandler.enqueuePromised(messages, positions, shares, reserved);
     }
 
     /** Adds a consumer; returns the error, or null on success. */
