@@ -81,7 +81,8 @@ public final class Main implements Runnable {
         }
         int command = args.indexOf("help") == 0 ? 1 : 0;
         if (command < args.size()) {
-            args.addAll(command, List.of(currentName(args.remove(command), COMMANDS, err).split(" ", -1)));
+            List<String> words = List.of(currentName(args.remove(command), COMMANDS, err).split(" ", -1));
+            args.addAll(command, command == 0 ? words : words.subList(0, 1)); // help takes no resource kind
         }
         // Load only the named command: introspecting all of them takes longer than most commands run.
         boolean named = !args.isEmpty() && COMMANDS.contains(args.get(0)) && !NEED_ALL_COMMANDS.contains(args.get(0));
