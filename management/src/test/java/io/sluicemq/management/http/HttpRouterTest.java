@@ -66,7 +66,7 @@ class HttpRouterTest {
     void shouldRoundTripEncodedNames(@ForAll String name) {
         String encoded = java.net.URLEncoder.encode(name, java.nio.charset.StandardCharsets.UTF_8).replace("+", "%20");
         String clean = java.net.URLDecoder.decode(encoded, java.nio.charset.StandardCharsets.UTF_8);
-        org.assertj.core.api.Assumptions.assumeThat(clean).isNotEmpty();
+        net.jqwik.api.Assume.that(!clean.isEmpty());
         assertThat(get("/api/queues/v/" + encoded.replace("bindings", "bindingz")).path().get("name"))
                 .isEqualTo(clean.replace("bindings", "bindingz"));
     }
