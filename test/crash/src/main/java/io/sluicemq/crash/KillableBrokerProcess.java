@@ -22,9 +22,6 @@ import java.util.stream.Stream;
  */
 final class KillableBrokerProcess implements AutoCloseable {
 
-    /** Avoids preallocating 64 MiB segments for tests whose data fits in a smaller one. */
-    static final String SMALL_SEGMENTS = "--set=storage.segment-size=8MiB";
-
     private static final long START_TIMEOUT_SECONDS = 60;
     private static final long STOP_TIMEOUT_SECONDS = 30;
     private static final Pattern READY =

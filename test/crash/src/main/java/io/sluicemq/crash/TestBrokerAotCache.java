@@ -58,7 +58,7 @@ final class TestBrokerAotCache {
         Path cache = dir.resolve("broker.aot");
         List<String> training = with(List.of("-XX:AOTCacheOutput=" + cache, QUIET));
         training.addAll(KillableBrokerProcess.serve());
-        training.addAll(List.of("--data", dir.resolve("data").toString(), KillableBrokerProcess.SMALL_SEGMENTS));
+        training.addAll(List.of("--data", dir.resolve("data").toString()));
         Path log = dir.resolve("log");
         Process process = new ProcessBuilder(training).redirectError(log.toFile()).start();
         try (BufferedReader out = process.inputReader()) {

@@ -76,7 +76,7 @@ class RestartFeaturesTest {
 
     @BeforeParameterizedClassInvocation
     static void restart(boolean graceful) throws Exception {
-        String[] options = {"--data", temp.resolve("data-" + graceful).toString(), KillableBrokerProcess.SMALL_SEGMENTS};
+        String[] options = {"--data", temp.resolve("data-" + graceful).toString()};
         Path log = temp.resolve("broker-" + graceful + ".log");
         try (KillableBrokerProcess first = KillableBrokerProcess.start(log, options)) {
             Connection connection = CrashLoadClient.connect(first.port());

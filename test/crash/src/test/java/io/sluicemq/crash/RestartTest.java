@@ -50,7 +50,7 @@ class RestartTest {
 
     private KillableBrokerProcess start() throws Exception {
         starts++;
-        return KillableBrokerProcess.start(log(), "--data", data().toString(), KillableBrokerProcess.SMALL_SEGMENTS);
+        return KillableBrokerProcess.start(log(), "--data", data().toString());
     }
 
     private static List<Long> numbers(int from, int to) {
