@@ -15,6 +15,7 @@ import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.Dependency;
 import com.tngtech.archunit.core.domain.JavaCall;
 import com.tngtech.archunit.core.domain.JavaClass;
+import com.tngtech.archunit.core.domain.JavaFieldAccess;
 import com.tngtech.archunit.core.domain.JavaField;
 import com.tngtech.archunit.core.domain.JavaModifier;
 import com.tngtech.archunit.lang.ArchCondition;
@@ -137,7 +138,8 @@ final class ArchitectureRules {
         return noClasses().that(others)
                 .should()
                 .accessTargetWhere(describe(ownerName + "." + method + " is used",
-                        access -> access.getTargetOwner().getName().equals(ownerName)
+                        access -> !(access instanceof JavaFieldAccess)
+                                && access.getTargetOwner().getName().equals(ownerName)
                                 && access.getTarget().getName().equals(method)));
     }
 
@@ -145,7 +147,7 @@ final class ArchitectureRules {
     static ArchRule loggingOnlyThrough(String writer) {
         return noClasses().that(describe("are not " + writer, type -> !type.getName().equals(writer)))
                 .should()
-                .accessTargetWhere(describe("a line of the log has no id",
+                .accessTargetWhere(describe("a log line has no event ID",
                         access -> access.getTargetOwner().isAssignableTo("org.slf4j.Logger")
                                 && access.getTarget().getName().matches(LINES)))
                 .allowEmptyShould(true);

@@ -39,7 +39,16 @@ final class ProductionCode {
 
     /** Returns the directories of all Maven modules, including test modules. */
     static List<String> builtModules() {
-        return MODULE.matcher(read(ROOT.resolve("pom.xml"))).results().map(result -> result.group(1)).toList();
+        return leafModules(ROOT).toList();
+    }
+
+    private static Stream<String> leafModules(Path directory) {
+        List<Path> children = MODULE.matcher(read(directory.resolve("pom.xml"))).results()
+                .map(result -> directory.resolve(result.group(1)))
+                .toList();
+        return children.isEmpty()
+                ? Stream.of(ROOT.relativize(directory).toString())
+                : children.stream().flatMap(ProductionCode::leafModules);
     }
 
     /** Returns the Java files in a source directory such as {@code src/main/java}; empty if it does not exist. */
