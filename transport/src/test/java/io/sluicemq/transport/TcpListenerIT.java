@@ -279,10 +279,12 @@ class TcpListenerIT {
 
     @Test
     void shouldCloseASilentPeer() throws Exception {
-        listen(OPTIONS.withTimeouts(Duration.ofMillis(50), Duration.ofSeconds(2)), StubProtocol.echo());
-        assertThat(connect().getInputStream().read()).isEqualTo(-1);
+        // The timeout includes the TLS handshake, which must complete even on a busy machine.
+        Duration timeout = Duration.ofMillis(secure ? 1_500 : 300);
+        listen(OPTIONS.withTimeouts(timeout, Duration.ofSeconds(2)), StubProtocol.echo());
         Socket slow = connect();
         send(slow, "EC");
+        assertThat(connect().getInputStream().read()).isEqualTo(-1);
         assertThat(slow.getInputStream().read()).isEqualTo(-1);
     }
 
